@@ -4,7 +4,9 @@ A request can take effect although its response is lost. Its retry is then rejec
 But a topic that has existed all along causes the same error. So the caller looks before the first attempt, and the
 error counts as success only if the change was still needed then, and an attempt has had an unknown outcome since.
 
-Another client that makes the same change between those attempts cannot be told from the first attempt.
+Another client can change a topic between those attempts. So a new or grown topic must also match the request (see
+`existing_topic`), and a deletion should name the topic's ID, or its retry would delete a recreated topic. A client that
+makes exactly the same change cannot be told from the first attempt.
 """
 
 from __future__ import annotations
@@ -13,16 +15,16 @@ from fencepost.base.errors import ErrorCode
 from fencepost.protocol.wire import ApiKey
 
 _ALREADY_DONE = {
-    ApiKey.ADD_RAFT_VOTER: ErrorCode.DUPLICATE_VOTER,
-    ApiKey.ALTER_PARTITION_REASSIGNMENTS: ErrorCode.NO_REASSIGNMENT_IN_PROGRESS,
-    ApiKey.ALTER_USER_SCRAM_CREDENTIALS: ErrorCode.RESOURCE_NOT_FOUND,
-    ApiKey.CREATE_PARTITIONS: ErrorCode.INVALID_PARTITIONS,
-    ApiKey.CREATE_TOPICS: ErrorCode.TOPIC_ALREADY_EXISTS,
-    ApiKey.DELETE_GROUPS: ErrorCode.GROUP_ID_NOT_FOUND,
-    ApiKey.DELETE_TOPICS: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
-    ApiKey.REMOVE_RAFT_VOTER: ErrorCode.VOTER_NOT_FOUND,
+    ApiKey.ADD_RAFT_VOTER: (ErrorCode.DUPLICATE_VOTER,),
+    ApiKey.ALTER_PARTITION_REASSIGNMENTS: (ErrorCode.NO_REASSIGNMENT_IN_PROGRESS,),
+    ApiKey.ALTER_USER_SCRAM_CREDENTIALS: (ErrorCode.RESOURCE_NOT_FOUND,),
+    ApiKey.CREATE_PARTITIONS: (ErrorCode.INVALID_PARTITIONS,),
+    ApiKey.CREATE_TOPICS: (ErrorCode.TOPIC_ALREADY_EXISTS,),
+    ApiKey.DELETE_GROUPS: (ErrorCode.GROUP_ID_NOT_FOUND,),
+    ApiKey.DELETE_TOPICS: (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.UNKNOWN_TOPIC_ID),
+    ApiKey.REMOVE_RAFT_VOTER: (ErrorCode.VOTER_NOT_FOUND,),
 }
-"""The error of each request that does not succeed twice."""
+"""The errors of each request that does not succeed twice."""
 
 _UNKNOWN_OUTCOMES = (
     ErrorCode.COORDINATOR_NOT_AVAILABLE,
@@ -43,7 +45,7 @@ class Attempts:
     """
 
     def __init__(self, api: ApiKey, *, is_needed: bool, has_hidden_retries: bool = False) -> None:
-        self._already_done = _ALREADY_DONE[api] if is_needed else None
+        self._already_done = _ALREADY_DONE[api] if is_needed else ()
         self._may_have_taken_effect = has_hidden_retries
 
     def on_failure(self, error: ErrorCode) -> None:
@@ -51,6 +53,6 @@ class Attempts:
         self._may_have_taken_effect |= error in _UNKNOWN_OUTCOMES
 
     @property
-    def own_effect(self) -> ErrorCode | None:
-        """The error that now means success, if any."""
-        return self._already_done if self._may_have_taken_effect else None
+    def own_effects(self) -> tuple[ErrorCode, ...]:
+        """The errors that an earlier attempt may have caused."""
+        return self._already_done if self._may_have_taken_effect else ()

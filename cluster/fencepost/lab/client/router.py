@@ -8,9 +8,11 @@ from __future__ import annotations
 
 import asyncio
 from abc import ABC, abstractmethod
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Awaitable, Callable, Collection, Iterator
 from dataclasses import fields, is_dataclass, replace
+from datetime import timedelta
 from typing import Any, TypeVar
+from uuid import UUID
 
 from fencepost.base.addresses import (
     host_and_port,
@@ -19,6 +21,7 @@ from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
 from fencepost.client.connection import NEWEST
 from fencepost.lab.client.attempts import Attempts
+from fencepost.lab.client.existing_topic import is_as_requested
 from fencepost.lab.client.kafka_client import KafkaClient, NoResponse
 from fencepost.lab.errors import USAGE, LabError, sentence
 from fencepost.protocol.wire import ApiKey, Fields, Message
@@ -29,6 +32,8 @@ GROUP_KEY, TRANSACTION_KEY = 0, 1
 """The key types of FindCoordinator."""
 
 _BACKOFF_S = 0.25
+_TOPIC_RESOURCE = 2
+_SET_ON_TOPIC = 1  # a config's source
 
 _UNRESPONSIVE = (ErrorCode.NOT_CONTROLLER, ErrorCode.REQUEST_TIMED_OUT, ErrorCode.NETWORK_EXCEPTION)
 """The errors of a broker that does not respond, or cannot reach the controller."""
@@ -107,8 +112,7 @@ class Router(ABC):
             address = await (route or self.any_broker)()
             try:
                 response = await self._send(address, api, request, version=version)
-                may_be_own_effect = any(error.code == attempts.own_effect for error in errors_in(api, response))
-                if may_be_own_effect and (is_done is None or await is_done()):
+                if await self._meets_own_effect(api, request, response, attempts) and (not is_done or await is_done()):
                     response = without_own_effects(response, attempts)
                 self._check(address, api, response, tolerated)
             except Rejected as rejected:
@@ -135,6 +139,22 @@ class Router(ABC):
                 raise Rejected(ErrorCode(found.error_code))
             await asyncio.sleep(_BACKOFF_S)
 
+    async def topic_id(self, topic: str, deleted: Collection[UUID]) -> UUID | None:
+        """Return a topic's ID, or None before Kafka 2.8. A lagging broker may list a `deleted` one. Raises Rejected."""
+
+        async def attempt() -> UUID | None:
+            (found,) = (await self.metadata(topic)).topics
+            topic_id: UUID | None = getattr(found, "topic_id", None)
+            if not found.error_code and topic_id not in deleted:
+                return topic_id
+            # Only the controller knows whether the topic exists. This validation fails if it does not.
+            entry = {"name": topic, "count": 1, "assignments": None}
+            request = {"topics": [entry], "validate_only": True, "timeout": timedelta(seconds=self._response_s)}
+            await self.request(ApiKey.CREATE_PARTITIONS, request, tolerated=(ErrorCode.INVALID_PARTITIONS,))
+            raise _stale_metadata(topic)
+
+        return await self._retry(attempt)
+
     async def find_coordinator(self, key_type: int, key: str) -> Message:
         """Return the FindCoordinator response for a group or a transactional ID. Raises Rejected."""
         return await self.request(ApiKey.FIND_COORDINATOR, {"key": key, "key_type": key_type}, version=2)
@@ -157,6 +177,29 @@ class Router(ABC):
             return await self._address_of((await self.find_coordinator(key_type, key)).node_id)
 
         return find
+
+    async def _meets_own_effect(self, api: ApiKey, request: Fields, response: Message, attempts: Attempts) -> bool:
+        """Whether a response has errors that count as the effect of an earlier attempt. Raises Rejected."""
+        if not any(error.code in attempts.own_effects for error in errors_in(api, response)):
+            return False
+        if api in (ApiKey.CREATE_TOPICS, ApiKey.CREATE_PARTITIONS):
+            results = response.topics if api is ApiKey.CREATE_TOPICS else response.results
+            names = {result.name for result in results if result.error_code in attempts.own_effects}
+            return all([await self._has_topic(entry) for entry in request["topics"] if entry["name"] in names])
+        return True
+
+    async def _has_topic(self, entry: Fields) -> bool:
+        """Whether a topic matches its entry in a request. Raises a retriable Rejected while the broker lags."""
+        (found,) = (await self.metadata(entry["name"])).topics
+        if len(found.partitions) < entry.get("count", 1):
+            raise _stale_metadata(entry["name"])
+        replicas = [each.replica_nodes for each in sorted(found.partitions, key=lambda each: each.partition_index)]
+        configs = {}
+        if entry.get("configs"):
+            resource = {"resource_type": _TOPIC_RESOURCE, "resource_name": entry["name"], "configuration_keys": None}
+            (result,) = (await self.request(ApiKey.DESCRIBE_CONFIGS, {"resources": [resource]})).results
+            configs = {each.name: each.value for each in result.configs if each.config_source == _SET_ON_TOPIC}
+        return is_as_requested(entry, replicas, configs)
 
     async def _address_of(self, node_id: int) -> str:
         for broker in (await self.metadata()).brokers:
@@ -194,6 +237,10 @@ class Router(ABC):
                 raise rejected
 
 
+def _stale_metadata(topic: str) -> Rejected:
+    return Rejected(ErrorCode.REQUEST_TIMED_OUT, f"the broker's metadata for {topic} is behind the controller's")
+
+
 def errors_in(api: ApiKey, part: Any) -> Iterator[Rejected]:
     """Yield the errors at every level of a response. Those in Metadata describe the cluster, and are skipped."""
     if api is ApiKey.METADATA:
@@ -210,13 +257,13 @@ def errors_in(api: ApiKey, part: Any) -> Iterator[Rejected]:
 
 def without_own_effects(part: Any, attempts: Attempts) -> Any:
     """Return a response without the errors that an earlier attempt at its request has caused."""
-    if attempts.own_effect is None:
+    if not attempts.own_effects:
         return part
     if isinstance(part, tuple):
         return tuple(without_own_effects(each, attempts) for each in part)
     if not is_dataclass(part) or isinstance(part, type):
         return part
     values = {field.name: without_own_effects(getattr(part, field.name), attempts) for field in fields(part)}
-    if values.get("error_code") == attempts.own_effect:
+    if values.get("error_code") in attempts.own_effects:
         values["error_code"] = ErrorCode.NONE
     return replace(part, **values)

@@ -7,6 +7,7 @@ from collections.abc import Awaitable, Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager
 from datetime import timedelta
 from functools import partial
+from uuid import UUID
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
@@ -21,7 +22,6 @@ from fencepost.lab.client.security import ClientSecurity
 from fencepost.lab.faults.injector import FaultInjector
 from fencepost.lab.operations import acls, models, voters
 from fencepost.lab.operations.direct_config import alter_configs_via
-from fencepost.lab.operations.existing_topic import has_configs, has_placement
 from fencepost.lab.operations.produce import StepProducer
 from fencepost.lab.operations.routing import RESPONSE_S, FaultAwareRouter
 from fencepost.lab.operations.segment_size import TopicConfigs, replacing_small_size, send_topic_configs
@@ -54,7 +54,8 @@ class Operator:
         self._turns: dict[object, asyncio.Lock] = {}
         self._producers: dict[str, StepProducer] = {}
         self._throttles: list[asyncio.Task[None]] = []
-        self._requested_partitions: dict[str, int] = {}  # by topic; 0 for its deletion
+        self._partitions_after_step: dict[str, int] = {}  # by topic; 0 after its deletion
+        self._deleted_topics: set[UUID] = set()
         self._throttled_moves = 0
         self._is_finishing = False
         self._lockouts: set[tuple[str | None, ...]] = set()
@@ -125,7 +126,7 @@ class Operator:
             case models.CreateTopic() | models.DeleteTopic() | models.AddPartitions():
                 # Steps that make the same change take turns, or one could mistake the other's effect for its own.
                 async with self._turns.setdefault((type(operation), operation.topic), asyncio.Lock()):
-                    await self._change_topic(router, operation, partition_count(operation.topic))
+                    await self._change_topic(router, operation, partition_count)
             case models.DeleteRecords():
                 await self._delete_records(router, TopicPartition.parse(operation.partition), operation.before)
             case models.ResetOffsets():
@@ -173,56 +174,50 @@ class Operator:
             case _:
                 await self._change_permission(router, operation)
 
-    async def _change_topic(self, router: Router, operation: _TopicChange, observed_partitions: int) -> None:
-        topic = operation.topic
-        # The observation may not show an earlier step's change yet.
-        before = observed_partitions, self._requested_partitions.get(topic, observed_partitions)
+    async def _change_topic(
+        self, router: Router, operation: _TopicChange, partition_count: Callable[[str], int]
+    ) -> None:
+        topic, topic_id = operation.topic, None
+        async with self._turns.setdefault(("lookup", topic), asyncio.Lock()):  # no later step may overtake this lookup
+            if isinstance(operation, models.DeleteTopic):
+                topic_id = await router.topic_id(topic, self._deleted_topics)
+        observed_partitions = partition_count(topic)
+        # These differ if the observation lags behind the last step, or another client has changed the topic since.
+        counts = observed_partitions, self._partitions_after_step.get(topic, observed_partitions)
         match operation:
             case models.CreateTopic():
-                wanted, is_needed = operation.spec().partitions, max(before) == 0
+                await self._create_topic(router, operation, [count == 0 for count in counts])
+                self._partitions_after_step[topic] = operation.spec().partitions
             case models.DeleteTopic():
-                wanted, is_needed = 0, min(before) > 0
+                await self._delete_topic(router, topic, topic_id, observed_partitions > 0)
+                self._partitions_after_step[topic] = 0
             case models.AddPartitions():
-                wanted, is_needed = operation.total, max(before) < operation.total
-        self._requested_partitions[topic] = wanted
-        try:
-            await self._request_topic_change(router, operation, is_needed)
-        except Rejected:
-            self._requested_partitions[topic] = before[-1]
-            raise
+                entry = {"name": topic, "count": operation.total, "assignments": None}
+                await _create(router, ApiKey.CREATE_PARTITIONS, entry, [count < operation.total for count in counts])
+                self._partitions_after_step[topic] = operation.total
 
-    async def _request_topic_change(self, router: Router, operation: _TopicChange, is_needed: bool) -> None:
-        match operation:
-            case models.CreateTopic():
-                await self._create_topic(router, operation, is_needed)
-            case models.DeleteTopic():
-                request: Fields = {"topic_names": [operation.topic], **_TIMEOUT}
-                await router.request(ApiKey.DELETE_TOPICS, request, version=4, is_needed=is_needed)
-            case models.AddPartitions():
-                entry = {"name": operation.topic, "count": operation.total, "assignments": None}
-                request = {"topics": [entry], "validate_only": False, **_TIMEOUT}
-                await router.request(ApiKey.CREATE_PARTITIONS, request, is_needed=is_needed)
-
-    async def _create_topic(self, router: Router, operation: models.CreateTopic, is_needed: bool) -> None:
-        spec = operation.spec()
-        entry = spec.request_fields(self._target.node_ids)
-        is_confirmed = False
-        sent_configs: TopicConfigs = {}
+    async def _create_topic(self, router: Router, operation: models.CreateTopic, seems_needed: list[bool]) -> None:
+        entry = operation.spec().request_fields(self._target.node_ids)
 
         async def create(configs: TopicConfigs) -> None:
-            nonlocal is_confirmed, sent_configs
-            sent_configs = configs
             entry["configs"] = [{"name": name, "value": value} for name, value in configs.items()]
-            response = await router.request(ApiKey.CREATE_TOPICS, {"topics": [entry], **_TIMEOUT}, is_needed=is_needed)
-            is_confirmed = response.topics[0].num_partitions > 0  # an error that counts as success has no count
+            await _create(router, ApiKey.CREATE_TOPICS, entry, seems_needed)
 
         await send_topic_configs(create, operation.config)
-        partitions = await router.partitions(operation.topic)  # also lets the next step find it
-        if is_confirmed:
+        await router.partitions(operation.topic)  # lets the next step find it
+
+    async def _delete_topic(self, router: Router, topic: str, topic_id: UUID | None, is_needed: bool) -> None:
+        delete = partial(router.request, ApiKey.DELETE_TOPICS, is_needed=is_needed)
+        if topic_id is None:
+            await delete({"topic_names": [topic], **_TIMEOUT}, version=4)
             return
-        is_placed_as_stated = has_placement(partitions, spec, self._target.node_ids)
-        if not (is_placed_as_stated and await has_configs(router, operation.topic, sent_configs)):
-            raise Rejected(ErrorCode.TOPIC_ALREADY_EXISTS, "another client has just created it with other settings")
+        try:
+            await delete({"topics": [{"name": None, "topic_id": topic_id}], **_TIMEOUT}, version=6)
+        except Rejected as rejected:
+            if rejected.code is ErrorCode.UNKNOWN_TOPIC_ID:  # the step states a name
+                raise Rejected(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) from None
+            raise
+        self._deleted_topics.add(topic_id)
 
     async def _change_permission(self, router: Router, operation: models.Revoke | models.Grant) -> None:
         configs = {**ACL_CONFIGS, **self._target.spec.properties}
@@ -351,6 +346,14 @@ class Operator:
             rates = _config_request(_BROKER, "", dict.fromkeys(_THROTTLE_RATES))
             await router.request(ApiKey.INCREMENTAL_ALTER_CONFIGS, rates)
         return True
+
+
+async def _create(router: Router, api: ApiKey, entry: Fields, seems_needed: list[bool]) -> None:
+    """Create a topic or partitions. If the views in `seems_needed` disagree, the controller validates that first."""
+    request = {"topics": [entry], "validate_only": False, **_TIMEOUT}
+    if any(seems_needed) and not all(seems_needed):
+        await router.request(api, {**request, "validate_only": True})
+    await router.request(api, request, is_needed=any(seems_needed))
 
 
 async def _retry(attempt: Callable[[], Awaitable[bool]], delay_s: float = _REASSIGNMENT_POLL_S) -> None:

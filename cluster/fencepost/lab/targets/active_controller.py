@@ -33,7 +33,7 @@ async def call_active_controller(
 ) -> Any:
     """Try the controller stubs that `candidates` returns, in rounds, and return the first successful response.
 
-    With `attempts`, the request is about topics, and the response omits errors that an earlier attempt has caused.
+    Failures are recorded in `attempts`.
     Raises ClusterStateError after the timeout, and LabError if the active controller rejects the whole request.
     """
     loop = asyncio.get_running_loop()
@@ -47,7 +47,7 @@ async def call_active_controller(
             else:
                 error = ErrorCode(response.status.error_code)
             if error is ErrorCode.NONE:
-                return response if attempts is None else _without_own_effects(response, attempts)
+                return response
             if attempts is not None:
                 attempts.on_failure(error)
             if error not in _RETRIABLE:
@@ -56,10 +56,3 @@ async def call_active_controller(
         await asyncio.sleep(_BACKOFF_S)
     cause = f"No controller was active within {timeout_s:g} s."
     raise ClusterStateError(cause, "Heal the faults that break the controller quorum: `fencepost faults`.")
-
-
-def _without_own_effects(response: Any, attempts: Attempts) -> Any:
-    for topic in response.topics:
-        if topic.error_code == attempts.own_effect:
-            topic.error_code = ErrorCode.NONE
-    return response

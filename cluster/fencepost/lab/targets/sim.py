@@ -419,7 +419,8 @@ class SimTarget:
         """Create topics. Raises LabError if the controller rejects them."""
         request = create_topics_request(topics, self.node_ids)
         attempts = Attempts(ApiKey.CREATE_TOPICS, is_needed=True)  # the cluster is new
-        _raise_topic_errors((await self._call_controller("CreateTopics", request, attempts)).topics)
+        results = (await self._call_controller("CreateTopics", request, attempts)).topics
+        _raise_topic_errors([result for result in results if result.error_code not in attempts.own_effects])
 
     async def describe_nodes(self) -> Mapping[str, inspect_pb2.DescribeReply]:
         """Return the state of each node that responds, by name."""

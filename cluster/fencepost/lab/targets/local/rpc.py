@@ -15,10 +15,11 @@ from fencepost.base.addresses import (
     host_and_port,
 )
 from fencepost.base.errors import ErrorCode
-from fencepost.base.ids import NodeId
+from fencepost.base.ids import NodeId, TopicId
 from fencepost.base.limits import RPC_MESSAGE_SIZE_BYTES_MAX
 from fencepost.base.security.scram import ScramMechanism
 from fencepost.lab.client.attempts import Attempts
+from fencepost.lab.client.existing_topic import is_as_requested
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.spec import TopicSpec
 from fencepost.lab.targets.active_controller import ClusterStateError, call_active_controller
@@ -26,7 +27,7 @@ from fencepost.lab.targets.node_layout import NodeAddress
 from fencepost.lab.targets.topic_calls import create_topics_request
 from fencepost.lab.targets.user_calls import set_users_requests
 from fencepost.protocol.wire import ApiKey
-from fencepost.rpc import controller_pb2, controller_pb2_grpc, inspect_pb2, lab_pb2, watch_pb2
+from fencepost.rpc import controller_pb2, controller_pb2_grpc, inspect_pb2, lab_pb2, metadata_pb2, watch_pb2
 from fencepost.rpc.inspect_pb2_grpc import InspectStub
 from fencepost.rpc.lab_pb2_grpc import LabStub
 from fencepost.rpc.watch_pb2_grpc import WatchStub
@@ -35,6 +36,7 @@ from fencepost.runtime.live.faults.lab_service import node_rules_to_message, rul
 from fencepost.runtime.live.peers.connecting import connecting_options
 from fencepost.runtime.live.peers.identity import open_link
 from fencepost.runtime.node_rules import NodeRule
+from fencepost.server.metadata import MetadataImage, apply_batch, read_snapshot
 from fencepost.server.node.peers.link import PeerLink
 
 _OPTIONS = (
@@ -179,16 +181,49 @@ class NodeCalls:
         request = create_topics_request(topics, self._node_ids)
         existing = await self.existing_topics(names, [topic.name for topic in topics], timeout_s)
         attempts = Attempts(ApiKey.CREATE_TOPICS, is_needed=not existing)
-        _raise_topic_errors((await self._call_controller(names, "CreateTopics", request, timeout_s, attempts)).topics)
+        results = (await self._call_controller(names, "CreateTopics", request, timeout_s, attempts)).topics
+        if retried := {result.name for result in results if result.error_code in attempts.own_effects}:
+            image = await self._read_metadata(names, timeout_s)
+            created = {topic.name for topic in topics if topic.name in retried and self._has_topic(image, topic)}
+            results = [result for result in results if result.name not in created]
+        for result in results:
+            if result.error_code != ErrorCode.NONE:
+                raise _topic_error(result.name, ErrorCode(result.error_code), result.error_message)
+
+    def _has_topic(self, image: MetadataImage, topic: TopicSpec) -> bool:
+        if topic.name not in image.topics:
+            return False
+        replicas = [partition.replicas for partition in image.topics[topic.name].partitions]
+        return is_as_requested(topic.request_fields(self._node_ids), replicas, image.topic_configs(topic.name))
 
     async def delete_topics(self, names: Sequence[str], topics: Sequence[str], timeout_s: float) -> None:
-        """Delete topics through the active controller. Raises LabError if there is none or it rejects the request."""
-        request = controller_pb2.DeleteTopicsRequest(
-            topics=[controller_pb2.DeleteTopic(name=topic) for topic in topics]
-        )
-        existing = await self.existing_topics(names, topics, timeout_s)
-        attempts = Attempts(ApiKey.DELETE_TOPICS, is_needed=existing.issuperset(topics))
-        _raise_topic_errors((await self._call_controller(names, "DeleteTopics", request, timeout_s, attempts)).topics)
+        """Delete topics through the active controller. Raises LabError if there is none, or a topic does not exist."""
+        existing = (await self._read_metadata(names, timeout_s)).topics
+        for topic in topics:
+            if topic not in existing or not await self._delete_by_id(names, existing[topic].topic_id, timeout_s):
+                raise _topic_error(topic, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"There is no topic '{topic}'.")
+
+    async def _delete_by_id(self, names: Sequence[str], topic_id: TopicId, timeout_s: float) -> bool:
+        """Return False if another client has deleted the topic first."""
+        request = controller_pb2.DeleteTopicsRequest(topics=[controller_pb2.DeleteTopic(topic_id=topic_id.bytes)])
+        attempts = Attempts(ApiKey.DELETE_TOPICS, is_needed=True)
+        (result,) = (await self._call_controller(names, "DeleteTopics", request, timeout_s, attempts)).topics
+        return result.error_code in (ErrorCode.NONE, *attempts.own_effects)
+
+    async def _read_metadata(self, names: Sequence[str], timeout_s: float) -> MetadataImage:
+        """Return the active controller's committed metadata. `describe` has neither topic IDs nor configs."""
+        image = MetadataImage.empty("")
+        while True:
+            request = controller_pb2.FollowMetadataRequest(next_offset=image.offset + 1)
+            update = await self._call_controller(names, "FollowMetadata", request, timeout_s)
+            if update.snapshot:
+                image = read_snapshot(update.snapshot, update.snapshot_offset, update.snapshot_epoch)
+            for entry in update.entries:
+                records = metadata_pb2.MetadataBatch.FromString(entry.batch).records
+                image, _ = apply_batch(image, records, entry.offset, entry.epoch)
+                await asyncio.sleep(0)  # the log can be long
+            if image.offset >= update.high_watermark:
+                return image
 
     async def set_users(
         self,
@@ -234,12 +269,21 @@ class _ControllerCalls:
     def __getattr__(self, method: str) -> Any:
         return lambda request, timeout: self._link.call(controller_pb2_grpc.ControllerStub, method, request, timeout)
 
+    async def FollowMetadata(self, request: Any, timeout: float) -> Any:  # noqa: N802, ASYNC109
+        """Return the stream's first update."""
+        async with self._link.lease() as lease:
+            call = lease.stub(controller_pb2_grpc.ControllerStub).FollowMetadata(request, timeout=timeout)
+            try:
+                return await call.read()
+            finally:
+                call.cancel()
+
 
 class TooFewBrokers(ClusterStateError):
     """A topic needs more replicas than there are usable brokers."""
 
 
-def _raise_topic_errors(results: Sequence[controller_pb2.TopicResult]) -> None:
+def _topic_error(topic: str, error: ErrorCode, message: str) -> LabError:
     remedies = {
         ErrorCode.TOPIC_ALREADY_EXISTS: "Look at it with `fencepost topic describe`.",
         ErrorCode.UNKNOWN_TOPIC_OR_PARTITION: "`fencepost topic ls` lists the topics.",
@@ -249,9 +293,5 @@ def _raise_topic_errors(results: Sequence[controller_pb2.TopicResult]) -> None:
         ErrorCode.INVALID_REPLICA_ASSIGNMENT: ClusterStateError,
         ErrorCode.TOPIC_ALREADY_EXISTS: ClusterStateError,
     }
-    for result in results:
-        if result.error_code != ErrorCode.NONE:
-            error = ErrorCode(result.error_code)
-            why = result.error_message or error.name
-            kind = kinds.get(error, LabError)
-            raise kind(f"{result.name}: {why} ({error.name}).", remedies.get(error, "Change the request."), USAGE)
+    cause = f"{topic}: {message or error.name} ({error.name})."
+    return kinds.get(error, LabError)(cause, remedies.get(error, "Change the request."), USAGE)
