@@ -14,7 +14,7 @@ from fencepost.tools.admin.group_text import GroupListing
 from fencepost.tools.admin.groups import GroupCalls, LogBound
 from fencepost.tools.admin.reassignments import ReassignmentCalls
 from fencepost.tools.admin.scram_users import alter_passwords
-from fencepost.tools.admin.topics import create_topic, delete_topics
+from fencepost.tools.admin.topics import add_partitions, create_topic, delete_topics
 from fencepost.tools.client.protocol_client import ProtocolClient
 from scripted_broker import DISCONNECT, SILENCE, ScriptedBroker
 
@@ -206,6 +206,10 @@ def test_server_that_keeps_closing_connections_is_reported_after_the_timeout(bro
     assert f"No response from a broker at {broker.address}" in capsys.readouterr().err
 
 
+def with_partitions(count):
+    return for_partitions(*({"partition_index": index, "replica_nodes": [1]} for index in range(count)))
+
+
 @pytest.mark.parametrize(
     ("lookup", "lost", "is_created"),
     [
@@ -217,10 +221,31 @@ def test_server_that_keeps_closing_connections_is_reported_after_the_timeout(bro
     ids=["own-effect", "another-client", "existed", "unknown"],
 )
 def test_existing_topic_counts_as_created_only_by_a_lost_attempt(broker, client, lookup, lost, is_created):
-    broker.script[ApiKey.METADATA] = [broker.metadata() | {"topics": [{"name": "t", "error_code": lookup}]}]
+    broker.script[ApiKey.METADATA] = [{"topics": [{"name": "t", "error_code": lookup}]}, with_partitions(1)]
     exists = {"topics": [{"name": "t", "error_code": ErrorCode.TOPIC_ALREADY_EXISTS}]}
     broker.script[ApiKey.CREATE_TOPICS] = [*lost, exists]
     assert create_topic(client, "t", 1, 1, None, configs={}, if_not_exists=True) == is_created
+
+
+@pytest.mark.parametrize(("partitions", "is_created"), [(None, True), (2, True), (3, False)])
+def test_retried_creation_succeeds_only_if_the_topic_is_as_stated(broker, client, partitions, is_created):
+    unknown = {"topics": [{"name": "t", "error_code": ErrorCode.UNKNOWN_TOPIC_OR_PARTITION}]}
+    exists = {"topics": [{"name": "t", "error_code": ErrorCode.TOPIC_ALREADY_EXISTS}]}
+    broker.script[ApiKey.METADATA] = [unknown, unknown, with_partitions(2)]  # the broker lags once
+    broker.script[ApiKey.CREATE_TOPICS] = [DISCONNECT, exists]
+    assert create_topic(client, "t", partitions, None, None, configs={}, if_not_exists=True) == is_created
+
+
+@pytest.mark.parametrize(
+    ("found", "assignment", "is_added"),
+    [(2, None, True), (3, None, False), (2, [[1], [1]], True), (2, [[1], [2]], False)],
+)
+def test_retried_addition_succeeds_only_if_the_partitions_are_as_stated(broker, client, found, assignment, is_added):
+    invalid = {"results": [{"name": "t", "error_code": ErrorCode.INVALID_PARTITIONS}]}
+    broker.script[ApiKey.METADATA] = [with_partitions(count) for count in (1, 1, found)]  # the broker lags once
+    broker.script[ApiKey.CREATE_PARTITIONS] = [DISCONNECT, invalid]
+    with nullcontext() if is_added else pytest.raises(LabError, match="INVALID_PARTITIONS"):
+        add_partitions(client, ["t"], 2, assignment)
 
 
 @pytest.mark.parametrize("listed", ["g", "other"])

@@ -69,13 +69,18 @@ class BootstrapRouter(Router):
         attempts = Attempts(api, is_needed=is_needed)
         responses: list[Message] | None = None
 
+        async def send(address: str, request: Fields) -> Message:
+            response = await self._send(address, api, request, max_version=max_version)
+            if await self._meets_own_effect(api, request, response, attempts):
+                response = without_own_effects(response, attempts)
+            return response
+
         async def attempt() -> list[Message]:
             nonlocal responses
             responses = None
             routed = (await requests()).items()
             try:
-                received = [await self._send(address, api, each, max_version=max_version) for address, each in routed]
-                responses = [without_own_effects(each, attempts) for each in received]
+                responses = [await send(address, request) for address, request in routed]
                 self._check_for_failover(api, responses)
             except Rejected as rejected:
                 attempts.on_failure(rejected.code)
