@@ -101,3 +101,22 @@ def test_creation_does_not_overtake_a_deletion_that_waits_for_the_topic_id():
         await asyncio.gather(succeed(lab, "delete-topic", "bills"), succeed(lab, "create-topic", {"topic": "bills"}))
 
     assert len(deleted_ids(story, "fencepost.safeguards.enable: false")) == 1
+
+
+def test_deletion_removes_a_topic_that_was_recreated_while_the_brokers_lag():
+    async def story(lab):
+        await lab.do("hold", "controllers -> brokers", apis=["FollowMetadata"], for_="2s")
+        await send_as_another_client(lab, ApiKey.DELETE_TOPICS, 4, topic_names=["orders"])
+        await send_as_another_client(lab, ApiKey.CREATE_TOPICS, topics=[ORDERS])
+        await succeed(lab, "delete-topic", "orders")
+
+    assert len(deleted_ids(story, "fencepost.safeguards.enable: false")) == 2
+
+
+def test_deletion_removes_a_topic_that_no_broker_lists_yet():
+    async def story(lab):
+        await lab.do("hold", "controllers -> brokers", apis=["FollowMetadata"], for_="18s")
+        await send_as_another_client(lab, ApiKey.CREATE_TOPICS, topics=[ORDERS | {"name": "bills"}])
+        await succeed(lab, "delete-topic", "bills")
+
+    assert len(deleted_ids(story, "fencepost.safeguards.enable: false")) == 1

@@ -140,20 +140,20 @@ class Router(ABC):
             await asyncio.sleep(_BACKOFF_S)
 
     async def topic_id(self, topic: str, deleted: Collection[UUID]) -> UUID | None:
-        """Return a topic's ID, or None before Kafka 2.8. A lagging broker may list a `deleted` one. Raises Rejected."""
+        """Return the ID that a broker lists for a topic. It may be that of an earlier topic with the same name.
 
-        async def attempt() -> UUID | None:
-            (found,) = (await self.metadata(topic)).topics
-            topic_id: UUID | None = getattr(found, "topic_id", None)
-            if not found.error_code and topic_id not in deleted:
-                return topic_id
-            # Only the controller knows whether the topic exists. This validation fails if it does not.
-            entry = {"name": topic, "count": 1, "assignments": None}
-            request = {"topics": [entry], "validate_only": True, "timeout": timedelta(seconds=self._response_s)}
-            await self.request(ApiKey.CREATE_PARTITIONS, request, tolerated=(ErrorCode.INVALID_PARTITIONS,))
-            raise _stale_metadata(topic)
-
-        return await self._retry(attempt)
+        Returns None before Kafka 2.8, and if the broker lists no ID or a `deleted` one although the topic exists.
+        Raises Rejected.
+        """
+        (found,) = (await self.metadata(topic)).topics
+        topic_id: UUID | None = getattr(found, "topic_id", None)
+        if not found.error_code and topic_id not in deleted:
+            return topic_id
+        # Only the controller knows whether the topic exists. This validation fails if it does not.
+        entry = {"name": topic, "count": 1, "assignments": None}
+        request = {"topics": [entry], "validate_only": True, "timeout": timedelta(seconds=self._response_s)}
+        await self.request(ApiKey.CREATE_PARTITIONS, request, tolerated=(ErrorCode.INVALID_PARTITIONS,))
+        return None
 
     async def find_coordinator(self, key_type: int, key: str) -> Message:
         """Return the FindCoordinator response for a group or a transactional ID. Raises Rejected."""

@@ -10,7 +10,7 @@ from functools import partial
 from uuid import UUID
 
 from fencepost.base.errors import ErrorCode
-from fencepost.base.ids import TopicPartition
+from fencepost.base.ids import TopicPartition, id_text
 from fencepost.base.log_dirs import absolute
 from fencepost.base.own_clients import OPERATOR
 from fencepost.base.security.scram import ScramMechanism
@@ -45,12 +45,23 @@ _TopicChange = models.CreateTopic | models.DeleteTopic | models.AddPartitions
 
 
 class Operator:
-    """The administrator of one cluster. `security` replaces the login that the cluster's description implies."""
+    """The administrator of one cluster.
 
-    def __init__(self, target: Target, faults: FaultInjector, security: ClientSecurity | None = None) -> None:
+    `security` replaces the login that the cluster's description implies. `committed_topic_id` returns the ID that
+    the active controller has for a name, or an empty string if that is not known for certain.
+    """
+
+    def __init__(
+        self,
+        target: Target,
+        faults: FaultInjector,
+        security: ClientSecurity | None = None,
+        committed_topic_id: Callable[[str], str] = lambda _topic: "",
+    ) -> None:
         self._target = target
         self._faults = faults
         self._security = security
+        self._committed_topic_id = committed_topic_id
         self._turns: dict[object, asyncio.Lock] = {}
         self._producers: dict[str, StepProducer] = {}
         self._throttles: list[asyncio.Task[None]] = []
@@ -190,6 +201,8 @@ class Operator:
                 self._partitions_after_step[topic] = operation.spec().partitions
             case models.DeleteTopic():
                 await self._delete_topic(router, topic, topic_id, observed_partitions > 0)
+                if topic_id is not None:
+                    self._deleted_topics.add(topic_id)
                 self._partitions_after_step[topic] = 0
             case models.AddPartitions():
                 entry = {"name": topic, "count": operation.total, "assignments": None}
@@ -207,17 +220,17 @@ class Operator:
         await router.partitions(operation.topic)  # lets the next step find it
 
     async def _delete_topic(self, router: Router, topic: str, topic_id: UUID | None, is_needed: bool) -> None:
+        """Delete by ID if the broker and the controller agree on it, so that a retry spares a recreated topic.
+
+        Otherwise, delete by name. The error for a stale ID would pass for the effect of an earlier attempt.
+        """
         delete = partial(router.request, ApiKey.DELETE_TOPICS, is_needed=is_needed)
-        if topic_id is None:
-            await delete({"topic_names": [topic], **_TIMEOUT}, version=4)
-            return
-        try:
-            await delete({"topics": [{"name": None, "topic_id": topic_id}], **_TIMEOUT}, version=6)
-        except Rejected as rejected:
-            if rejected.code is ErrorCode.UNKNOWN_TOPIC_ID:  # the step states a name
-                raise Rejected(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) from None
-            raise
-        self._deleted_topics.add(topic_id)
+        if topic_id is not None and id_text(topic_id) == self._committed_topic_id(topic):
+            request = {"topics": [{"name": None, "topic_id": topic_id}], **_TIMEOUT}
+            response = await delete(request, version=6, tolerated=(ErrorCode.UNKNOWN_TOPIC_ID,))
+            if not response.responses[0].error_code:
+                return
+        await delete({"topic_names": [topic], **_TIMEOUT}, version=4)
 
     async def _change_permission(self, router: Router, operation: models.Revoke | models.Grant) -> None:
         configs = {**ACL_CONFIGS, **self._target.spec.properties}

@@ -134,7 +134,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         self._expect = expect
         self._reconfigure = reconfigure
         self._temporary_changes: dict[str, Callable[[], None]] = {}  # how to undo each, by the ID of its firing
-        self._operator = Operator(target, faults)
+        self._operator = Operator(target, faults, committed_topic_id=self._topic_id)
         self.interrupted_operations = 0
         """How many operator steps were still waiting for their response when they were cancelled."""
         self._rejections: dict[str, Rejected] = {}
@@ -417,6 +417,14 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
     def _partition_count(self, topic: str) -> int:
         self._observer.catch_up()
         return self._observer.view.partition_count(topic)
+
+    def _topic_id(self, topic: str) -> str:
+        # The trace of real nodes arrives late, and in combined mode it has only the brokers' metadata.
+        if self._target.kind != "sim" or self._target.spec.combined:
+            return ""
+        self._observer.catch_up()
+        metadata = self._observer.view.metadata(TopicPartition(topic, 0))
+        return "" if metadata is None else metadata.topic_id
 
     async def _operate(self, step: str, fault_id: str, operation: Operation) -> None:
         if isinstance(operation, Produce):
