@@ -5,19 +5,20 @@ from contextlib import nullcontext
 from dataclasses import replace
 from random import Random
 from types import SimpleNamespace
-from unittest.mock import AsyncMock
+from unittest.mock import AsyncMock, Mock
 
 import grpc.aio
 import pytest
 
 from fencepost.base.config.configs import Configs
+from fencepost.base.errors import ErrorCode
 from fencepost.lab.errors import LabError
 from fencepost.lab.spec import TopicSpec
 from fencepost.lab.targets.local import rpc
 from fencepost.lab.targets.node_layout import NodeAddress
 from fencepost.lab.targets.topic_calls import create_topics_request
 from fencepost.rpc import metadata_pb2
-from fencepost.rpc.controller_pb2 import MetadataEntry, MetadataUpdate
+from fencepost.rpc.controller_pb2 import DeleteTopicsReply, MetadataEntry, MetadataUpdate
 from fencepost.server.controller.topics import create_topics, delete_topics
 from fencepost.server.metadata import MetadataImage, apply_batch, write_snapshot
 
@@ -137,3 +138,19 @@ def test_retried_deletion_spares_a_recreated_topic():
     controller = SlowController([ORDERS], after=[TopicSpec("orders", 3)])
     asyncio.run(controller.calls.delete_topics([], ["orders"], 60))
     assert len(controller.image.topics["orders"].partitions) == 3
+
+
+def test_rejected_deletion_reports_the_error_of_the_controller():
+    controller = SlowController([ORDERS])
+    controller.delete = lambda _request: DeleteTopicsReply(topics=[{"error_code": ErrorCode.INVALID_REQUEST}])
+    with pytest.raises(LabError, match="orders: INVALID_REQUEST"):
+        asyncio.run(controller.calls.delete_topics([], ["orders"], 60))
+
+
+def test_metadata_stream_that_ends_without_an_update_is_retried():
+    lease, calls = Mock(), rpc.NodeCalls({}, NODE_IDS)
+    lease.stub().FollowMetadata().read = AsyncMock(side_effect=[grpc.aio.EOF, MetadataUpdate()])
+    link = SimpleNamespace(lease=lambda: nullcontext(lease))
+    calls._controller_candidates = AsyncMock(return_value=[rpc._ControllerCalls(link)])
+    with pytest.raises(LabError, match="There is no topic"):
+        asyncio.run(calls.delete_topics([], ["orders"], 60))

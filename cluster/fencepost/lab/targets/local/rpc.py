@@ -15,7 +15,7 @@ from fencepost.base.addresses import (
     host_and_port,
 )
 from fencepost.base.errors import ErrorCode
-from fencepost.base.ids import NodeId, TopicId
+from fencepost.base.ids import NodeId
 from fencepost.base.limits import RPC_MESSAGE_SIZE_BYTES_MAX
 from fencepost.base.security.scram import ScramMechanism
 from fencepost.lab.client.attempts import Attempts
@@ -36,7 +36,7 @@ from fencepost.runtime.live.faults.lab_service import node_rules_to_message, rul
 from fencepost.runtime.live.peers.connecting import connecting_options
 from fencepost.runtime.live.peers.identity import open_link
 from fencepost.runtime.node_rules import NodeRule
-from fencepost.server.metadata import MetadataImage, apply_batch, read_snapshot
+from fencepost.server.metadata import MetadataImage, TopicState, apply_batch, read_snapshot
 from fencepost.server.node.peers.link import PeerLink
 
 _OPTIONS = (
@@ -200,14 +200,16 @@ class NodeCalls:
         """Delete topics through the active controller. Raises LabError if there is none, or a topic does not exist."""
         existing = (await self._read_metadata(names, timeout_s)).topics
         for topic in topics:
-            if topic not in existing or not await self._delete_by_id(names, existing[topic].topic_id, timeout_s):
+            if topic not in existing or not await self._delete_by_id(names, existing[topic], timeout_s):
                 raise _topic_error(topic, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"There is no topic '{topic}'.")
 
-    async def _delete_by_id(self, names: Sequence[str], topic_id: TopicId, timeout_s: float) -> bool:
-        """Return False if another client has deleted the topic first."""
-        request = controller_pb2.DeleteTopicsRequest(topics=[controller_pb2.DeleteTopic(topic_id=topic_id.bytes)])
+    async def _delete_by_id(self, names: Sequence[str], topic: TopicState, timeout_s: float) -> bool:
+        """Return False if another client has deleted the topic first. Raises LabError for any other error."""
+        request = controller_pb2.DeleteTopicsRequest(topics=[controller_pb2.DeleteTopic(topic_id=topic.topic_id.bytes)])
         attempts = Attempts(ApiKey.DELETE_TOPICS, is_needed=True)
         (result,) = (await self._call_controller(names, "DeleteTopics", request, timeout_s, attempts)).topics
+        if result.error_code not in (ErrorCode.NONE, ErrorCode.UNKNOWN_TOPIC_ID):
+            raise _topic_error(topic.name, ErrorCode(result.error_code), result.error_message)
         return result.error_code in (ErrorCode.NONE, *attempts.own_effects)
 
     async def _read_metadata(self, names: Sequence[str], timeout_s: float) -> MetadataImage:
@@ -270,13 +272,16 @@ class _ControllerCalls:
         return lambda request, timeout: self._link.call(controller_pb2_grpc.ControllerStub, method, request, timeout)
 
     async def FollowMetadata(self, request: Any, timeout: float) -> Any:  # noqa: N802, ASYNC109
-        """Return the stream's first update."""
+        """Return the stream's first update, or a retriable error if it ends without one."""
         async with self._link.lease() as lease:
             call = lease.stub(controller_pb2_grpc.ControllerStub).FollowMetadata(request, timeout=timeout)
             try:
-                return await call.read()
+                update = await call.read()
             finally:
                 call.cancel()
+        if update is grpc.aio.EOF:
+            return controller_pb2.MetadataUpdate(status=controller_pb2.Status(error_code=ErrorCode.NETWORK_EXCEPTION))
+        return update
 
 
 class TooFewBrokers(ClusterStateError):
