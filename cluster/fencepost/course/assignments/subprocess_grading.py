@@ -44,7 +44,7 @@ def grade_in_subprocess(
     with (
         TemporaryDirectory(ignore_cleanup_errors=True) as folder,
         subprocess.Popen(
-            python_command(__name__),
+            python_command("fencepost.course.assignments.grading_main"),
             env=python_environment(),
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
@@ -110,7 +110,8 @@ def _lines(descriptor: int, timeout_s: int) -> Iterator[bytes]:
         yield from lines
 
 
-def _main() -> None:
+def serve() -> None:
+    """In the child process, grade the answer on standard input."""
     request = json.loads(sys.stdin.buffer.readline())
     if sys.platform == "linux":
         ctypes.CDLL(None).prctl(_PR_SET_CHILD_SUBREAPER, *map(ctypes.c_ulong, (1, 0, 0, 0)))
@@ -134,7 +135,3 @@ def _grade(name: str, source: str, random_runs: int) -> None:
             results.write(msgspec.json.encode(msgspec.structs.replace(outcome, replay=None)) + b"\n")
             results.flush()
     signal.pause()  # without adoption, the answer's processes can be found only while this one exists
-
-
-if __name__ == "__main__":
-    _main()
