@@ -43,7 +43,7 @@ class Aliases:
         return type(value) in (BuiltinFunctionType, FunctionType, type) and value in self._stand_ins
 
     def _places(self) -> Iterator[_Place]:
-        for name, module in list(sys.modules.items()):
+        for name, module in sys.modules.copy().items():
             if type(module) is not ModuleType or name.partition(".")[0] in _REAL_TIME:
                 continue
             version = (id(module), len(vars(module)))

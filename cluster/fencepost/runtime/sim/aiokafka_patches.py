@@ -32,7 +32,7 @@ def aiokafka_patches() -> Iterator[Patch]:
     yield StickyPartitionAssignor, "generation", StickyPartitionAssignor.DEFAULT_GENERATION_ID
     if not hasattr(hashlib, "pbkdf2_hmac"):  # in the browser; aiokafka needs it for SCRAM
         yield hashlib, "pbkdf2_hmac", portable_pbkdf2
-    for name, module in list(sys.modules.items()):
+    for name, module in sys.modules.copy().items():
         if name.startswith("aiokafka."):
             yield module, "set", SortedSet
             yield module, "frozenset", SortedFrozenSet

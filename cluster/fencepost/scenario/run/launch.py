@@ -23,6 +23,7 @@ from fencepost.lab import Target
 from fencepost.lab.targets.docker.engine import IMAGE, open_engine_with
 from fencepost.lab.targets.sim import SimTarget, latency_of
 from fencepost.lab.targets.trace_recording import TraceRecording
+from fencepost.runtime.collector import collection_postponed
 from fencepost.runtime.sim import Simulation, SimulationResult, run_simulation
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document
@@ -209,15 +210,16 @@ def _simulate(
     main: Callable[[Simulation], Awaitable[_Value]], plan: Plan, seed: int, *, is_hashing: bool
 ) -> SimulationResult[_Value]:
     faults_s_max = (plan.scenario.duration + plan.scenario.step_jitter) / US_PER_SECOND
-    return run_simulation(
-        main,
-        seed,
-        virtual_time_limit_s=faults_s_max + AFTER_FAULTS_S_MAX + _restarts_s_max(plan),
-        latency=latency_of(plan.cluster),
-        writeback_ms=plan.cluster.storage_writeback_ms,
-        iteration_s=plan.scenario.cluster.iteration_time / US_PER_SECOND,
-        is_hashing=is_hashing,
-    )
+    with collection_postponed():
+        return run_simulation(
+            main,
+            seed,
+            virtual_time_limit_s=faults_s_max + AFTER_FAULTS_S_MAX + _restarts_s_max(plan),
+            latency=latency_of(plan.cluster),
+            writeback_ms=plan.cluster.storage_writeback_ms,
+            iteration_s=plan.scenario.cluster.iteration_time / US_PER_SECOND,
+            is_hashing=is_hashing,
+        )
 
 
 def run_on_processes(plan: Plan, seed: int, replay: str, on_event: Listener | None = None) -> Run:
