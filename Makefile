@@ -9,7 +9,7 @@ LOCK := tests/requirements.lock
 # Python images often disable the bytecode cache, which makes every process recompile its imports.
 export PYTHONDONTWRITEBYTECODE :=
 
-.PHONY: demo collect test axe-core thorough thorough-simulated thorough-real-time thorough-exclusive extended lowest newest release-interface check parity upstream library-bugs bench explore oracle pinned soak lessons lessons-on-kafka format generate coverage lock docs pictures clean
+.PHONY: demo test axe-core thorough thorough-simulated thorough-real-time thorough-exclusive extended lowest newest release-interface check parity upstream library-bugs bench explore oracle pinned soak lessons lessons-on-kafka format generate coverage lock docs pictures clean
 
 demo: $(READY) ## Kill a controller and a leader on real processes, then a leader in the simulator with acks=all and acks=1
 	@$(BIN)/fencepost run two-elections --on local --no-report
@@ -19,12 +19,10 @@ demo: $(READY) ## Kill a controller and a leader on real processes, then a leade
 		'  fencepost up      # start a cluster to break' \
 		'  fencepost learn   # take the course'
 
-collect: $(READY) ## Compile the tests once; otherwise each worker of the first `make test` does
-	$(BIN)/python -m pytest --collect-only -q
-
-test: $(READY) ## The quick tests: first in-process tests on all cores, then those that start clusters
-	$(BIN)/python -m pytest -m "not live and not thorough" -n auto --dist worksteal --list-live-files=build/live-files.txt
-	$(BIN)/python -m pytest -m "live and not thorough" -n 2 --dist loadfile @build/live-files.txt
+SHARDS ?= $(shell $(PYTHON) -c 'import os; print(min(os.cpu_count(), 8))')
+test: $(READY) ## The quick tests, in one pytest process for each core
+	@[ "$(SHARDS)" -ge 1 ] || { echo "SHARDS must be a positive number." >&2; exit 2; }
+	seq $(SHARDS) | xargs -P $(SHARDS) -I {} $(BIN)/python -m pytest -m "not thorough" -o console_output_style=classic --shard {}/$(SHARDS)
 
 thorough: ## Slower tests: whole simulated runs, other clients, real processes
 	$(MAKE) thorough-simulated
@@ -174,12 +172,14 @@ lock: ## Update the lock file after a change to pyproject.toml; UPGRADE=--upgrad
 		--group dev --output-file $(LOCK) pyproject.toml
 
 # uv is several times as fast as pip, but it ignores pip's index settings.
+PIP := "pip>=25.1"
 PACKAGES := --editable . --group dev --constraint $(LOCK)
 $(READY): pyproject.toml $(LOCK)
 	@echo "Installing Fencepost and its test dependencies into $(VENV) (first time only)."
 	$(PYTHON) -m venv $(VENV)
-	$(BIN)/python -m pip install --quiet --upgrade "pip>=25.1" uv --constraint $(LOCK)
-	$(BIN)/uv pip install --quiet --python $(BIN)/python $(PACKAGES) || $(BIN)/python -m pip install -qq $(PACKAGES)
+	$(BIN)/python -m pip install --quiet --disable-pip-version-check uv --constraint $(LOCK)
+	$(BIN)/uv pip install --quiet --python $(BIN)/python $(PIP) $(PACKAGES) \
+		|| { $(BIN)/python -m pip install -qq $(PIP) && $(BIN)/python -m pip install -qq $(PACKAGES); }
 	touch $(READY)
 
 clean:

@@ -12,11 +12,14 @@ import pytest
 from hypothesis import HealthCheck, settings
 from packaging.requirements import Requirement
 from tests.extended import EXTENDED
+from tests.shards import files_of_other_shards, parse_shard
 
 from fencepost.runtime.collector import ProcessKind, keep_existing_objects, tune_collector
 
 tune_collector(ProcessKind.SUPERVISOR)  # at the default, collections take a seventh of the tests' time
 os.environ.setdefault("GRPC_VERBOSITY", "ERROR")  # as in the command; otherwise gRPC logs every closed connection
+# Importing kio makes Hypothesis build its Unicode tables, which takes seconds in each new working directory.
+os.environ.setdefault("HYPOTHESIS_STORAGE_DIRECTORY", str(Path(__file__).parents[1] / ".hypothesis"))
 
 settings.register_profile("repeatable", derandomize=True, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.register_profile("soak", max_examples=2_000, deadline=None)
@@ -44,7 +47,12 @@ UNMET = {
 
 def pytest_addoption(parser):
     parser.addoption("--rewrite-pinned", action="store_true", help="store the current results in tests/pinned/results")
-    parser.addoption("--list-live-files", type=Path, help="write the files that have quick live tests to this path")
+    parser.addoption("--shard", type=parse_shard, metavar="K/N", help="collect only part K of N of the test files")
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    shard = config.getoption("--shard")
+    return True if shard and collection_path in files_of_other_shards(Path(__file__).parent, *shard) else None
 
 
 class SkippedModule(pytest.Module):
@@ -73,25 +81,18 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
             item.add_marker("extended")
         if item.get_closest_marker("soak") or item.get_closest_marker("extended"):
             item.add_marker("thorough")  # so that "not thorough" selects the quick tests
-    if listing := config.getoption("--list-live-files"):
-        list_live_files(items, listing)
+    if config.getoption("--shard"):  # a shared cluster uses CPU time from its first test to the end
+        items.sort(key=lambda item: item.get_closest_marker("live") is not None)
     keep_existing_objects()  # otherwise every full garbage collection traverses all tests and their modules
-
-
-def list_live_files(items: list[pytest.Item], listing: Path) -> None:
-    """Collecting all files again would take almost as long as running the quick live tests."""
-    quick = [item for item in items if not item.get_closest_marker("thorough")]
-    paths = {str(item.path) for item in quick if item.get_closest_marker("live")}
-    listing.parent.mkdir(exist_ok=True)
-    listing.write_text("".join(f"{path}\n" for path in sorted(paths)))
 
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_teardown(item: pytest.Item, nextitem: pytest.Item | None):
-    """A librdkafka client reconnects until it is collected, and a later cluster may get the same port."""
     result = yield
-    if item.get_closest_marker("live") and (nextitem is None or nextitem.path != item.path):
-        gc.collect()
+    if nextitem is None or nextitem.path != item.path:
+        gc.collect()  # a librdkafka client reconnects until then, and a later cluster may get the same port
+        if not item.get_closest_marker("live"):
+            keep_existing_objects()  # otherwise later collections traverse the runs that this file has cached
     return result
 
 
