@@ -29,6 +29,7 @@ def secure(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SecureCluster]:
     cluster.close()
 
 
+@pytest.mark.thorough
 def test_every_client_logs_in_with_the_generated_properties(secure: SecureCluster) -> None:
     assert produce_with_librdkafka(secure.bootstrap, secure.properties("librdkafka")) == ""
     assert (

@@ -53,6 +53,7 @@ def consume(bootstrap: str, topic: str, count: int) -> list[str]:
     return [(message.value() or b"").decode() for message in messages]
 
 
+@pytest.mark.thorough
 def test_acknowledged_records_outlive_their_leader(cluster: fencepost.Cluster) -> None:
     produce(cluster.bootstrap, "orders", ["before"])
     victim = cluster.kill("leader(orders-0)")

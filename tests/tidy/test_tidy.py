@@ -34,10 +34,22 @@ def sources() -> list[Path]:
     return sorted(path for path in found if "rpc" not in path.relative_to(ROOT).parts)
 
 
+def iterates_over_a_set(node: ast.AST) -> bool:
+    if not isinstance(node, ast.For | ast.comprehension):
+        return False
+    is_set_call = isinstance(node.iter, ast.Call) and getattr(node.iter.func, "id", "") in ("set", "frozenset")
+    return is_set_call or isinstance(node.iter, ast.Set | ast.SetComp)
+
+
 @pytest.mark.thorough
-def test_every_module_has_a_docstring() -> None:
-    texts = {path: path.read_text() for path in sources()}
-    assert [path for path, text in texts.items() if text and not ast.get_docstring(ast.parse(text))] == []
+def test_every_module_has_a_docstring_and_no_loop_over_a_set() -> None:
+    """Set order varies between processes, so two runs with the same seed would differ."""
+    for path in sources():
+        text = path.read_text()
+        tree = ast.parse(text)
+        assert not text or ast.get_docstring(tree), f"{path} has no docstring"
+        lines = [node.iter.lineno for node in ast.walk(tree) if iterates_over_a_set(node)]
+        assert not lines, f"{path} iterates over a set"
 
 
 def test_no_module_or_package_has_a_generic_name() -> None:
@@ -45,27 +57,13 @@ def test_no_module_or_package_has_a_generic_name() -> None:
     assert [path for path, names in parts.items() if BANNED_NAMES & {*names}] == []
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("room", CORE)
 def test_core_has_no_async_code(room: str) -> None:
     for path in sorted((ROOT / "cluster" / "fencepost" / room).rglob("*.py")):
         for node in ast.walk(ast.parse(path.read_text())):
             is_port = path.name == "ports.py"  # the Disk port declares `sync`, which the shell awaits
             assert is_port or not isinstance(node, ast.AsyncFunctionDef | ast.Await), f"{path}: {ast.dump(node)[:80]}"
-
-
-@pytest.mark.thorough
-def test_no_loop_iterates_over_a_set() -> None:
-    """Set order varies between processes, so two runs with the same seed would differ."""
-    for path in sources():
-        for node in ast.walk(ast.parse(path.read_text())):
-            if isinstance(node, ast.For | ast.comprehension):
-                where = f"{path}:{getattr(node, 'lineno', node.iter.lineno)}"
-                assert not isinstance(node.iter, ast.Set | ast.SetComp), where
-                is_set_call = isinstance(node.iter, ast.Call) and getattr(node.iter.func, "id", "") in (
-                    "set",
-                    "frozenset",
-                )
-                assert not is_set_call, where
 
 
 @pytest.mark.thorough

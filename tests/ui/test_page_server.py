@@ -142,6 +142,7 @@ def test_saved_scenario_expects_the_observed_verdicts(client: TestClient, tmp_pa
     assert run_in_simulation(plan, plan.scenario.seed, "").result.verdict == "as-expected"
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("route", ["scenario", "html"])
 def test_programs_are_never_started(client: TestClient, scenario: Path, tmp_path: Path, route: str) -> None:
     change = f"clients/app={{run: [touch, {tmp_path / 'ran'}]}}"

@@ -152,6 +152,7 @@ def test_frame_fits_the_terminal_and_has_the_headline(large, width, height):
     assert width < 20 or any(line.startswith("orders-900 has no") for line in lines)
 
 
+@pytest.mark.thorough
 def test_selected_client_is_visible_in_a_long_list(large):
     assert "> billing-27" in large.screen(selected="billing-27")
 

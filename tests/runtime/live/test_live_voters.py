@@ -25,6 +25,7 @@ SOON_S = 10.0
 STALE_AFTER_MS = 20_000
 
 
+@pytest.mark.thorough
 def test_message_sent_before_voter_listens_is_delivered(tmp_path: Path) -> None:
     """In particular, it must not be consumed by the request stream of a call that has already failed."""
     terms = list(range(1, 21))

@@ -2,35 +2,25 @@
 
 from __future__ import annotations
 
-import json
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 
 from fencepost.base.config.configs import DEFINITIONS
-from fencepost.scenario import ScenarioError, make_plan, read_document
+from fencepost.scenario import ScenarioError, make_all_plans, make_plan, read_document
 from fencepost.scenario.language.keys.legacy import SWITCHES, legacy_properties
+from fencepost.scenario.library import known_scenario
 
 SCENARIOS = Path(__file__).resolve().parents[3] / "scenarios" / "legacy"
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("path", sorted(SCENARIOS.glob("*.yaml")), ids=lambda path: path.stem)
 def test_legacy_switch_causes_violation_and_its_fix_removes_it(path: Path) -> None:
-    command = [sys.executable, "-c", "from fencepost.cli import main; main()"]
-    run = subprocess.run(
-        [*command, "run", str(path), "--all-variants", "--json", "--no-report"],
-        capture_output=True,
-        text=True,
-        check=False,
-        cwd=SCENARIOS.parents[1],
-    )
-    assert run.returncode == 0, run.stdout + run.stderr
-    with_mistake, without = (
-        [check["outcome"] for check in json.loads(row)["checks"]] for row in run.stdout.splitlines()
-    )
+    """tests/pinned runs both variants, and fails unless each check has its expected outcome."""
+    assert known_scenario(f"legacy-{path.stem}").path == path
+    plans = make_all_plans(read_document(path.read_text()))
+    with_mistake, without = ([check.expected for check in plan.checks] for plan in plans)
+    assert "any" not in without
     assert with_mistake.count("violated") > without.count("violated")
 
 

@@ -53,6 +53,7 @@ def cases():
         yield case(service.partition(".")[0], service, names)
 
 
+@pytest.mark.thorough
 def test_ci_checks_the_verdict_of_every_schedule():
     """`.ci/run` omits the extended cases, so the simulator must play their schedules."""
     test = "tests/service/suite/test_every_schedule.py::test_correct_service_passes"
