@@ -75,6 +75,7 @@ def test_schema_covers_every_fault_in_the_catalogue(tmp_path: Path) -> None:
     assert "torn-write" in fencepost(tmp_path, "faults", "--catalogue").stdout
 
 
+@pytest.mark.thorough
 def test_help_lists_every_command_without_truncation(tmp_path: Path) -> None:
     package = ROOT / "cluster" / "fencepost" / "cli"
     files = (path for path in package.rglob("*.py") if path.parent.name != "scripts")  # those are the image's

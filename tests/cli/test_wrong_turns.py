@@ -174,6 +174,7 @@ with Interrupts(grace_period_s=0.01):
     assert python(code, tmp_path).returncode == 130
 
 
+@pytest.mark.thorough
 @pytest.mark.live
 def test_full_disk_leaves_no_truncated_bytecode(tmp_path):
     (tmp_path / "long.py").write_text(f"TEXT = {'x' * 100_000!r}\n")

@@ -40,11 +40,13 @@ def test_every_client_logs_in_with_the_generated_properties(secure: SecureCluste
     assert produce_with_aiokafka(secure.bootstrap, strong) >= 0
 
 
+@pytest.mark.thorough
 def test_wrong_password_reports_authentication_failure(secure: SecureCluster) -> None:
     wrong = secure.properties("librdkafka", **{"sasl.password": "wrong"})
     assert "Authentication failed" in produce_with_librdkafka(secure.bootstrap, wrong)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("user", ["client", "admin"])
 def test_tools_log_in_with_the_generated_files(secure: SecureCluster, user: str) -> None:
     given = [
@@ -56,6 +58,7 @@ def test_tools_log_in_with_the_generated_files(secure: SecureCluster, user: str)
     assert command_line(["topics", "--list", *given]) == 0
 
 
+@pytest.mark.thorough
 def test_tool_reports_rejected_login_immediately(secure: SecureCluster, capsys: pytest.CaptureFixture[str]) -> None:
     file = secure.data / "security/client.properties"
     wrong = 'sasl.jaas.config=x.ScramLoginModule required username="client" password="wrong";'

@@ -13,6 +13,7 @@ SAMPLES = Path(__file__).parent / "samples"
 TOPICS = (SAMPLES / "topics.txt").read_text()
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "text",
     [TOPICS, TOPICS.expandtabs(), TOPICS.replace(": ", ":"), f"$ kafka-topics --describe\nWARN ignored\n{TOPICS}"],

@@ -51,6 +51,7 @@ OWN_IMAGE = PODS.replace('"zookeeper:3.9"', "shop/broker, env: [{name: KAFKA_ZOO
 KRAFT = "node.id=1\ncontroller.quorum.voters=7@a:1,8@b:1,9@c:1"
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("value", "guessed", "given"),
     [

@@ -32,6 +32,7 @@ def proxied(monkeypatch):
         server.shutdown()
 
 
+@pytest.mark.thorough
 @pytest.mark.live
 def test_local_registry_is_reached_directly(proxied):
     with serve_registry(SchemaStore(), "127.0.0.1", 0) as url:

@@ -62,6 +62,7 @@ def write_latencies_ms(backend: str, fetch_wait_ms: int) -> list[int]:
     return latencies
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("fetch_wait_ms", "syncs"), [(10_000, 2), (200, 1)], ids=["sequential", "overlapping"])
 def test_syncs_overlap_only_if_the_fetch_expires(backend: str, fetch_wait_ms: int, syncs: int) -> None:
     latencies = write_latencies_ms(backend, fetch_wait_ms)

@@ -16,6 +16,7 @@ INCIDENTS = {
 QUICK = ("poison-record", "idle-connection-dropped", "late-end-txn")
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "plan",
     [plan for name in QUICK for plan in INCIDENTS[name]],  # tests/pinned runs all

@@ -74,6 +74,7 @@ async def ends_before_its_fault(sim: Sim) -> None:
     await asyncio.wait([asyncio.create_task(sim.kill("elr(t-0)"))], timeout=0.1)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("test", "error", "text"),
     [

@@ -149,6 +149,7 @@ def test_verify_outlasts_aiokafkas_offset_lookups_on_a_former_leader():
         test(fencepost_seed=4)
 
 
+@pytest.mark.thorough
 def test_group_that_nothing_checks_is_no_plain_pass():
     @simulated(brokers=1, topics={"orders": 1}, seeds=1, faults="random", **SMALL)
     async def test(sim):

@@ -157,6 +157,7 @@ def test_faults_that_hit_nothing_are_inconclusive(faults):
         simulated(topics={"orders": 1}, seeds=1, faults=faults)(produce)()
 
 
+@pytest.mark.thorough
 def test_listed_fault_with_an_unknown_target_fails_the_test():
     with pytest.raises(ValueError, match="b9"):
         simulated(topics={"orders": 1}, seeds=1, faults=[{"kill": "b9", "on": "send 1 of app"}])(produce)()

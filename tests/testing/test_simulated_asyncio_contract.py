@@ -27,6 +27,7 @@ def with_signal_module(handler):
     assert signal.signal(signal.SIGTERM, lambda number, frame: handler()) is signal.SIG_DFL
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("install", [on_loop, with_signal_module])
 def test_stop_runs_the_sigterm_handler_of_that_client_only(install):
     log = []

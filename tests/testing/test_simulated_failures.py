@@ -85,6 +85,7 @@ def test_a_client_that_crashes_after_its_restart_fails() -> None:
         test()
 
 
+@pytest.mark.thorough
 def test_a_crashed_callback_fails() -> None:
     @once
     async def test(sim: Sim) -> None:

@@ -163,6 +163,7 @@ def test_work_in_transactions_that_never_commit_meets_no_goal(aborts):
     assert verdict(application, "worked-at-least-once") == "inconclusive"
 
 
+@pytest.mark.thorough
 def test_goal_names_the_check_for_a_consumer_that_stores_its_own_offsets():
     async def application(sim):
         await feed(sim)

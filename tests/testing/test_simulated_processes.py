@@ -45,6 +45,7 @@ def start(sim, name="worker", main="store.worker:main", **options):
     return asyncio.create_task(sim.client(name, main, **options))
 
 
+@pytest.mark.thorough
 def test_each_process_has_its_own_modules_and_environment(write):
     worker = """
         import pickle
@@ -95,6 +96,7 @@ def test_library_is_imported_once_unless_it_is_fresh_and_the_seed_replays(write,
     assert seen == [(number, seen[0][1]) for number in starts]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", ["store.worker", "store.worker:main"])
 @pytest.mark.parametrize("call", ["asyncio.run", "asyncio.new_event_loop().run_until_complete"])
 def test_program_may_run_the_loop_itself(write, capsys, name, call):

@@ -267,6 +267,7 @@ def test_retried_deletion_of_a_password_succeeds_only_if_it_existed(broker, clie
         alter_passwords(client, "u", {}, ["SCRAM-SHA-256"])
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("moving", [0, 1])
 def test_retried_cancellation_succeeds_only_if_the_partition_was_moving(broker, client, moving):
     broker.script[ApiKey.LIST_PARTITION_REASSIGNMENTS] = [for_partitions({"partition_index": moving, "replicas": [1]})]

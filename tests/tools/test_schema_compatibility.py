@@ -67,6 +67,7 @@ def test_json_schema_may_be_widened_but_not_narrowed(narrow, wide):
     assert (outcome("JSON", narrow, wide), outcome("JSON", wide, narrow)) == (OK, INCOMPATIBLE)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("keyword", ["contains", "propertyNames", "if", "unevaluatedProperties"])
 def test_change_without_compatibility_rule_is_an_error(keyword):
     def schema(limit, **more):

@@ -101,6 +101,7 @@ def test_errors_include_the_registrys_message(address: str) -> None:
         SchemaRegistry(f"http://{DEAD_ADDRESS}").find(1, "AVRO")
 
 
+@pytest.mark.thorough
 def test_a_chunked_body_is_read_and_the_response_is_not_delayed() -> None:
     with serve_registry(SchemaStore(), "127.0.0.1", 0) as url, closing(HTTPConnection(urlsplit(url).netloc)) as client:
         client.request("POST", "/subjects/a%2Fb/versions", iter([b'{"schema":', b' "\\"int\\""}']))
@@ -112,6 +113,7 @@ def test_a_chunked_body_is_read_and_the_response_is_not_delayed() -> None:
             assert server_side.getsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY)
 
 
+@pytest.mark.thorough
 def test_confluent_serializers_work_unchanged(tmp_path: Path) -> None:
     with serve_registry(SchemaStore(), "127.0.0.1", 0) as url:
         client = SchemaRegistryClient({"url": url})

@@ -237,6 +237,7 @@ ADDRESS = '{"type": "record", "name": "Address", "namespace": "x", "fields": [{"
 PERSON = '{"type": "record", "name": "Person", "namespace": "x", "fields": [{"name": "home", "type": "Address"}]}'
 
 
+@pytest.mark.thorough
 def test_schema_may_reference_other_schemas() -> None:
     client = Client()
     client.register("address", ADDRESS)

@@ -48,6 +48,7 @@ def test_authentication_examples_run():
         run_session("external-clusters.md", cluster, folder)
 
 
+@pytest.mark.thorough
 def test_registry_example_runs():
     store = SchemaStore()
     with serve_registry(store, "127.0.0.1", 0) as url:

@@ -23,6 +23,7 @@ SCHEMAS = {
 }
 
 
+@pytest.mark.thorough
 @pytest.mark.live
 def test_field_is_decoded_with_format_from_registry(tmp_path: Path) -> None:
     with serve_registry(SchemaStore(), "127.0.0.1", 0) as url:

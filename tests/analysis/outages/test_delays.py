@@ -164,6 +164,7 @@ def test_record_whose_response_is_lost_still_counts_from_its_call():
     assert outcome(test).startswith("CheckFailed")
 
 
+@pytest.mark.thorough
 def test_failed_condition_names_the_errors_of_a_recorded_producer():
     @once
     async def test(sim):

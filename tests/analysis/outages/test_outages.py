@@ -153,6 +153,7 @@ def test_condition_takes_each_kind_of_subject_and_needs_evidence():
     assert dict(zip(outcomes, (one.outcome for one in result.checks), strict=False)) == outcomes
 
 
+@pytest.mark.thorough
 def test_limit_does_not_hold_while_an_outage_continues():
     text = "steps: [{id: s, at: 1s, delete-topic: orders}]" + expecting("outage(orders) < 5m", "outage(orders) < 2s")
     assert [one.outcome for one in run(text).checks[:2]] == ["unknown", "violated"]

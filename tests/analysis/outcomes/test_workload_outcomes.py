@@ -22,6 +22,7 @@ def test_record_has_failed_only_if_every_attempt_was_rejected(retries, loses_res
     assert (result.failed, result.unknown, result.records[0].rejected) == (failed, 1 - failed, failed)
 
 
+@pytest.mark.thorough
 def test_story_of_a_lost_record_has_the_reassignment_of_its_partition():
     cluster = {"brokers": 2, "controllers": 1, "profile": "fast", "topics": {"orders": {"replicas": [["b1"]]}}}
     steps = [

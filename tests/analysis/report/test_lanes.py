@@ -54,6 +54,7 @@ def test_step_partition_and_client_line_up():
     assert client.endswith(f"{crash().delays[0].longest_s:.1f} s")
 
 
+@pytest.mark.thorough
 def test_ordinary_result_fits_a_screen_and_offers_the_experiment():
     lines = terminal_text(crash()).splitlines()
     assert len(lines) <= 22 and max(map(len, lines)) <= 80

@@ -45,6 +45,7 @@ def test_lost_record_is_the_default_and_shows_both_records_of_its_offset():
     assert ("b1", "LogTruncated") in events_of(diagram)
 
 
+@pytest.mark.thorough
 def test_failover_runs_from_the_last_heartbeat_to_the_first_write_and_the_truncation():
     diagram = diagram_of(LOSS, "failover=orders-0")
     first, *others = messages_of(diagram)

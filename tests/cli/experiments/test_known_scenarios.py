@@ -153,5 +153,6 @@ def test_copied_exercise_omits_the_solution(tmp_path: Path) -> None:
         assert read_document((tmp_path / f"{known.name}.yaml").read_text()) == whole
 
 
+@pytest.mark.thorough
 def test_version_matches_the_package(tmp_path: Path) -> None:
     assert fencepost(tmp_path, "--version").stdout == f"fencepost {__version__}\n"

@@ -234,6 +234,7 @@ def test_bar_separates_committed_records_in_every_row():
             assert max(before, default=0) < watermark <= min(after, default=watermark), row
 
 
+@pytest.mark.thorough
 def test_describing_only_the_shown_partitions_draws_the_same_screen():
     early, late = Story(), Story()
     for partition in range(60):

@@ -88,6 +88,7 @@ async def test_offset_reset_strategy_selects_start_position(sim):
         await consumer.close()
 
 
+@pytest.mark.thorough
 @simulated()
 async def test_position_out_of_range_is_reset_or_raised(sim):
     await produce(sim, 3)
@@ -149,6 +150,7 @@ async def test_offset_lookup_without_a_leader_times_out(sim):
     await consumer.close()
 
 
+@pytest.mark.thorough
 @simulated()
 async def test_poll_returns_the_records_before_a_corrupt_batch_and_then_raises(sim, monkeypatch):
     def crc_that_is_wrong_from_offset_2(data, start, size_bytes):

@@ -125,6 +125,7 @@ async def test_new_partitions_are_assigned(sim, protocol):
     await member.close()
 
 
+@pytest.mark.thorough
 @simulated()
 async def test_auto_commit_happens_only_inside_poll(sim):
     await produce(sim, 3)

@@ -181,6 +181,7 @@ def test_lost_disk_lasts_until_leaders_stop_waiting_for_its_followers():
     assert impact.unwritable_s > 25
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("row", "cause"), [("t 1,9", "unknown broker b9"), ("t one", "row 1")])
 def test_damaged_list_of_real_topics_is_rejected(row, cause):
     document = document_of(cluster())

@@ -100,6 +100,7 @@ def test_link_faults_count_only_affected_messages() -> None:
     assert list(Steps.of(run.trace).misses()) == ["ring"]
 
 
+@pytest.mark.thorough
 def test_held_request_is_executed_after_its_retry_and_client_disconnect() -> None:
     async def story(lab: Lab) -> None:
         async def send(value: bytes) -> int:

@@ -49,6 +49,7 @@ def test_chunks_end_at_record_boundaries_and_cover_all_records(codec: Compressio
     assert list(read_batch_records(again, 0, read_header(again))) == found
 
 
+@pytest.mark.thorough
 @PACKED
 def test_decompression_stops_at_size_limit(codec: Compression) -> None:
     batch = build_batch(KINDS["one large record"] * 3, timestamp_ms=NOW_MS, compression=codec)

@@ -171,6 +171,7 @@ def test_read_only_disk_writes_nothing(tmp_path: Path) -> None:
         disk.append("log", [b"y"])
 
 
+@pytest.mark.thorough
 def test_many_files_do_not_exhaust_descriptors(tmp_path: Path) -> None:
     def open_logs() -> int:
         """Count only this disk's files, because those of earlier tests may be closed at any time."""

@@ -120,6 +120,7 @@ def test_call_without_rules_is_sent_at_once(tmp_path: Path) -> None:
     with_pair(tmp_path, claim)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("source", "target"), [("b1", "b2"), ("b2", "b1")], ids=["request", "reply"])
 def test_cut_holds_messages_in_one_direction_until_healed(tmp_path: Path, source: str, target: str) -> None:
     async def claim(two: Pair) -> None:
@@ -132,6 +133,7 @@ def test_cut_holds_messages_in_one_direction_until_healed(tmp_path: Path, source
     with_pair(tmp_path, claim)
 
 
+@pytest.mark.thorough
 def test_held_call_fails_at_its_deadline(tmp_path: Path) -> None:
     async def claim(two: Pair) -> None:
         two.rule(LinkRule("b1", "b2", cut=True))
@@ -142,6 +144,7 @@ def test_held_call_fails_at_its_deadline(tmp_path: Path) -> None:
     with_pair(tmp_path, claim)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("was_connected", [False, True])
 def test_connecting_through_a_cut_times_out_before_the_calls_deadline(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, was_connected: bool
@@ -162,6 +165,7 @@ def test_connecting_through_a_cut_times_out_before_the_calls_deadline(
     with_pair(tmp_path, claim)
 
 
+@pytest.mark.thorough
 def test_a_held_call_can_be_cancelled(tmp_path: Path) -> None:
     async def claim(two: Pair) -> None:
         two.rule(LinkRule("b1", "b2", cut=True))
@@ -174,6 +178,7 @@ def test_a_held_call_can_be_cancelled(tmp_path: Path) -> None:
     with_pair(tmp_path, claim)
 
 
+@pytest.mark.thorough
 def test_rule_for_one_rpc_does_not_affect_others(tmp_path: Path) -> None:
     async def claim(two: Pair) -> None:
         two.rule(LinkRule("b1", "b2", cut=True, apis=("Fetch",)))
@@ -189,6 +194,7 @@ def test_rule_for_one_rpc_does_not_affect_others(tmp_path: Path) -> None:
     with_pair(tmp_path, claim)
 
 
+@pytest.mark.thorough
 def test_a_slow_link_delays_and_latencies_add_up(tmp_path: Path) -> None:
     async def claim(two: Pair) -> None:
         await heartbeat(two)  # establish the connection first
@@ -204,6 +210,7 @@ def test_a_slow_link_delays_and_latencies_add_up(tmp_path: Path) -> None:
     with_pair(tmp_path, claim)
 
 
+@pytest.mark.thorough
 def test_cut_delays_open_stream_in_order_without_blocking_writes(tmp_path: Path) -> None:
     async def claim(two: Pair) -> None:
         stream = two.replication.Fetch()
@@ -227,6 +234,7 @@ def test_cut_delays_open_stream_in_order_without_blocking_writes(tmp_path: Path)
     with_pair(tmp_path, claim)
 
 
+@pytest.mark.thorough
 def test_responses_on_an_open_stream_are_held_by_the_server(tmp_path: Path) -> None:
     async def claim(two: Pair) -> None:
         stream = two.replication.Fetch()
@@ -265,6 +273,7 @@ def test_lossy_link_delays_but_delivers_every_message(tmp_path: Path) -> None:
     with_pair(tmp_path, claim)
 
 
+@pytest.mark.thorough
 def test_lab_reaches_an_isolated_node(tmp_path: Path) -> None:
     async def claim(two: Pair) -> None:
         two.rule(LinkRule("b1", "b2", cut=True), LinkRule("b2", "b1", cut=True))

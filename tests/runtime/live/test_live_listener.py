@@ -107,6 +107,7 @@ def test_broker_uses_the_bare_transport_without_rules(tmp_path: object) -> None:
     with_client(claim)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("source", "target"), [("p1", "b1"), ("b1", "p1")], ids=["requests", "replies"])
 def test_a_cut_holds_an_open_connection_in_either_direction(source: str, target: str) -> None:
     async def claim(client: Client) -> None:
@@ -133,6 +134,7 @@ def test_rule_for_another_client_does_not_affect_connection() -> None:
     with_client(claim)
 
 
+@pytest.mark.thorough
 def test_new_connection_of_a_cut_off_client_is_held_from_its_first_request() -> None:
     async def claim(client: Client) -> None:
         client.table.replace([LinkRule("p1", "b1", cut=True)])

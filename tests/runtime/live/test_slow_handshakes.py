@@ -59,6 +59,7 @@ def with_slow_server(directory: Path, claim: Callable[[int], Awaitable[None]]) -
     asyncio.run(main())
 
 
+@pytest.mark.thorough
 def test_node_connects_to_peer_with_slow_handshake(tmp_path: Path) -> None:
     async def claim(port: int) -> None:
         async with LiveRuntime("b1", tmp_path / "b1", names=NAMES).channel(NodeId(2), "127.0.0.1", port) as channel:
@@ -69,6 +70,7 @@ def test_node_connects_to_peer_with_slow_handshake(tmp_path: Path) -> None:
     with_slow_server(tmp_path / "b2", claim)
 
 
+@pytest.mark.thorough
 def test_lab_connects_to_node_with_slow_handshake(tmp_path: Path) -> None:
     async def claim(port: int) -> None:
         calls = NodeCalls({"b2": NodeAddress("127.0.0.1", port)}, {"b2": NodeId(2)})

@@ -27,6 +27,7 @@ for kind in sys.argv[1:]:
 """
 
 
+@pytest.mark.thorough
 def test_every_kind_of_event_can_be_read_back() -> None:
     folder = Path(fencepost.base.trace.events.__file__).parent
     texts = [path.read_text() for path in sorted(folder.glob("*.py"))]

@@ -87,6 +87,7 @@ def test_reader_follows_segments_and_restarts_and_deletes_what_it_has_read(tmp_p
     assert list(tmp_path.iterdir()) == [path]
 
 
+@pytest.mark.thorough
 def test_unwritten_events_leave_a_gap_and_later_events_are_read(tmp_path, monkeypatch):
     path = tmp_path / "trace.jsonl"
 

@@ -222,6 +222,7 @@ def test_faults_are_traced_and_impossible_ones_rejected() -> None:
     ]
 
 
+@pytest.mark.thorough
 def test_client_can_be_stopped_and_awaited_and_its_error_propagates() -> None:
     async def main(simulation: Simulation, target: SimTarget) -> tuple[bool, bool, bool]:
         async def for_ever() -> None:

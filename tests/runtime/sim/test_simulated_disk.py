@@ -62,6 +62,7 @@ def test_power_loss_keeps_synced_bytes_and_truncates_rest_at_any_byte() -> None:
     assert 0 < sum(content.endswith(b"\0") for content in contents) < 20, "some files should end in zeros"
 
 
+@pytest.mark.thorough
 def test_old_writes_become_durable_through_writeback() -> None:
     async def main(simulation: Simulation) -> int:
         async def write(disk: Disk) -> None:
@@ -236,6 +237,7 @@ def test_files_are_listed_read_renamed_and_deleted() -> None:
     simulate(main)
 
 
+@pytest.mark.thorough
 def test_power_loss_may_revert_put_until_directory_is_synced() -> None:
     def contents(is_synced: bool) -> set[tuple[bytes, bool]]:
         async def write(disk: Disk) -> None:

@@ -68,6 +68,7 @@ def test_a_check_with_nothing_to_observe_is_inconclusive() -> None:
     assert (result.verdict, result.topics[0].lost) == ("inconclusive", None)
 
 
+@pytest.mark.thorough
 def test_inapplicable_built_in_invariants_do_not_affect_verdict() -> None:
     result = run(PRODUCER, "no-lost-acks")
     assert (result.verdict, result.checks[0].evidence) == (
@@ -244,6 +245,7 @@ def test_order_of_key_that_changed_partition_is_checked_per_consumer(
     assert (invariant.count, bool(invariant.inconclusive)) == (violations, is_inconclusive)
 
 
+@pytest.mark.thorough
 def test_each_topic_has_its_own_availability() -> None:
     topics = "{orders: {replicas: [[b1, b2]], replication-factor: 2}, logs: {replicas: [[b2]]}, "
     topics += "other: {replicas: [[b1, b3]]}}"

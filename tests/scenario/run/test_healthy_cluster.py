@@ -47,6 +47,7 @@ def test_no_check_fails_in_a_scenario_without_faults(seed):
     assert result.leaderless_s == 0
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("seed", SEEDS)
 def test_no_check_fails_in_a_python_test_without_faults(seed, monkeypatch):
     monkeypatch.setenv("FENCEPOST_SEED", str(seed))

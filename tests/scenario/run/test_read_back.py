@@ -85,6 +85,7 @@ def test_partition_without_leader_leaves_others_readable_and_loss_undecided():
     assert (check(run, "durable").outcome, run.result.lost) == ("unknown", 0)
 
 
+@pytest.mark.thorough
 def test_operator_and_read_back_use_new_brokers_after_all_were_replaced():
     steps = """[
       {id: two, at: 500ms, add-broker: b2},

@@ -51,6 +51,7 @@ def test_new_rate_and_partition_interrupt_a_long_wait():
     assert {one.partition for one in after} == {1}
 
 
+@pytest.mark.thorough
 def test_blocked_producer_is_replaced_without_waiting_for_its_records():
     steps = (
         """{id: stall, at: 0.8s, pause: b3}, {id: change, at: 2s, reconfigure: {client: p1, acks: 1, partition: 0}}"""

@@ -116,6 +116,7 @@ def test_invalid_level_gets_kafkas_error_and_changes_nothing(change):
     assert finished.result.verdict == "inconclusive"
 
 
+@pytest.mark.thorough
 def test_broker_that_lacks_a_finalized_level_registers_only_after_a_downgrade():
     steps = """[
       {id: back, at: 100ms, restart: b2, version: 4.1},
@@ -178,6 +179,7 @@ def test_controller_that_is_too_old_for_the_default_levels_gets_a_warning():
     assert any("metadata.version was 29 while c1 had version 4.1" in one for one in result.warnings)
 
 
+@pytest.mark.thorough
 def test_oldest_broker_decides_the_levels_although_a_newer_one_is_the_controller():
     finished = run("{combined: true, brokers: [{id: b1, version: 4.4}, {id: b2, version: 3.9}]}", duration="1s")
     assert {one.level for one in events(finished, FeatureApplied) if one.name == "metadata.version"} == {21}

@@ -56,6 +56,7 @@ class Observed:
         return time_s
 
 
+@pytest.mark.thorough
 def test_restarted_broker_registers_after_its_startup_time_and_the_cluster_starts_without_it():
     run = Observed("{startup-time: 5s}", "[{id: a, at: 1s, restart: b2}]")
     ((began_s, _),) = run.phases("starting")

@@ -388,6 +388,7 @@ def test_heading_of_a_steps_key_names_the_step():
     assert results_with(sweep, []).table().headings == ["lag/at", "lag/latency", "acks"]
 
 
+@pytest.mark.thorough
 def test_records_are_saved_even_if_the_output_pipe_is_closed(tmp_path):
     def show(result):
         raise BrokenPipeError

@@ -377,6 +377,7 @@ def test_responses_ready_together_are_sent_in_one_write() -> None:
     on_broker(run, SAFEGUARDED)
 
 
+@pytest.mark.thorough
 def test_registry_has_the_versions_of_kafka_4_2() -> None:
     for api in APIS:
         assert (api.oldest, api.newest) == (version_range(api.key)[0], newest_version(api.key, "4.2")), api.name

@@ -229,6 +229,7 @@ def test_share_locks_survive_an_epoch_bump_without_a_leader_change() -> None:
     share_client.on_share_broker(run)
 
 
+@pytest.mark.thorough
 def test_heartbeat_error_does_not_wait_for_pending_writes() -> None:
     async def run(broker: LoneBroker) -> None:
         client = GroupClient(broker, 9)

@@ -179,6 +179,7 @@ def test_acknowledgement_that_cannot_be_stored_is_rolled_back() -> None:
     on_broker(run, PROPERTIES | configs)
 
 
+@pytest.mark.thorough
 def test_new_share_coordinator_is_called_after_kafkas_backoff() -> None:
     async def run(broker: LoneBroker) -> None:
         (member,) = await prepared(broker, "m1")

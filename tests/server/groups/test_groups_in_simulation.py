@@ -184,6 +184,7 @@ def test_group_survives_loss_of_coordinator(fault: str) -> None:
     assert with_group(scenario) == []
 
 
+@pytest.mark.thorough
 def test_group_rebalances_after_member_is_killed_and_another_joins() -> None:
     async def scenario(group: ReadingGroup) -> None:
         await group.target.kill("m2")

@@ -43,6 +43,7 @@ def test_cluster_recovers_while_all_its_connections_are_silent(on: str, ending: 
     assert_recovered(run_fault_script(story, on=on, controllers="3", clients="{p1: {produce: orders, rate: 5/s}}"))
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("ending", "recovers_at_heal"), [("reset", True), ("silent", False)])
 def test_follower_waits_for_request_timeout_unless_connection_is_reset(ending: str, recovers_at_heal: bool) -> None:
     async def story(lab: Lab) -> None:
@@ -55,6 +56,7 @@ def test_follower_waits_for_request_timeout_unless_connection_is_reset(ending: s
     run(story, controllers=1)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("link", ["b2 -> rest", "p1, b1 -> b2"])
 def test_blackhole_that_includes_a_client_spares_connections_between_nodes(link: str) -> None:
     async def story(lab: Lab) -> None:
@@ -65,6 +67,7 @@ def test_blackhole_that_includes_a_client_spares_connections_between_nodes(link:
     run(story, controllers=1)
 
 
+@pytest.mark.thorough
 def test_broker_replaces_silent_connection_before_its_session_expires() -> None:
     async def story(lab: Lab) -> None:
         await lab.do("blackhole", "b1 -> controllers")

@@ -199,6 +199,7 @@ def test_recovery_truncates_at_offset_gap_in_uncompacted_log() -> None:
     assert open_log(disk, COMPACTED).log_end_offset == 1
 
 
+@pytest.mark.thorough
 def test_full_offset_map_splits_compaction_into_several_passes() -> None:
     batches = [[KeyedRecord(f"key-{number % 50:02}", f"{number}-{FILLER}")] for number in range(300)]
     tight = Configs({**COMPACTED.values, "log.cleaner.dedupe.buffer.size": str(156 * 20)})

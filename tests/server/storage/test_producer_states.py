@@ -141,6 +141,7 @@ def _one_producer(producer_id: int) -> ProducerStates:
     return states
 
 
+@pytest.mark.thorough
 @given(cut=st.integers(0, 200), flip=st.integers(0, 200))
 @settings(deadline=None)
 def test_corrupt_snapshot_is_ignored(cut: int, flip: int) -> None:

@@ -49,6 +49,7 @@ def read_all(connection):
         return stream.read()
 
 
+@pytest.mark.thorough
 def test_data_arrives_whole_and_each_direction_ends_separately(connect):
     data = random.Random(1).randbytes(5_000_000)
 
@@ -64,6 +65,7 @@ def test_data_arrives_whole_and_each_direction_ends_separately(connect):
         assert asyncio.run(transfer(server, client)) == data
 
 
+@pytest.mark.thorough
 def test_connection_that_is_not_read_stalls_its_sender_and_no_other(connect):
     with connect() as (stalled, _), connect() as (client, server):
         stalled.settimeout(0.2)

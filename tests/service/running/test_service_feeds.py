@@ -91,6 +91,7 @@ def test_request_carries_the_input(tmp_path, api):
     assert api.requests == [("/123456789?key=k%2F1", "token", VALUE)]
 
 
+@pytest.mark.thorough
 def test_input_that_was_repeated_during_startup_is_unacknowledged(tmp_path, api):
     api.statuses = [503, 200, 200]
     assert submit(tmp_path, api.feed, 2) == [False, True]
@@ -119,6 +120,7 @@ def test_failed_setup_is_an_error_with_its_output_and_is_torn_down(tmp_path):
     assert (tmp_path / "torn-down").exists()
 
 
+@pytest.mark.thorough
 def test_only_the_program_gets_the_proxy_of_a_server_that_setup_started(tmp_path):
     server = "import socket, sys; s = socket.create_server(('127.0.0.1', int(sys.argv[1]))); s.accept(); s.accept()"
 

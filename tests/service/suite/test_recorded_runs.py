@@ -115,6 +115,7 @@ def edit(directory, file, old, new):
     path.write_bytes(gzip.compress(content) if is_compressed else content)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("save", "change", "message"),
     [

@@ -183,6 +183,7 @@ def test_topics_of_the_contract_are_outputs_and_dead_letters_come_last(invoke):
     assert service.client["verify"]["contract"] == {"expect": {"a": 1, "b": 0}, "dead-letter": "dead"}
 
 
+@pytest.mark.thorough
 def test_sink_adds_the_schedules_of_a_dependency_and_one_with_errors(invoke):
     _, selected, _ = invoke("--input orders --sink mail -- app")
     assert selected[2:] == ["mail-down", "mail-slow", "mail-lost-responses", "sigkill-mail", "mail-errors"]
@@ -215,6 +216,7 @@ CONTRACTS = re.findall(
 )
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("text", CONTRACTS, ids=range(len(CONTRACTS)))
 def test_each_contract_in_the_guide_is_valid_and_its_input_exercises_it(invoke, text):
     verify = Verify.model_validate(invoke("--input orders -- app", text)[0].client["verify"])

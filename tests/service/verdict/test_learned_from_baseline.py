@@ -54,6 +54,7 @@ def invoice(number, **changes):
     return output({"order": number, "total": 25, "lines": [{"price": 5}], "note": None} | changes, key=number)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("degraded", "evidence"),
     [

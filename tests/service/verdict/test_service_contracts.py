@@ -86,6 +86,7 @@ def test_input_that_lacks_one_of_its_rows_does_not_lower_the_proposal():
     assert proposal_for(run).inconclusive.startswith("1 of 120 inputs lack output")
 
 
+@pytest.mark.thorough
 def test_single_extra_row_is_a_duplicate_and_does_not_raise_the_proposal():
     run = simulate("equal-rows", count=120)
     run.recording = replace(run.recording, outputs=[*run.recording.outputs, ServiceRecord(None, b"%d" % FIRST_ID)])
@@ -154,6 +155,7 @@ def test_output_only_in_a_secondary_topic_is_inconclusive():
     assert "nothing reached paid" in result.summary
 
 
+@pytest.mark.thorough
 def test_proposed_route_that_gets_nothing_after_the_faults_is_inconclusive():
     baseline, run = proposal_for(simulate("router", count=120)), simulate("router", "idempotent-replay")
     moved = [
@@ -164,6 +166,7 @@ def test_proposed_route_that_gets_nothing_after_the_faults_is_inconclusive():
     assert run.result().status == "pass"
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("mishap", "code"), [("replay", "reprocessed"), ("retry", "unknown")])
 def test_input_that_takes_two_routes_names_both(mishap, code):
     run = simulate("router", mishap)
@@ -435,6 +438,7 @@ print(*(f"fail: no invoice for {number}" for number in missing) if missing else 
 """
 
 
+@pytest.mark.thorough
 @pytest.mark.live
 @pytest.mark.parametrize(
     ("mishap", "script", "status", "is_error"),
@@ -462,6 +466,7 @@ def test_check_command_need_not_account_for_dead_letters_or_unfinished_input():
     assert required == {order["id"] for order in run.orders if order["is_committed"]} - dead
 
 
+@pytest.mark.thorough
 def test_saved_recording_gives_the_same_result_and_a_damaged_one_an_error(tmp_path):
     run, path = simulate("equal-rows", "commit-first"), tmp_path / "recording"
     before = run.result()

@@ -108,6 +108,7 @@ def kinds(events: list[Traced]) -> list[str]:
     return [traced.event.kind for traced in events]
 
 
+@pytest.mark.thorough
 @in_event_loop
 async def test_each_watcher_gets_the_state_once_and_tracing_ends_with_the_last(tmp_path):
     async with StubNode(tmp_path) as node:
@@ -132,6 +133,7 @@ async def test_messages_are_traced_only_on_request(tmp_path):
         await until(lambda: not node.runtime.watch.message_tracer.enabled)
 
 
+@pytest.mark.thorough
 @in_event_loop
 async def test_watcher_that_falls_behind_gets_a_gap_and_the_state(tmp_path):
     async with StubNode(tmp_path) as node, watcher(node) as (target, events):
@@ -142,6 +144,7 @@ async def test_watcher_that_falls_behind_gets_a_gap_and_the_state(tmp_path):
         assert "fell behind" in target.tracing.merge.gap.cause
 
 
+@pytest.mark.thorough
 @in_event_loop
 async def test_stream_resumes_without_a_gap_until_the_process_ends(tmp_path):
     node = await StubNode(tmp_path).__aenter__()
@@ -207,6 +210,7 @@ async def test_node_stops_tracing_for_a_watcher_that_does_not_read(tmp_path):
             await asyncio.sleep(0.002)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("ahead_us", [3_600_000_000, -5_000_000])
 @in_event_loop
 async def test_events_of_another_clock_get_the_watchers_time(tmp_path, monkeypatch, ahead_us):
@@ -244,6 +248,7 @@ async def test_second_watcher_leaves_faults_alone_until_their_owner_is_gone(tmp_
         assert not node.runtime.links.active
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("is_healed", [False, True])
 @in_event_loop
 async def test_returning_watcher_neither_restores_nor_heals_adopted_faults(tmp_path, monkeypatch, is_healed):
@@ -263,6 +268,7 @@ async def test_returning_watcher_neither_restores_nor_heals_adopted_faults(tmp_p
         assert node.runtime.links.active == bool(later.active) == (not is_healed)
 
 
+@pytest.mark.thorough
 @in_event_loop
 async def test_node_that_missed_a_heal_is_healed_when_it_returns(tmp_path):
     node = await StubNode(tmp_path).__aenter__()
@@ -375,6 +381,7 @@ async def test_watching_and_faults_reject_a_clients_certificate(tmp_path, user):
         assert await trace.code() == await fault.code() == grpc.StatusCode.UNAVAILABLE
 
 
+@pytest.mark.thorough
 @in_event_loop
 async def test_node_is_healthy_once_it_has_joined(tmp_path):
     async with StubNode(tmp_path) as node, open_lab_channel("", HOST, node.port) as channel:
