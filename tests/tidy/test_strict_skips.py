@@ -15,8 +15,8 @@ TESTS = Path(__file__).resolve().parents[1]
 def test_only_listed_skips_and_expected_failures_pass(tmp_path):
     tests = tmp_path / "tests"
     (tests / "parity").mkdir(parents=True)
-    shutil.copy(TESTS / "conftest.py", tests)
-    shutil.copy(TESTS / "extended.py", tests)
+    for name in ("conftest.py", "extended.py", "shards.py"):
+        shutil.copy(TESTS / name, tests)
     (tests / "test_module.py").write_text("import pytest\npytest.importorskip('not_installed')")
     (tests / "test_call.py").write_text("import pytest\ndef test_a(): pytest.skip()\ndef test_b(): pytest.xfail()")
     (tests / "parity" / "test_scenarios.py").write_text("import pytest\ndef test_listed(): pytest.skip()")
