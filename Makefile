@@ -36,8 +36,9 @@ SIMULATED := $(addprefix tests/,pinned oracle mutants search parity protocol cli
 	course/assignments/test_assignment_grading.py course/test_exercises.py scenario/run/test_call_counts.py \
 	scenario/explore/test_shrinking.py)
 IN_PROCESS := -m "thorough and not live and not extended and not soak" -n auto --dist worksteal --durations=50
+# With exec, the signal that ends make also reaches pytest.
 thorough-simulated: $(READY)
-	$(BIN)/python -m pytest $(IN_PROCESS) $(SIMULATED) $(ARGS)
+	exec $(BIN)/python -m pytest $(IN_PROCESS) $(SIMULATED) $(ARGS)
 
 # Without Node, the accessibility tests are skipped.
 axe-core:
