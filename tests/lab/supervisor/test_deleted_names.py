@@ -16,11 +16,14 @@ from fencepost.analysis.cluster import deleted_names
 from fencepost.analysis.cluster.metrics.prometheus import prometheus_text
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.invariants.registry import INVARIANTS
+from fencepost.analysis.logs.timeline import Leadership, PartitionLog
 from fencepost.analysis.views.frames import Frames
-from fencepost.base.trace.events import NodeStarted, PartitionMetadataApplied, TopicDeleted, Traced
+from fencepost.base.trace.clients import ClientDisconnected
+from fencepost.base.trace.events import NodeStarted, NodeStopped, PartitionMetadataApplied, TopicDeleted, Traced
+from fencepost.base.trace.groups import GroupAssigned
 from fencepost.lab import LAB
 from fencepost.lab.experiment.observer import ExperimentObserver
-from fencepost.lab.experiment.recording import ExperimentRecording
+from fencepost.lab.experiment.recording import RETENTION_S, ExperimentRecording
 from fencepost.lab.supervisor.trace_log import MARK, TraceLog
 from fencepost.scenario import make_plan, read_document, run_story
 from fencepost.scenario.run.evaluation import evaluate_trace
@@ -100,18 +103,30 @@ def forget_all(log):
         log.model.forget_deleted(log.state.now_us + ages * deleted_names.DELETED_NAME_AGE_US_MAX)
 
 
-def scratch_names(root):
-    """Return the names that occur anywhere in an object's data, except in sentences."""
-    names, seen, pending = set(), set(), [root]
+def reachable(root):
+    """Yield everything in an object's data."""
+    seen, pending = set(), [root]
     while pending:
         value = pending.pop()
-        if isinstance(value, str):
-            names.update(re.findall(r"scratch-\d+", "" if " " in value else value))
-        elif id(value) not in seen and not isinstance(value, type | FunctionType | ModuleType):
+        if id(value) not in seen and not isinstance(value, type | FunctionType | ModuleType):
             seen.add(id(value))
+            yield value
             pending += [*value, *value.values()] if isinstance(value, dict) else gc.get_referents(value)
             pending += astuple(value) if isinstance(value, Struct) else ()  # the collector does not track them all
-    return names
+
+
+def scratch_names(root):
+    """Return the names that occur anywhere in an object's data, except in sentences."""
+    words = (value for value in reachable(root) if isinstance(value, str) and " " not in value)
+    return set(re.findall(r"scratch-\d+", " ".join(words)))
+
+
+def observed(spec, trace, folder):
+    """Return a supervisor's log and recording, and their observer, as they are while a page is open."""
+    log, recording = TraceLog(spec, folder, 1 << 30), ExperimentRecording()
+    observer = ExperimentObserver(log.model, [], recording, 0, 0.0)
+    follow(log, trace, lambda: observer.update(log.state.now_us))
+    return log, recording, observer
 
 
 def test_supervisor_keeps_only_the_newest_names_and_all_totals(tmp_path):
@@ -212,3 +227,41 @@ def test_live_view_of_a_reused_name_does_not_change():
         list(forgetful.take([traced]))
         forgetful.forget_deleted(traced.time_us)
     assert shown(forgetful) == shown(whole) != {}
+
+
+@pytest.mark.parametrize("holder", ["supervisor", "live view"])
+def test_nothing_refers_to_the_log_of_a_replaced_topic(tmp_path, holder):
+    spec, trace = churned(reuses_name=True)
+    if holder == "supervisor":
+        root, _, _ = observed(spec, trace, tmp_path)
+        forget_all(root)
+    else:
+        root = Frames()
+        list(root.take(trace))
+        for ages in (2, 4):
+            root.forget_deleted(trace[-1].time_us + ages * deleted_names.DELETED_NAME_AGE_US_MAX)
+    logs = [value for value in reachable(root) if isinstance(value, PartitionLog) and value.key.topic == "scratch-0"]
+    assert [log.incarnation for log in logs] == [ROUNDS - 1]
+    known = {leader for logs in root.ledger.timeline.logs.values() for log in logs for leader in log.leaders}
+    assert {value for value in reachable(root.ledger.reads.cursors) if isinstance(value, Leadership)} <= known
+
+
+def test_only_the_recording_outlasts_a_forgotten_topic(tmp_path):
+    log, recording, observer = observed(*churned(), tmp_path)
+    assert len(recording.writers) == ROUNDS
+    recording.now_s = 3 * RETENTION_S
+    recording.release(changed_s=recording.now_s)
+    assert 2 <= len(scratch_names((log, observer))) <= 4
+
+
+def test_consumer_of_a_forgotten_topic_is_absent_although_its_client_id_is_connected(tmp_path):
+    spec, trace = churned()
+    hidden = ClientDisconnected | GroupAssigned | NodeStopped
+    restart = max(index for index, traced in enumerate(trace) if isinstance(traced.event, NodeStarted))
+    log, recording, observer = observed(
+        spec, [traced for traced in trace[:restart] if not isinstance(traced.event, hidden)], tmp_path
+    )
+    assert log.state.observed["app"].connections and {reader.group for reader in recording.readers} == {""}
+    forget_all(log)
+    observer.traffic.list_members(RETENTION_S)
+    assert max(reader.last_s for reader in recording.readers) < RETENTION_S

@@ -8,6 +8,7 @@ from typing import Literal, NamedTuple
 
 from msgspec import Struct, field
 
+from fencepost.analysis.cluster.deleted_names import DeletedNames, drop_keys
 from fencepost.analysis.cluster.ranges import Ranges
 from fencepost.analysis.logs.connections import ObservedConnection
 from fencepost.analysis.logs.timeline import Leadership, PartitionLog
@@ -293,6 +294,16 @@ class ReadCursor(Struct, eq=False):
         self.commits, self.ambiguity = self.commits.after_mark(), Ambiguity()
         self.delivered, self.processed, self.fetched_compacted = _ranges_by_appender(), _ranges_by_appender(), Ranges()
         self.deliveries, self.redeliveries, self.repeats, self.changes, self.first_reports = [], [], [], [], []
+
+    def forget(self, gone: DeletedNames) -> None:
+        """Release what was read from the deleted topics that had this partition's name."""
+        leaders = {leader for log in self.positions if log.is_among(gone) for leader in log.leaders}
+        drop_keys(lambda log: log.is_among(gone), self.positions, self.commits.by_log)
+        if leaders:
+            drop_keys(lambda leader: leader in leaders, self.delivered, self.processed)
+            for runs in (self.deliveries, self.redeliveries, self.repeats):
+                runs[:] = [run for run in runs if run.appender not in leaders]
+            self.first_reports = [report for report in self.first_reports if report.appender not in leaders]
 
     def set_position(self, change: PositionChange, log: PartitionLog) -> None:
         """Record a jump of the position. The first one also sets where the group started."""

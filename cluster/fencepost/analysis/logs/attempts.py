@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from collections import OrderedDict, defaultdict
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
-from typing import Any, Generic, Literal, TypeVar
+from typing import Generic, Literal, TypeVar
 
 from msgspec import Struct
 
@@ -73,9 +73,11 @@ class _Recent(Generic[A]):
                 del self._by_key[next(iter(self._by_key))]
         return found
 
-    def drop(self, is_dropped: Callable[[Any], bool]) -> None:
-        """Remove the attempts of the matching keys."""
-        drop_keys(is_dropped, self._by_key)
+    def forget(self, gone: DeletedNames) -> None:
+        """Remove the batches of deleted topics. The lists change in place, because later batches share them."""
+        for attempts in self._by_key.values():
+            attempts[:] = [one for one in attempts if not (isinstance(one, LedgerBatch) and one.log.is_among(gone))]
+        drop_keys(lambda key: not self._by_key[key], self._by_key)
 
 
 class Attempts:
@@ -152,7 +154,11 @@ class Attempts:
     def forget(self, gone: DeletedNames) -> None:
         """Release the attempts to write to deleted topics."""
         drop_keys(lambda key: key[1] in gone.topics, self._by_stream)
-        self._by_content.drop(lambda key: key[0] in gone.topics)
+        reused_names = {topic for topic, _ in gone.replaced}
+        for (_, topic, _), recent in self._by_stream.items():
+            if topic in reused_names:
+                recent.forget(gone)
+        self._by_content.forget(gone)
 
 
 def may_be_retry(earlier: Attempt, later: Attempt) -> bool:

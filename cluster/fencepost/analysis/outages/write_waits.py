@@ -160,6 +160,10 @@ class WriteWaits:
         """Note that a partition cannot take a producer's writes, so that its next success ends a stall."""
         _put_latest(self.progress[key].blocked, client, since_us)
 
+    def last_served(self, key: TopicPartition, client: str) -> tuple[str, int] | None:
+        """Return the broker and the time of a producer's last successful write."""
+        return self.progress[key].served.get(client) if key in self.progress else None
+
     def measure(self, key: TopicPartition, now_us: int) -> Waits:
         """Return a partition's waits."""
         progress = self.progress.get(key)

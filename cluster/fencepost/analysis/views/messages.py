@@ -6,6 +6,7 @@ response to its last fetch, and an acknowledgement must have been sent after the
 
 from __future__ import annotations
 
+from array import array
 from bisect import bisect_left, bisect_right
 from collections import OrderedDict
 from typing import Any, NamedTuple, TypeVar
@@ -146,26 +147,23 @@ class _StoredBatches:
     """The times at which a partition's leader appended. They are per batch, since it may append 100,000 records/s."""
 
     def __init__(self) -> None:
-        self._firsts: list[int] = []
-        self._lasts_and_times: list[tuple[int, int]] = []
+        self._firsts, self._lasts, self._times_us = array("q"), array("q"), array("q")
 
     def add(self, first: int, last: int, now_us: int) -> None:
         """Record a batch, replacing anything that an earlier leader appended from its first offset on."""
         known = bisect_left(self._firsts, first)
-        del self._firsts[known:], self._lasts_and_times[known:]
+        del self._firsts[known:], self._lasts[known:], self._times_us[known:]
         self._firsts.append(first)
-        self._lasts_and_times.append((last, now_us))
+        self._lasts.append(last)
+        self._times_us.append(now_us)
         if len(self._firsts) > REMEMBERED_MAX:
             half = REMEMBERED_MAX // 2
-            del self._firsts[:half], self._lasts_and_times[:half]
+            del self._firsts[:half], self._lasts[:half], self._times_us[:half]
 
     def time_of(self, offset: int) -> int | None:
         """Return the time at which a record was appended, or None if it is no longer known."""
         number = bisect_right(self._firsts, offset) - 1
-        if number < 0:
-            return None
-        last, time_us = self._lasts_and_times[number]
-        return time_us if offset <= last else None
+        return self._times_us[number] if number >= 0 and offset <= self._lasts[number] else None
 
 
 def _remember(times: OrderedDict[_Key, int], key: _Key, now_us: int) -> None:

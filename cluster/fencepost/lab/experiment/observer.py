@@ -154,7 +154,7 @@ class ExperimentObserver:
         """Whether a producer has closed all its connections, although the brokers that served it still lead."""
         for number in writer.partitions:
             key = TopicPartition(writer.topic, number)
-            served = self.monitor.waits.progress[key].served.get(writer.client)
+            served = self.monitor.waits.last_served(key, writer.client)
             if served is None or served[0] != self._cluster.leader(key):
                 return False
         client = self._cluster.observed.get(writer.client)
@@ -165,7 +165,7 @@ class ExperimentObserver:
         blocking = _BLOCK_ACKS_ALL if writer.acks == -1 else _BLOCK_ANY_WRITE
         since_s = []
         for key in filter(self._cluster.metadata, (TopicPartition(writer.topic, n) for n in writer.partitions)):
-            served = self.monitor.waits.progress[key].served.get(writer.client)
+            served = self.monitor.waits.last_served(key, writer.client)
             served_us = round((writer.first_s - self.origin_s) * US_PER_SECOND) if served is None else served[1]
             if now_us - served_us >= OUTAGE_US and self.monitor.status(key, now_us).condition in blocking:
                 self.monitor.waits.note_blocked(key, writer.client, served_us)

@@ -8,6 +8,7 @@ from operator import itemgetter
 
 from fencepost.analysis.clients.model import Delivery
 from fencepost.analysis.clients.trace_model import TraceModel
+from fencepost.analysis.cluster.deleted_names import DeletedNames, drop_keys
 from fencepost.analysis.cluster.entities import parse_partitions
 from fencepost.analysis.logs.attempts import appended_attempts, retried_records
 from fencepost.analysis.logs.batch import LedgerBatch
@@ -50,6 +51,7 @@ class TrafficObserver:
         """The attempts of which it is not known yet whether their producers had abandoned them."""
         model.ledger.writes.on_appended.append(self._on_appended)
         model.ledger.clients.on.delivered.append(self._on_delivered)
+        model.on_forget.append(self._forget)
         waits.on_wait = self._on_wait
 
     def add_connected(self, activity: Activity) -> None:
@@ -106,6 +108,9 @@ class TrafficObserver:
         """Release the clients that the recording has released."""
         self._writers = {key: writer for key, writer in self._writers.items() if writer.last_s >= time_s}
         self._readers = {key: reader for key, reader in self._readers.items() if reader.last_s >= time_s}
+        self._release_unused()
+
+    def _release_unused(self) -> None:
         names = {reader.group or reader.client for reader in self._readers.values()}
         subscriptions = {(reader.client, reader.topic) for reader in self._readers.values()}
         partitions = self._cluster.partitions
@@ -120,6 +125,11 @@ class TrafficObserver:
         self._share_groups &= names
         for deleted in self._appends.keys() - partitions.keys():
             del self._appends[deleted]
+
+    def _forget(self, gone: DeletedNames) -> None:
+        """Stop following the clients of deleted topics. The recording keeps what they did."""
+        drop_keys(lambda key: key[1] in gone.topics, self._writers, self._readers)
+        self._release_unused()
 
     def _on_appended(self, batch: LedgerBatch) -> None:
         event, key, now_s = batch.event, batch.log.key, self._seconds(batch.appended_us)

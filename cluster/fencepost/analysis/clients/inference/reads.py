@@ -228,7 +228,7 @@ class LedgerReads(GroupCursors):
         drop_keys(lambda key: key.topic in gone.topics, self.ungrouped)
         for cursors in (*self.cursors.values(), *self.ungrouped.values()):
             for cursor in cursors.values():
-                drop_keys(lambda log: log.is_among(gone), cursor.positions, cursor.commits.by_log)
+                cursor.forget(gone)
         by_reader = self.listed, self._streams, self._offset_responses, self._list_offsets_responses
         drop_keys(lambda key: key[1].topic in gone.topics, *by_reader)
         drop_keys(lambda group: group in gone.groups, *self._offset_responses.values())
