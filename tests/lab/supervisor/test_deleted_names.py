@@ -4,7 +4,7 @@ import asyncio
 import gc
 import re
 from functools import cache
-from types import FunctionType, ModuleType
+from types import FunctionType, ModuleType, SimpleNamespace
 
 import pytest
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
@@ -24,6 +24,7 @@ from fencepost.base.trace.groups import GroupAssigned
 from fencepost.lab import LAB
 from fencepost.lab.experiment.observer import ExperimentObserver
 from fencepost.lab.experiment.recording import RETENTION_S, ExperimentRecording
+from fencepost.lab.supervisor.experiment_recorder import ExperimentRecorder
 from fencepost.lab.supervisor.trace_log import MARK, TraceLog
 from fencepost.scenario import make_plan, read_document, run_story
 from fencepost.scenario.run.evaluation import evaluate_trace
@@ -121,10 +122,10 @@ def scratch_names(root):
     return set(re.findall(r"scratch-\d+", " ".join(words)))
 
 
-def observed(spec, trace, folder):
+def observed(spec, trace, folder, origin_s=0.0):
     """Return a supervisor's log and recording, and their observer, as they are while a page is open."""
     log, recording = TraceLog(spec, folder, 1 << 30), ExperimentRecording()
-    observer = ExperimentObserver(log.model, [], recording, 0, 0.0)
+    observer = ExperimentObserver(log.model, [], recording, 0, origin_s)
     follow(log, trace, lambda: observer.update(log.state.now_us))
     return log, recording, observer
 
@@ -246,12 +247,25 @@ def test_nothing_refers_to_the_log_of_a_replaced_topic(tmp_path, holder):
     assert {value for value in reachable(root.ledger.reads.cursors) if isinstance(value, Leadership)} <= known
 
 
-def test_only_the_recording_outlasts_a_forgotten_topic(tmp_path):
-    log, recording, observer = observed(*churned(), tmp_path)
-    assert len(recording.writers) == ROUNDS
-    recording.now_s = 3 * RETENTION_S
-    recording.release(changed_s=recording.now_s)
-    assert 2 <= len(scratch_names((log, observer))) <= 4
+@pytest.mark.parametrize(
+    ("fault_s", "is_active", "is_kept"),
+    [(None, False, False), (-5000, False, False), (-5000, True, True), (-1000, False, True), (1, False, True)],
+)
+def test_clients_of_forgotten_topics_stay_while_a_scenario_can_include_them(tmp_path, fault_s, is_active, is_kept):
+    origin_s = 10_000
+    log, recording, observer = observed(*churned(), tmp_path, origin_s)
+    history = [] if fault_s is None else [SimpleNamespace(since_ms=1000 * (origin_s + fault_s), ended_ms=None)]
+    recorder = ExperimentRecorder(None, SimpleNamespace(history=history, active=history if is_active else []), None)
+    recorder._recording = recording
+    recorder._release_old(observer, origin_s + 100)
+    if is_kept:
+        assert (
+            len(recording.writers) == len(recording.readers) == len(scratch_names(recording.config_changes)) == ROUNDS
+        )
+    else:
+        assert 2 <= len(scratch_names((log, observer))) <= 4
+    recorder._release_old(observer, origin_s + 2 * RETENTION_S)
+    assert len(recording.writers) == (ROUNDS if fault_s == 1 else 0)  # the latest experiment can always be saved
 
 
 def test_consumer_of_a_forgotten_topic_is_absent_although_its_client_id_is_connected(tmp_path):

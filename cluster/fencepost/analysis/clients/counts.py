@@ -100,7 +100,8 @@ class Counts:
         report, position = self._state.client(delivery.consumer.name), delivery.offsets[-1] + 1
         if delivery.share_group:  # its records are finished in any order
             position = max(position, report.positions.get(delivery.partition, 0))
-        report.positions[delivery.partition] = position
+        if delivery.traced is None or not self._state.incarnations.is_of_deleted_topic(delivery.traced):
+            report.positions[delivery.partition] = position
         if delivery.acknowledgement in ("", "accept"):
             report.consumed += 1
             report.consume_times_us.append(delivery.time_us)

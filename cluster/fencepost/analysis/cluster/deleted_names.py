@@ -28,6 +28,11 @@ class DeletedNames:
     replaced: Mapping[tuple[str, int], int]
     """The deleted topics whose names stay, by name and incarnation, with the metadata offset of each deletion."""
 
+    @property
+    def reused_names(self) -> set[str]:
+        """The names of the `replaced` topics."""
+        return {topic for topic, _ in self.replaced}
+
     def has_either(self, group: str | None, topic: str) -> bool:
         """Whether a group or a topic is among them."""
         return group in self.groups or topic in self.topics

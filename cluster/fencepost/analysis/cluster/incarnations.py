@@ -127,6 +127,10 @@ class Incarnations:
         """Whether a topic has had this name, and none has it now."""
         return topic in self.deleted and self.latest(topic).deletion is not None
 
+    def has_id(self, topic_id: str) -> bool:
+        """Whether a topic with this ID is known, and has not been forgotten."""
+        return topic_id in self._by_id
+
     def all_deleted(self) -> list[Incarnation]:
         """Return the deleted topics, including those whose names are in use again."""
         return [one for topic in self.deleted for one in self._by_name[topic] if one.deletion is not None]

@@ -10,6 +10,7 @@ from fencepost.analysis.cluster.deleted_names import DeletedNames, drop_keys
 from fencepost.analysis.cluster.meters import Meter, Timer
 from fencepost.analysis.cluster.retries import RETRYABLE_BATCHES_MAX, RETRYABLE_US_MAX, compare
 from fencepost.base.ids import TopicPartition
+from fencepost.base.limits import DELETED_NAMES_KEPT
 from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted
 
 RECORD_COUNTS = ("sent", "acked", "failed", "unknown", "consumed")
@@ -38,6 +39,8 @@ class ProduceOutcomes:
         self._pending: dict[tuple[str, int, int], tuple[str, ProduceAppended]] = {}
         self._unacknowledged: dict[tuple[str, int], deque[_Unacknowledged]] = {}
         self._first_of_epoch: dict[tuple[str, int], tuple[str, list[ProduceAppended]]] = {}
+        self._forgotten_topics: dict[str, None] = {}
+        """Those that had unacknowledged batches, and have had no append since. The oldest is first."""
 
     @property
     def pending(self) -> int:
@@ -56,6 +59,7 @@ class ProduceOutcomes:
         _, first = self._first_of_epoch.get((batch.topic, batch.partition), (broker, []))
         if not first or batch.leader_epoch > first[0].leader_epoch:
             self._first_of_epoch[batch.topic, batch.partition] = broker, [batch]
+            self._forgotten_topics.pop(batch.topic, None)
         elif batch.leader_epoch < first[0].leader_epoch:
             if self._is_superseded(broker, batch):
                 return
@@ -105,8 +109,16 @@ class ProduceOutcomes:
         self._first_of_epoch.clear()
 
     def forget(self, gone: DeletedNames) -> None:
-        """Release the batches of deleted topics. The counts stay."""
-        drop_keys(lambda key: key[0] in gone.topics, self._unacknowledged, self._first_of_epoch)
+        """Release the batches of deleted topics. The counts stay.
+
+        The latest topics keep their unacknowledged batches, whose retries succeed if the name is used again.
+        """
+        drop_keys(lambda key: key[0] in gone.topics, self._first_of_epoch)
+        drop_keys(lambda key: key[0] in gone.topics and not self._unacknowledged[key], self._unacknowledged)
+        self._forgotten_topics |= {topic: None for topic, _ in self._unacknowledged if topic in gone.topics}
+        surplus = set(list(self._forgotten_topics)[:-DELETED_NAMES_KEPT])
+        drop_keys(lambda topic: topic in surplus, self._forgotten_topics)
+        drop_keys(lambda key: key[0] in surplus, self._unacknowledged)
 
     def _remember(self, batch: ProduceAppended | ProduceCompleted) -> None:
         queue = self._unacknowledged.setdefault((batch.topic, batch.partition), deque(maxlen=RETRYABLE_BATCHES_MAX))

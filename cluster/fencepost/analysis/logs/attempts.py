@@ -154,7 +154,7 @@ class Attempts:
     def forget(self, gone: DeletedNames) -> None:
         """Release the attempts to write to deleted topics."""
         drop_keys(lambda key: key[1] in gone.topics, self._by_stream)
-        reused_names = {topic for topic, _ in gone.replaced}
+        reused_names = gone.reused_names
         for (_, topic, _), recent in self._by_stream.items():
             if topic in reused_names:
                 recent.forget(gone)

@@ -7,7 +7,7 @@ from itertools import groupby
 from operator import attrgetter
 
 from fencepost.analysis.clients.trace_model import TraceModel
-from fencepost.analysis.cluster.deleted_names import DeletedNames, drop_keys
+from fencepost.analysis.cluster.deleted_names import DeletedNames
 from fencepost.analysis.cluster.entities import configs_by_name
 from fencepost.analysis.cluster.handlers import LeaderOnly
 from fencepost.analysis.outages.thresholds import OUTAGE_US
@@ -70,7 +70,7 @@ class ExperimentObserver:
             if isinstance(traced.event, events.FeatureApplied):
                 self._on_feature(traced, traced.event)
         self._forgotten_offset = -1
-        """A restarted node replays the configs of forgotten topics, up to this metadata offset."""
+        """A restarted node replays the configs of deleted topics, up to this metadata offset."""
         model.subscribe(self.monitor.handlers)
         model.ledger.clients.on.attempted.append(lambda _: self._count_late_losses())
         model.subscribe_first({events.NodeFaulted.kind: self._on_node_faulted})
@@ -134,9 +134,12 @@ class ExperimentObserver:
         return ClusterLayout(now_s, topics, configs, cluster.active_controller(), levels)
 
     def _forget(self, gone: DeletedNames) -> None:
-        offsets = (event.metadata_offset for topic, event in self._configs.items() if topic in gone.topics)
-        self._forgotten_offset = max([self._forgotten_offset, *offsets])
-        drop_keys(lambda topic: topic in gone.topics, self._configs)
+        for topic in gone.topics:
+            self._forget_configs(topic)
+
+    def _forget_configs(self, topic: str) -> None:
+        if (known := self._configs.pop(topic, None)) is not None:
+            self._forgotten_offset = max(self._forgotten_offset, known.metadata_offset)
 
     def _update_blocked(self, writer: ObservedWriter, now_us: int) -> None:
         """A steady producer stays blocked if it has given up, or is still backing off, when the trouble ends."""
@@ -231,6 +234,9 @@ class ExperimentObserver:
         known = self._configs.get(event.topic)
         if event.metadata_offset <= (self._forgotten_offset if known is None else known.metadata_offset):
             return
+        deletion = self._cluster.incarnations.at_offset(event.topic, event.metadata_offset).deletion
+        if deletion is not None and event.metadata_offset < deletion.event.metadata_offset:
+            return  # the topic was deleted before observing began
         self._configs[event.topic] = event
         before, after = configs_by_name(known.configs if known else ()), configs_by_name(event.configs)
         if changed := {name: after.get(name) for name in before | after if before.get(name) != after.get(name)}:
@@ -238,7 +244,8 @@ class ExperimentObserver:
 
     def _on_topic_deleted(self, traced: Traced, event: events.TopicDeleted) -> None:
         if not self._cluster.partition_count(event.topic):
-            self._configs.pop(event.topic, None)
+            if event.topic in self._configs and self._configs[event.topic].metadata_offset <= event.metadata_offset:
+                self._forget_configs(event.topic)
             self._lost = {key: lost for key, lost in self._lost.items() if key.topic != event.topic}
             self._silenced = {key: known for key, known in self._silenced.items() if key.topic != event.topic}
 

@@ -5,6 +5,7 @@ Times are seconds since 1970.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any, TypeVar
 
@@ -20,6 +21,9 @@ PAUSE_MAX_S = 300.0
 
 RETENTION_S = 3600.0
 """How much is remembered of the time before the latest fault or heal, and before the present."""
+
+_LEAD_IN_S = 30.0
+"""A scenario needs less than this of the time before its first step."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,8 +115,7 @@ class ExperimentRecording:
         """Release old observations. `changed_s` is the time of the latest fault or heal."""
 
         def is_kept(first_s: float, last_s: float) -> bool:
-            is_of_experiment = first_s <= changed_s + PAUSE_MAX_S and last_s >= changed_s - RETENTION_S
-            return is_of_experiment or last_s >= self.now_s - RETENTION_S
+            return _is_of_experiment(first_s, last_s, changed_s) or last_s >= self.now_s - RETENTION_S
 
         def kept(by_second: dict[int, _Value]) -> dict[int, _Value]:
             return {second: value for second, value in by_second.items() if is_kept(second, second)}
@@ -126,3 +129,23 @@ class ExperimentRecording:
         for writer in self.writers:
             writer.sent = kept(writer.sent)
             writer.waits.release(is_kept)
+
+    def release_between_experiments(self, changed_s: float, now_s: float, is_known: Callable[[str], bool]) -> None:
+        """Release config changes, and the clients of topics that are no longer known, without waiting for an hour.
+
+        Call it only after `RETENTION_S` without a fault. Until then, one scenario can span that fault and the next.
+        """
+
+        def is_kept(first_s: float, last_s: float) -> bool:
+            return _is_of_experiment(first_s, last_s, changed_s) or last_s >= now_s - _LEAD_IN_S
+
+        def is_client_kept(client: ObservedWriter | ObservedReader) -> bool:
+            return is_known(client.topic) or is_kept(client.first_s, client.last_s)
+
+        self.writers = list(filter(is_client_kept, self.writers))
+        self.readers = list(filter(is_client_kept, self.readers))
+        self.config_changes = [change for change in self.config_changes if is_kept(change[0], change[0])]
+
+
+def _is_of_experiment(first_s: float, last_s: float, changed_s: float) -> bool:
+    return first_s <= changed_s + PAUSE_MAX_S and last_s >= changed_s - RETENTION_S

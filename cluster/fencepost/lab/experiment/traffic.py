@@ -8,13 +8,14 @@ from operator import itemgetter
 
 from fencepost.analysis.clients.model import Delivery
 from fencepost.analysis.clients.trace_model import TraceModel
-from fencepost.analysis.cluster.deleted_names import DeletedNames, drop_keys
+from fencepost.analysis.cluster.deleted_names import drop_keys
 from fencepost.analysis.cluster.entities import parse_partitions
 from fencepost.analysis.logs.attempts import appended_attempts, retried_records
 from fencepost.analysis.logs.batch import LedgerBatch
 from fencepost.analysis.outages.write_waits import AttemptWait, WriteWaits
 from fencepost.base.ids import TopicPartition
 from fencepost.base.own_clients import OWN_CLIENTS
+from fencepost.base.trace.events import TopicDeleted, Traced
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.experiment.recording import ExperimentRecording, ObservedReader, ObservedWriter
 from fencepost.rpc.inspect_pb2 import Activity
@@ -51,7 +52,7 @@ class TrafficObserver:
         """The attempts of which it is not known yet whether their producers had abandoned them."""
         model.ledger.writes.on_appended.append(self._on_appended)
         model.ledger.clients.on.delivered.append(self._on_delivered)
-        model.on_forget.append(self._forget)
+        model.subscribe({TopicDeleted.kind: self._on_topic_deleted})
         waits.on_wait = self._on_wait
 
     def add_connected(self, activity: Activity) -> None:
@@ -83,7 +84,7 @@ class TrafficObserver:
                     reader.protocol = "share" if group.name in self._share_groups else protocol
         for reader in self._readers.values():
             observed = self._cluster.observed.get(reader.client)
-            if not reader.group and observed is not None and observed.connections:
+            if not reader.group and observed is not None and observed.connections and self.is_known(reader.topic):
                 reader.last_s = now_s
 
     def note_unfetched(self, now_s: float) -> None:
@@ -104,32 +105,34 @@ class TrafficObserver:
             writer, wait = self._recent_waits.popleft()
             writer.waits.add(wait, self._origin_s)
 
-    def forget_before(self, time_s: float) -> None:
-        """Release the clients that the recording has released."""
-        self._writers = {key: writer for key, writer in self._writers.items() if writer.last_s >= time_s}
-        self._readers = {key: reader for key, reader in self._readers.items() if reader.last_s >= time_s}
-        self._release_unused()
+    def is_known(self, topic: str) -> bool:
+        """Whether a topic exists, or was deleted and is not forgotten yet."""
+        return (topic, 0) in self._cluster.partitions or topic in self._cluster.incarnations.deleted
 
-    def _release_unused(self) -> None:
+    def forget_before(self, time_s: float) -> None:
+        """Release the clients that were last seen before a time, and those that the recording has released."""
+        kept = set(map(id, (*self._recording.writers, *self._recording.readers)))
+        self._writers = {key: one for key, one in self._writers.items() if one.last_s >= time_s and id(one) in kept}
+        self._readers = {key: one for key, one in self._readers.items() if one.last_s >= time_s and id(one) in kept}
         names = {reader.group or reader.client for reader in self._readers.values()}
         subscriptions = {(reader.client, reader.topic) for reader in self._readers.values()}
-        partitions = self._cluster.partitions
         self._positions = {
             (name, key): offset
             for (name, key), offset in self._positions.items()
-            if name in names and key in partitions
+            if name in names and self.is_known(key.topic)
         }
         self._reading_since_s = {name: self._reading_since_s[name] for name in names}
         self._groups = {key: group for key, group in self._groups.items() if key in subscriptions}
         self._read_committed &= subscriptions
         self._share_groups &= names
-        for deleted in self._appends.keys() - partitions.keys():
+        for deleted in self._appends.keys() - self._cluster.partitions.keys():
             del self._appends[deleted]
 
-    def _forget(self, gone: DeletedNames) -> None:
-        """Stop following the clients of deleted topics. The recording keeps what they did."""
-        drop_keys(lambda key: key[1] in gone.topics, self._writers, self._readers)
-        self._release_unused()
+    def _on_topic_deleted(self, traced: Traced, event: TopicDeleted) -> None:
+        """The next topic with this name has its own offsets, and nothing has been fetched from it."""
+        if self._cluster.incarnations.is_first_report(traced):
+            drop_keys(lambda key: key.topic == event.topic, self._appends)
+            self._positions |= {(name, key): 0 for name, key in self._positions if key.topic == event.topic}
 
     def _on_appended(self, batch: LedgerBatch) -> None:
         event, key, now_s = batch.event, batch.log.key, self._seconds(batch.appended_us)
@@ -165,6 +168,8 @@ class TrafficObserver:
     def _on_delivered(self, delivery: Delivery) -> None:
         client, key, now_s = delivery.consumer.name, delivery.partition, self._seconds(delivery.time_us)
         if delivery.stage != "fetched" or client in OWN_CLIENTS:
+            return
+        if delivery.traced is not None and self._cluster.incarnations.is_of_deleted_topic(delivery.traced):
             return
         offsets = range(delivery.offsets[0], delivery.offsets[-1] + 1)
         if group := delivery.share_group:

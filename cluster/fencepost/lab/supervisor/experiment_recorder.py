@@ -167,7 +167,14 @@ class ExperimentRecorder:
         self._observed_s = time.time()
         if (gap := self._target.tracing.merge.gap) is not None:
             recording.incomplete_s = max(recording.incomplete_s, observer.origin_s + gap.until_us / US_PER_SECOND)
-        if time.time() - recording.now_s > AFTERMATH_S:
-            recording.now_s = time.time()
-            recording.release(self._last_change_s())
-            observer.traffic.forget_before(recording.now_s - RETENTION_S)
+        self._release_old(observer, time.time())
+
+    def _release_old(self, observer: ExperimentObserver, now_s: float) -> None:
+        recording, changed_s = self._recording, self._last_change_s()
+        if now_s - recording.now_s > AFTERMATH_S:
+            recording.now_s = now_s
+            recording.release(changed_s)
+        has_recent_step = now_s - max(self._step_requested_s, changed_s) <= RETENTION_S
+        if not has_recent_step and not self._faults.active:
+            recording.release_between_experiments(changed_s, now_s, observer.traffic.is_known)
+        observer.traffic.forget_before(now_s - RETENTION_S)

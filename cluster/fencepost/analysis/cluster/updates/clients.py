@@ -104,14 +104,15 @@ def _on_produce_completed(cluster: ClusterView, traced: Traced, event: ProduceCo
 def _on_fetched(cluster: ClusterView, traced: Traced, event: RecordsFetched) -> None:
     client = cluster.observed_client(event.client)
     client.fetches.mark(traced.time_us, event.count)
-    key = partition_key(event.topic, event.partition)
-    client.positions[key] = event.last_offset + 1
-    client.saw_offset(key, event.first_offset)
+    if not cluster.incarnations.is_of_deleted_topic(traced):
+        key = partition_key(event.topic, event.partition)
+        client.positions[key] = event.last_offset + 1
+        client.saw_offset(key, event.first_offset)
     cluster.mark("BytesOutPerSec", traced.node, event.topic, amount=event.size_bytes)
 
 
 def _on_listed(cluster: ClusterView, traced: Traced, event: OffsetListed) -> None:
-    if event.client in cluster.observed:
+    if event.client in cluster.observed and not cluster.incarnations.is_of_deleted_topic(traced):
         cluster.observed[event.client].saw_offset(partition_key(event.topic, event.partition), event.offset)
 
 

@@ -76,6 +76,17 @@ def _on_topic_deleted(cluster: ClusterView, traced: Traced, event: TopicDeleted)
         del cluster.partitions[key]
         for group in cluster.groups.values():
             group.ever_assigned.pop(key, None)
+        _reset_positions(cluster, key)
+
+
+def _reset_positions(cluster: ClusterView, key: TopicPartition) -> None:
+    """Consumers have read nothing of the next topic with this name. Their old positions would hide their lag."""
+    for observed in cluster.observed.values():
+        observed.first_offsets.pop(key, None)
+    for clients in (cluster.observed, cluster.workloads, cluster.visitors):
+        for client in clients.values():
+            if key in client.positions:
+                client.positions[key] = 0
 
 
 UPDATES: Updates = {

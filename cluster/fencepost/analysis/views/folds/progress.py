@@ -183,17 +183,21 @@ class ProgressFold:
         for producer_id, offsets in self._before_abort.get(cursor, {}).items():
             if self._reads.commits_with(producer_id, cursor):
                 aborted |= offsets
-        again = [records for (name, _), records in shown.offsets.items() if name == "repeated"]
+        again = {leader: records for (name, leader), records in shown.offsets.items() if name == "repeated"}
         totals = {
-            "skipped": [records for (name, _), records in shown.offsets.items() if name == "skipped"],
-            "repeated": [records - aborted for records in again] if aborted else again,
-            "redone": [records & aborted for records in again] if aborted else [],
+            "skipped": {leader: records for (name, leader), records in shown.offsets.items() if name == "skipped"},
+            "repeated": {leader: records - aborted for leader, records in again.items()} if aborted else again,
+            "redone": {leader: records & aborted for leader, records in again.items()} if aborted else {},
         }
-        for name, parts in totals.items():
-            self._out.put(f"{name}/{cursor.key}/{cursor.group}", _summary(parts))
+        logs = self._ledger.timeline.logs.get(cursor.key)
+        drawn_leaders = logs[-1].leaders if logs and logs[-1].removal is None else []
+        for name, by_leader in totals.items():
+            self._out.put(f"{name}/{cursor.key}/{cursor.group}", _summary(by_leader, drawn_leaders))
 
 
-def _summary(parts: list[Ranges]) -> dict[str, Any] | None:
-    spans = sorted((span.start, span.stop) for records in parts for span in records)
+def _summary(by_leader: dict[Leadership, Ranges], drawn_leaders: list[Leadership]) -> dict[str, Any] | None:
+    """The total includes deleted topics. Their offsets are left out, because they would mark other records."""
+    total = sum(map(len, by_leader.values()))
+    spans = sorted((span.start, span.stop) for leader in drawn_leaders for span in by_leader.get(leader, ()))
     newest = [{"first": first, "end": end} for first, end in spans[-_RANGES_SHOWN:]]
-    return {"total": sum(map(len, parts)), "ranges": newest} if spans else None
+    return {"total": total, "ranges": newest} if total else None

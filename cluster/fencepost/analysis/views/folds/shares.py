@@ -89,6 +89,8 @@ class ShareFold:
 
     def _forget(self, gone: DeletedNames) -> None:
         drop_keys(lambda key: gone.has_either(key.group, key.topic), self._partitions)
+        reused_names, incarnations = gone.reused_names, self._out.cluster.incarnations
+        drop_keys(lambda key: key.topic in reused_names and not incarnations.has_id(key.topic_id), self._partitions)
         drop_keys(lambda key: gone.has_either(key[0], key[1].topic), self._restored)
 
     def _partition(self, event: shares.ShareEvent) -> _ShareWindow:
