@@ -91,6 +91,40 @@ def test_lag_counts_records_below_the_old_position(client):
     assert lags[0] == lags[1] > 0
 
 
+def test_late_commit_of_an_old_offset_hides_no_lag():
+    lags = []
+
+    async def story(lab):
+        await lab.sleep("6s")
+        partition = TopicPartition("orders", 0)
+        async with AIOKafkaConsumer(bootstrap_servers="b1:9092", group_id="billing", enable_auto_commit=False) as late:
+            late.assign([partition])
+            old_end = await late.position(partition)
+            await recreate(lab)
+            await lab.sleep("2s")
+            await late.commit({partition: old_end})
+        lags.extend((lab.state.group_lag("billing"), lab.state.acting_leader(partition).high_watermark))
+
+    brokers_trace(story)
+    assert lags[0] == lags[1] > 0
+
+
+def test_records_that_a_reset_skips_are_not_waiting(tmp_path):
+    async def story(lab):
+        await lab.sleep("6s")
+        await lab.pause("newest")
+        await recreate(lab)
+        await lab.sleep("2s")
+        await lab.kill("shop")
+        await lab.resume("newest")
+        await lab.sleep("5s")
+
+    spec, trace = brokers_trace(story, "  newest: {consume: orders, config: {auto.offset.reset: latest}}\n")
+    before_healing = [traced for traced in trace if traced.time_us < 13_000_000]
+    _, recording, _ = observed(spec, before_healing, tmp_path)
+    assert recording.unfetched == []
+
+
 def test_restart_repeats_no_config_change(tmp_path):
     async def story(lab):
         for retention_ms in (100_000, 200_000):

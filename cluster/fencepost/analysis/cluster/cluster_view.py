@@ -446,6 +446,9 @@ class ClusterView:
         partition = self.partitions.get(key)
         if partition is None:
             return 0
+        is_recreated = key.topic in self.incarnations.deleted
+        if is_recreated and position > max(partition.highest_end, partition.committed.end):
+            position = 0  # this log never reached the offset, so it was committed for the deleted topic
         if (leader := self.acting_leader(key)) is not None:  # a new leader's high watermark lags at first
             end = max(leader.high_watermark, partition.inherited_end)
             position = max(position, leader.log_start_offset)

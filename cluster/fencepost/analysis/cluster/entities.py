@@ -158,6 +158,9 @@ class ObservedPartition(Struct):
     markers: list[int] = field(default_factory=list)
     """The sorted offsets of transaction markers, which consumers never receive."""
 
+    highest_end: int = 0
+    """The highest end offset of any leader's append, even if it was truncated later."""
+
     def stable_offset(self, replica: ObservedReplica) -> int:
         """A replica's last stable offset, where read_committed consumers stop."""
         unstable = self.transactions.unstable

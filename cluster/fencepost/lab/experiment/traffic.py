@@ -116,23 +116,24 @@ class TrafficObserver:
         self._readers = {key: one for key, one in self._readers.items() if one.last_s >= time_s and id(one) in kept}
         names = {reader.group or reader.client for reader in self._readers.values()}
         subscriptions = {(reader.client, reader.topic) for reader in self._readers.values()}
+        partitions = self._cluster.partitions
         self._positions = {
             (name, key): offset
             for (name, key), offset in self._positions.items()
-            if name in names and self.is_known(key.topic)
+            if name in names and key in partitions
         }
         self._reading_since_s = {name: self._reading_since_s[name] for name in names}
         self._groups = {key: group for key, group in self._groups.items() if key in subscriptions}
         self._read_committed &= subscriptions
         self._share_groups &= names
-        for deleted in self._appends.keys() - self._cluster.partitions.keys():
+        for deleted in self._appends.keys() - partitions.keys():
             del self._appends[deleted]
 
     def _on_topic_deleted(self, traced: Traced, event: TopicDeleted) -> None:
-        """The next topic with this name has its own offsets, and nothing has been fetched from it."""
+        """The next topic with this name has its own offsets."""
         if self._cluster.incarnations.is_first_report(traced):
             drop_keys(lambda key: key.topic == event.topic, self._appends)
-            self._positions |= {(name, key): 0 for name, key in self._positions if key.topic == event.topic}
+            drop_keys(lambda key: key[1].topic == event.topic, self._positions)
 
     def _on_appended(self, batch: LedgerBatch) -> None:
         event, key, now_s = batch.event, batch.log.key, self._seconds(batch.appended_us)

@@ -86,6 +86,8 @@ def _on_appended(cluster: ClusterView, traced: Traced, event: BatchAppended) -> 
     if event.role == "leader":
         partition.led.truncate(event.base_offset)
         partition.led.append(event.base_offset, event.last_offset, event.leader_epoch)
+        if event.last_offset >= partition.highest_end:
+            partition.highest_end = event.last_offset + 1
 
 
 def _on_flushed(cluster: ClusterView, traced: Traced, event: LogFlushed) -> None:
