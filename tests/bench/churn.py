@@ -6,7 +6,8 @@ Each round creates a topic, writes to it in a transaction, commits a group's off
 and the transactional ID then expire. It also recreates a topic whose name stays in use. A live page is open in
 Chromium. It exits with 1 if ten times the rounds (100 by default) take more than 1.2 times the supervisor's memory.
 
-A page keeps whatever is on its timeline. Its heap grows for about 1,400 rounds, until it drops the older half.
+A page keeps whatever is on its timeline. Its heap grows for about 500 rounds, until it drops the older half.
+No fault is injected. For an hour after one, the supervisor also keeps what a saved experiment needs of each topic.
 """
 
 import json
