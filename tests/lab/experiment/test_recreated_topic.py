@@ -91,6 +91,29 @@ def test_lag_counts_records_below_the_old_position(client):
     assert lags[0] == lags[1] > 0
 
 
+def test_share_consumer_catches_up_after_finishing_records_of_the_deleted_topic():
+    lags = []
+
+    async def story(lab):
+        await lab.sleep("11s")
+        await recreate(lab)
+        await lab.sleep("12s")
+        await lab.pause("worker")
+        await lab.sleep("2s")
+        await lab.kill("shop")
+        lags.append(lab.state.consumer_lag("worker"))
+        await lab.resume("worker")
+        await lab.sleep("5s")
+        lags.append(lab.state.consumer_lag("worker"))
+
+    brokers_trace(
+        story,
+        "  burst: {produce: orders, rate: 100/s, count: 60, starts: 8s}\n"
+        "  worker: {consume: orders, share-group: jobs, work: 100ms}\n",
+    )
+    assert 0 < lags[0] < 15 and lags[1] == 0
+
+
 def test_late_commit_of_an_old_offset_hides_no_lag():
     lags = []
 

@@ -258,9 +258,8 @@ class Workloads:
         partition = partition_key(event.topic, event.partition)
         if event.value in self._without_offset:
             self._locate_by_delivery(event.value, partition, event.offset)
-        delivery = Delivery(
-            self.client(traced.node, traced.time_us), partition, (event.offset,), traced.time_us, "processed"
-        )
+        consumer = self.client(traced.node, traced.time_us)
+        delivery = Delivery(consumer, partition, (event.offset,), traced.time_us, "processed", traced=traced)
         delivery.share_group, delivery.acknowledgement = event.group, event.acknowledgement
         for notify in self._subscribers.delivered:
             notify(delivery)

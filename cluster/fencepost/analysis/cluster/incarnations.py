@@ -26,7 +26,7 @@ from uuid import UUID
 from fencepost.analysis.cluster.deleted_names import DeletedNames, drop_keys
 from fencepost.base.ids import id_text
 from fencepost.base.trace import events
-from fencepost.base.trace.clients import ProduceCompleted, RecordsFetched
+from fencepost.base.trace.clients import ProduceCompleted, RecordsFetched, ShareRecordsFetched
 from fencepost.base.trace.event import Traced, TraceEvent
 from fencepost.base.trace.events import (
     PartitionMetadataApplied,
@@ -36,6 +36,7 @@ from fencepost.base.trace.events import (
     TopicDeleted,
 )
 from fencepost.base.trace.selection import select
+from fencepost.base.trace.shares import ShareRecordProcessed
 from fencepost.base.trace.transactions import TransactionEnded, TransactionFound
 
 _IDENTIFYING = (PartitionMetadataApplied, TopicDeleted, PartitionRoleChanged)
@@ -182,6 +183,8 @@ class Incarnations:
                 return self._of_record(ProduceCompleted.kind, node, event, received_us)
             case RecordConsumed(final=False):
                 return self._of_record(RecordsFetched.kind, node, event)
+            case ShareRecordProcessed():
+                return self._of_record(ShareRecordsFetched.kind, node, event)
         return self.known_by(node, event.topic)
 
     def partition_of(self, traced: Traced[Any]) -> PartitionIdentity:
@@ -202,7 +205,11 @@ class Incarnations:
         return self.latest(deletion.event.topic).deletion is deletion
 
     def _of_record(
-        self, response_kind: str, client: str, record: RecordAcknowledged | RecordConsumed, received_us: float = inf
+        self,
+        response_kind: str,
+        client: str,
+        record: RecordAcknowledged | RecordConsumed | ShareRecordProcessed,
+        received_us: float = inf,
     ) -> Incarnation:
         latest = self.latest(record.topic)
         if not latest.topic_id or record.offset < 0:
@@ -240,7 +247,7 @@ class Incarnations:
                 self._of_replica[traced.node, event.topic, event.partition] = self._of_node[traced.node, event.topic]
             case ProduceCompleted(is_acknowledged=True) if event.topic in self.deleted:
                 self._on_response(traced, event.base_offset, event.base_offset + event.count - 1)
-            case RecordsFetched() if event.topic in self.deleted:
+            case RecordsFetched() | ShareRecordsFetched() if event.topic in self.deleted:
                 self._on_response(traced, event.first_offset, event.last_offset)
 
     def renumber_from_snapshot(self) -> None:
@@ -322,7 +329,9 @@ class Incarnations:
             incarnation.deletion = traced
             self.deleted.setdefault(event.topic, incarnation)
 
-    def _on_response(self, traced: Traced[ProduceCompleted | RecordsFetched], first: int, last: int) -> None:
+    def _on_response(
+        self, traced: Traced[ProduceCompleted | RecordsFetched | ShareRecordsFetched], first: int, last: int
+    ) -> None:
         event, incarnation = traced.event, self.of(traced)
         sent = self._responses.setdefault((event.kind, event.client, event.topic, event.partition), [])
         if sent and sent[-1].incarnation is incarnation:
@@ -334,8 +343,8 @@ class Incarnations:
 def with_incarnations(trace: Iterable[Traced], *kinds: type[TraceEvent]) -> Iterator[tuple[Traced[Any], int | None]]:
     """Yield the events of some kinds, each with the number of its incarnation, or None if it names no topic."""
     incarnations = Incarnations()
-    has_records = RecordAcknowledged in kinds or RecordConsumed in kinds
-    responses = (ProduceCompleted, RecordsFetched) if has_records else ()
+    has_records = RecordAcknowledged in kinds or RecordConsumed in kinds or ShareRecordProcessed in kinds
+    responses = (ProduceCompleted, RecordsFetched, ShareRecordsFetched) if has_records else ()
     for traced in select(trace, *dict.fromkeys((*kinds, *_IDENTIFYING, *responses))):
         if incarnations.deleted or traced.event.kind in IDENTIFYING_KINDS:
             incarnations.apply(traced)
