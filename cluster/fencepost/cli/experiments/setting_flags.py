@@ -20,7 +20,7 @@ _TYPES: Mapping[str, Any] = {
     **dict.fromkeys(("names", "texts", "pairs"), list[str] | None),
 }
 _FLAGS = {each.name.replace("-", "_"): each for each in SETTINGS.values() if each.kind != "data"}
-_NOT_REPEATED = ("only", "include", "skip", "report")
+_NOT_REPEATED = ("quick", "only", "include", "skip", "report")
 
 
 class GroupedCommand(TyperCommand):
@@ -61,9 +61,11 @@ def repeatable_flags(flags: Mapping[str, Any]) -> list[str]:
     """Return the flags that describe the service, for the rerun command."""
     words: list[str] = []
     for setting, value in given_flags(flags):
+        if setting.name in _NOT_REPEATED:
+            continue
         if setting.kind == "switch":
             words.append(f"--{setting.name}" if value else _opposite(setting))
-        elif setting.name not in _NOT_REPEATED:
+        else:
             for each in value if isinstance(value, list) else [value]:
                 words += [f"--{setting.name}", str(each)]
     return words

@@ -78,6 +78,7 @@ def test(
     from fencepost.service.suite.dependency_schedules import FOLDER, dependency_schedules
     from fencepost.service.suite.output_schedules import output_schedules
     from fencepost.service.suite.program_keys import has_registry, program_keys, sink_keys, written_topics
+    from fencepost.service.suite.quick import quick_names
 
     cluster_flags = _cluster_flags(on, kafka, fetch_kafka)
     path = config or Path(FILE_NAME)
@@ -117,7 +118,8 @@ def test(
         if values.get(fixed_port) and jobs not in (None, 1):
             raise LabError(f"Only one cluster at a time can use --{fixed_port}.", "Remove --jobs.", USAGE)
     client = program_keys(settings)
-    selected = schedules.select(available, *(values.get(name, ()) for name in ("only", "include", "skip")))
+    only = values.get("only") or (quick_names(available, client["verify"]) if values.get("quick") else ())
+    selected = schedules.select(available, only, values.get("include", ()), values.get("skip", ()))
     services = values.get("service", ())
     default_name = services[0] if len(services) == 1 else (settings.directory or Path.cwd()).name
     name = values.get("name") or (None if "run" in client else default_name)

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Sequence
+from dataclasses import replace
 from pathlib import Path
 
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.runtime.desktop_files import is_desktop_file
+from fencepost.scenario.language.document import read_document
 from fencepost.scenario.language.keys.field_types import IDENTIFIER
 from fencepost.scenario.language.programs.program import REGISTRY
 from fencepost.service.suite.catalogue import schedule_text
@@ -31,16 +33,20 @@ def dependency_schedules(
         cause = f"--dependency: the name {invalid[0]!r} must be in lower case, with dashes between words."
         raise LabError(cause, "For example: db=localhost:5432", USAGE)
     schedules = [
-        parse_schedule(path, schedule_text(path).replace(PLACEHOLDER, name))
+        _from_template(path, schedule_text(path).replace(PLACEHOLDER, name))
         for name in names
         for path in _files(suite, PLACEHOLDER)
     ]
     schedules += [
-        parse_schedule(path, re.sub(rf"\b{_SINK}\b", name, schedule_text(path)))
+        _from_template(path, re.sub(rf"\b{_SINK}\b", name, schedule_text(path)))
         for name in sinks
         for path in _files(suite, _SINK)
     ]
     return schedules + [parse_schedule(path, schedule_text(path)) for path in _files(suite, REGISTRY) if has_registry]
+
+
+def _from_template(path: Path, text: str) -> FaultSchedule:
+    return replace(parse_schedule(path, text), template=read_document(schedule_text(path))["name"])
 
 
 def _files(suite: Path, word: str) -> Sequence[Path]:

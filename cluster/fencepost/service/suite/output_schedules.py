@@ -39,7 +39,8 @@ def output_schedules(
         verify = document["clients"][SERVICE]["verify"]
         verify |= {key.replace("_", "-"): value for key, value in keys.items()}
         variant = replace(by_name[original], name=name, description=description, document=document)
-        by_name[name] = replace(variant, verify=Verify.model_validate(verify), only_output=topic, variant_of=original)
+        variant = replace(variant, variant_of=original, template=f"{original}-TOPIC")
+        by_name[name] = replace(variant, verify=Verify.model_validate(verify), only_output=topic)
 
     kill_steps = by_name[_KILL].document.get("steps", ()) if _KILL in by_name else ()
     if len(topics) > 1 and any(step.get("fail") == "brokers" for step in kill_steps):

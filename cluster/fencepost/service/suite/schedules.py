@@ -121,6 +121,8 @@ class FaultSchedule:
     document: Document
     omits_input: bool = False
     variant_of: str = ""
+    template: str = ""
+    """The name before a topic, dependency or sink was put into it, such as `write-errors-TOPIC`."""
     only_output: str = ""
     """If set, the service's other topics get the input's leader, so that a fault can hit this one alone."""
 

@@ -148,6 +148,7 @@ GROUPS: dict[str, tuple[ServiceSetting, ...]] = {
         _define("stall-timeout", "text", "TIME", "How long to wait for output.", "3m", "verify/stall-timeout"),
     ),
     "Schedules and reports": (
+        _define("quick", "switch", "", "Run the few schedules that find the most bugs. --only overrides it.", "true"),
         _define("only", "names", "NAMES", "Run only these, after the baseline.", "[leader-loss, sigkill-working]"),
         _define("include", "names", "NAMES", "Add schedules that run on request.", "duplicate-input"),
         _define("skip", "names", "NAMES", "Leave these schedules out.", "long-pause"),

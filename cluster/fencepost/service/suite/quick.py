@@ -1,0 +1,28 @@
+"""The schedules of `--quick`, with which the full suite also starts."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from fencepost.scenario.language.document import Document
+from fencepost.service.suite.schedules import FaultSchedule
+
+_QUICK = (
+    "leader-loss",
+    "dropped-writes",
+    "write-errors-TOPIC",
+    "abortable-errors",
+    "sigkill-writing",
+    "sigkill-committing",
+    "dependency-down",
+    "sigkill-dependency",
+    "sink-errors",
+)
+_QUICK_WITH_STORE = (*_QUICK, "sigkill-after-commit", "sigkill-working")
+"""Brokers cannot block the writes to a data store or a sink, so `sigkill-writing` does not test those."""
+
+
+def quick_names(schedules: Sequence[FaultSchedule], verify: Document) -> list[str]:
+    """Return the names of a suite's quick schedules, for a service with the keys `verify`."""
+    quick = _QUICK_WITH_STORE if verify.get("results") or verify.get("sinks") else _QUICK
+    return [schedule.name for schedule in schedules if (schedule.template or schedule.name) in quick]
