@@ -54,7 +54,7 @@ def test_list_has_headings_in_a_terminal(capsys: pytest.CaptureFixture[str], mon
     monkeypatch.setattr(sys.stdout, "isatty", lambda: True)
     scenarios()
     headings = [line.split()[0] for line in capsys.readouterr().out.splitlines() if line[:1].strip()]
-    assert headings[:5] == ["General", "Lessons", "Exercises", "Missions", "Incidents:"]
+    assert headings[:4] == ["Experiments", "Incidents:", "General", "Lessons"]
     assert len(headings) == len({known.path.parent for known in known_scenarios()})
 
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import sys
-from itertools import groupby
 from pathlib import Path
 
 import typer
@@ -12,15 +11,15 @@ from fencepost.cli.options import JsonOption
 from fencepost.cli.show import fitted, say, show_json, show_lines
 
 _HEADINGS = {
+    "experiments": "Experiments (fencepost run NAME --sweep)",
+    "incidents": "Incidents: known Kafka problems (fencepost run NAME --all-variants)",
     "scenarios": "General scenarios",
     "lessons": "Lessons (fencepost learn)",
     "exercises": "Exercises (fencepost learn)",
     "missions": "Missions (fencepost learn --ui)",
-    "incidents": "Incidents: known Kafka problems",
-    "experiments": "Experiments (fencepost run NAME --sweep)",
     "legacy": "Replication with a rule turned off",
 }
-"""By folder."""
+"""By folder, in the order in which a terminal shows them."""
 
 
 def register(app: typer.Typer) -> None:
@@ -40,9 +39,13 @@ def scenarios(as_json: JsonOption = False) -> None:
         show_json(rows)
         return
     width = max(len(str(row["name"])) for row in rows)
-    for folder, group in groupby(rows, key=lambda row: Path(str(row["file"])).parent.name):
-        lines = [f"{str(row['name']).ljust(width)}  {row['shows']}" for row in group]
-        if sys.stdout.isatty():  # a program that reads the list expects a scenario on every line
-            lines = [_HEADINGS.get(folder, folder), *(fitted(f"  {line}", width + 4) for line in lines), ""]
+    is_terminal = sys.stdout.isatty()  # a program that reads the list expects a scenario on every line
+    by_folder: dict[str, list[str]] = {folder: [] for folder in _HEADINGS if is_terminal}
+    for row in rows:
+        by_folder.setdefault(Path(str(row["file"])).parent.name, []).append(f"{row['name']:{width}}  {row['shows']}")
+    for folder, entries in by_folder.items():
+        lines = entries
+        if is_terminal:
+            lines = [_HEADINGS.get(folder, folder), *(fitted(f"  {line}", width + 4) for line in entries), ""]
         show_lines(lines)
     say("Run one: fencepost run NAME\nCopy one to change it: fencepost new FILE --from NAME")

@@ -13,7 +13,7 @@ from fencepost.analysis.report.harm import arrival_text
 from fencepost.analysis.report.html.chart_page import Tick, time_ticks
 from fencepost.analysis.report.lanes import PROBLEM_NAMES
 from fencepost.analysis.report.result import RunResult
-from fencepost.analysis.report.timeline import StateLane, StepLane
+from fencepost.analysis.report.timeline import Interruption, StateLane, StepLane
 from fencepost.analysis.report.variants import Comparison, delay_of
 
 OVERLAID_RUNS_MAX = 4
@@ -116,22 +116,30 @@ def _step_row(step: StepLane, length_s: float) -> BoxRow:
 
 
 def _state_row(lane: StateLane, length_s: float) -> BoxRow:
-    """A leader's box ends where the partition is interrupted, and continues afterwards."""
-    boxes = []
+    """The boxes do not overlap: a problem interrupts the box of the leader, and that of a milder problem."""
+    periods = []
     ends_s = [*(state.start_s for state in lane.leaders[1:]), length_s]
     for state, end_s in zip(lane.leaders, ends_s, strict=False):
-        tone, start_s = "calm" if state.in_sync >= state.replicas else "reduced", state.start_s
+        tone = "calm" if state.in_sync >= state.replicas else "reduced"
         text = f"{state.leader} leads, {state.in_sync} in sync" if lane.topic else f"{state.leader} is active"
-        for gap_start_s, gap_end_s, _ in (*sorted(lane.interruptions), (end_s, end_s, "")):
-            if start_s < min(gap_start_s, end_s):
-                boxes.append(_box(start_s, min(gap_start_s, end_s), length_s, tone, text))
-            start_s = max(start_s, gap_end_s)
-    mildest_first = sorted(lane.interruptions, key=lambda period: list(PROBLEM_NAMES).index(period.problem))
-    boxes += [
-        _box(start_s, end_s, length_s, "harm", PROBLEM_NAMES[problem]) for start_s, end_s, problem in mildest_first
-    ]
+        periods += [(*part, tone, text) for part in _outside(state.start_s, end_s, lane.interruptions)]
+    more_severe: list[Interruption] = []
+    for problem, name in reversed(PROBLEM_NAMES.items()):
+        of_problem = [period for period in lane.interruptions if period.problem == problem]
+        for start_s, end_s, _ in of_problem:
+            periods += [(*part, "harm", name) for part in _outside(start_s, end_s, more_severe)]
+        more_severe += of_problem
+    boxes = [_box(start_s, end_s, length_s, tone, text) for start_s, end_s, tone, text in periods]
     longest = wait_text(lane.longest_s, is_lower_bound=lane.is_lower_bound) if lane.longest_s else ""
     return BoxRow(lane.name, boxes, longest=longest)
+
+
+def _outside(start_s: float, end_s: float, gaps: Sequence[Interruption]) -> Iterator[tuple[float, float]]:
+    """Yield the parts of a period that no gap covers."""
+    for gap_start_s, gap_end_s, _ in (*sorted(gaps), (end_s, end_s, "")):
+        if start_s < min(gap_start_s, end_s):
+            yield start_s, min(gap_start_s, end_s)
+        start_s = max(start_s, gap_end_s)
 
 
 def _client_rows(clients: Sequence[dict[int, Delay]], length_s: float) -> Iterator[ClientRow]:

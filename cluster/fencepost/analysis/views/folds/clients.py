@@ -5,7 +5,7 @@
                             and the counters sent, acked, failed, unknown and read
                             Of acked, the unconfirmed records were sent with acks=0, and got no response
     client/p1/aborted       the part of an external client's `failed` that was in aborted transactions
-    route/orders-0/p1       the broker that last appended the client's records, or returned records to it
+    route/orders-0/p1       the broker that last appended or rejected the client's records, or returned records to it
     position/orders-0/r1    the next offset that a consumer processes or, if it is external, fetches
 
 Built-in workloads report their own records. For any other client, the counters are what the brokers saw.
@@ -189,6 +189,8 @@ class ClientFold:
 
     def _on_completed(self, traced: Traced, event: clients.ProduceCompleted) -> None:
         self._out.put(f"client/{event.client}/acks", "all" if event.acks < 0 else event.acks)
+        if event.base_offset < 0 and event.responded and event.error != "NOT_LEADER_OR_FOLLOWER":  # that one redirects
+            self._out.put(f"route/{event.topic}-{event.partition}/{event.client}", traced.node)
         if self._out.is_external(event.client):
             seen = self._cluster.observed[event.client]
             self._put(event.client, sent=seen.sent, acked=seen.acked, failed=seen.failed, unknown=seen.unknown)

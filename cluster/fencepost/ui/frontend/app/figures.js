@@ -54,13 +54,7 @@ function samplesOf(player, result) {
     latencies,
     longestWait: records.reduce((most, one) => Math.max(most, (one.acked ?? one.failed ?? end) - one.sent), 0),
     batches,
-    /** The records that each consumer, or each group, read. A sum would add up unrelated readers of the same records. */
-    consumed: new Map(
-      [...Map.groupBy(readers, ({ name, group }) => (group ? `group ${group}` : name))].map(([reader, clients]) => [
-        reader,
-        sum(clients.map(({ read }) => read)),
-      ]),
-    ),
+    readers,
     /** A group's first assignment, which can take several rounds, is not counted. */
     rebalances: sum(
       [...Map.groupBy(rebalances, (mark) => mark.subject).values()].map(
@@ -118,7 +112,18 @@ const time = (name, least, value, isLowerBound = hadWaitingSends) => ({
   says: (_after, _before, is, was) => `the ${name.toLowerCase()} is ${is} instead of ${was}`,
 });
 
-/** Most important first. @param {boolean} hasAcks False if a producer uses acks=0. @param {string[]} readers @returns {Figure[]} */
+/**
+ * The consumers of both runs, by the name of their row. A total would add up unrelated readers of the same records.
+ * A group has one row, unless a consumer is its member in only one of the runs.
+ * @param {Client[]} readers
+ */
+function readerRows(readers) {
+  const moved = readers.filter(({ name, group }) => readers.some((twin) => twin.name === name && twin.group !== group));
+  const changedGroups = new Set(moved.map(({ group }) => group));
+  return [...Map.groupBy(readers, ({ name, group }) => (group && !changedGroups.has(group) ? `group ${group}` : name))];
+}
+
+/** Most important first. @param {boolean} hasAcks False if a producer uses acks=0. @param {[string, Client[]][]} readers @returns {Figure[]} */
 function figuresFor(hasAcks, readers) {
   /** @param {"skipped" | "repeated"} outcome @returns {Figure["value"]} */
   const ofGroups = (outcome) => (run) => sum((run.result.groups ?? []).map((group) => group[outcome]));
@@ -141,9 +146,11 @@ function figuresFor(hasAcks, readers) {
     amount("Rebalances", "rebalance", "needed", (run) => run.rebalances, 2),
     amount(`Records ${delivered}`, "record", delivered, ({ result }) => result.acked),
     ...(readers.length > 1
-      ? readers.map((reader) => {
+      ? readers.map(([reader, clients]) => {
           const fate = `consumed by ${reader}`;
-          return amount(`Records ${fate}`, "record", fate, (run) => run.consumed.get(reader) ?? 0);
+          return amount(`Records ${fate}`, "record", fate, (run) =>
+            sum(run.readers.filter((client) => clients.includes(client)).map(({ read }) => read)),
+          );
         })
       : [amount("Records consumed", "record", "consumed", ({ result }) => result.consumed)]),
     amount("Partitions written to", "partition", "written to", (run) => run.batches.filter(Boolean).length, 1),
@@ -155,7 +162,7 @@ function figuresFor(hasAcks, readers) {
 /** Every figure of two runs, most important first. @param {Run} a @param {Run} b */
 export function compareFigures(a, b) {
   const outagesDiffer = Math.abs(a.longestWait - b.longestWait) > OUTAGE;
-  const readers = [...new Set([...a.consumed.keys(), ...b.consumed.keys()])];
+  const readers = readerRows([...a.readers, ...b.readers]);
   return figuresFor(a.hasAcks && b.hasAcks, readers).map((figure) => {
     const { name, value, says, least = 1, share = 0.2, format, isHarm, followsOutages } = figure;
     const [before, after] = [value(a), value(b)];

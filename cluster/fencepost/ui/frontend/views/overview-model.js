@@ -73,6 +73,7 @@ function producerOf(player, client, partitions, settings) {
     })),
     /** Zero while every record gets its outcome quickly. */
     waiting,
+    isUnconnected: waiting > 0 && player.get(`client/${name}/brokers`)?.length === 0,
   };
 }
 

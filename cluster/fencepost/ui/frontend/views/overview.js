@@ -87,7 +87,8 @@ const isAboveLine = ({ overview, layout }, name) =>
 
 /** @param {Picture} picture @param {string} client @param {string} broker @param {Point} from @param {Point} to */
 function drawArrow({ d, overview, layout, arrows, links }, client, broker, from, to) {
-  const isBlocked = overview.isBlocked(client, broker) || Boolean(overview.downState(broker));
+  const isUnconnected = overview.producers.some((producer) => producer.name === client && producer.isUnconnected);
+  const isBlocked = isUnconnected || overview.isBlocked(client, broker) || Boolean(overview.downState(broker));
   const isSlow = overview.isCloseUp
     ? degradingFault(overview.faults, client, broker)
     : overview.slowFault(client) || overview.slowFault(broker);
@@ -124,7 +125,8 @@ function drawOutcomes({ d, scene }, producer, box) {
   if (isBesideName) d.text(x + width - 10, y + 21, setting, "small end inert");
   const lines = wrapped(`${isBesideName ? "" : `${setting}, `}${producerFigures(scene, producer)}`, width / 7);
   for (const [i, line] of lines.entries()) d.text(x + 11, y + 39 + i * LINE, line, "small inert");
-  drawProblem(d, box, y + 39 + lines.length * LINE, problemOf(producer), producer.up ? "loss" : "fault");
+  const problem = problemOf(producer) || (producer.isUnconnected ? "no connection" : "");
+  drawProblem(d, box, y + 39 + lines.length * LINE, problem, producer.up ? "loss" : "fault");
 }
 
 /** @param {Picture} picture */
@@ -188,6 +190,7 @@ function drawCountdown(d, { x, y }, { left, timeout }) {
 function brokerTrouble({ isCloseUp, partitions, faults, troubleOf, downState, isCutOff, slowFault }, name) {
   const isSlowToMany = (slowFault(name)?.sides[1]?.length ?? 0) > 1;
   if (!isCloseUp || downState(name) || isCutOff(name) || isSlowToMany) return troubleOf(name);
+  if (faults.some(({ verb, targets }) => verb === "disk-slow" && targets.includes(name))) return "slow disk";
   const { elected } = partitions[0];
   return elected && elected !== name && degradingFault(faults, name, elected)?.verb === "slow" ? SLOW_LINK : "";
 }
