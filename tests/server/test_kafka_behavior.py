@@ -453,4 +453,4 @@ def test_result_notes_corrupt_files(verb: str) -> None:
 )
 def test_result_notes_damage_that_can_hit_the_metadata(files: tuple[str, ...], is_noted: bool) -> None:
     trace = [Traced(0, "b1", NodeConfigured(())), Traced(1, "lab", StepFired("gone", "damage", ("b1",), files=files))]
-    assert any("lost its metadata log" in text for text in kafka_notes(trace, ("b1",))) == is_noted
+    assert any("lost its metadata log" in note.text for note in kafka_notes(trace, ("b1",))) == is_noted

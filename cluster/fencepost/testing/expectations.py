@@ -99,12 +99,17 @@ def warn(message: str, category: type[Warning], stacklevel: int) -> None:
             warnings.showwarning(warning, category, "fencepost", 0)
 
 
+def caveat_warning(check: str, caveat: str) -> str:
+    """Return the warning for a check that passed with a caveat."""
+    return f"{check} passed. {caveat}"
+
+
 def warn_of_caveats(result: Mapping[str, Any]) -> None:
     """Warn about each check that passed with a caveat."""
     __tracebackhide__ = True
     for check in result["checks"]:
         if check["outcome"] == "holds" and check["caveat"]:
-            warn(f"{check['id']} passed. {check['caveat']}", PartialPass, stacklevel=4)
+            warn(caveat_warning(check["id"], check["caveat"]), PartialPass, stacklevel=4)
 
 
 def require_pass(result: Mapping[str, Any], text: str) -> Mapping[str, Any]:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import re
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Mapping, Sequence
 from contextvars import copy_context
 from functools import partial
@@ -19,8 +18,6 @@ from fencepost.lab.selectors import SelectorError
 from fencepost.lab.targets.sim import SimTarget
 from fencepost.runtime.sim.loop import current_process
 from fencepost.scenario import Broken, Lab
-from fencepost.scenario.language.conditions.values import TOTALS
-from fencepost.scenario.run.lower_bounds import wait_in_test
 from fencepost.testing.expectations import CheckFailed, CheckKeys, GoalKeys, Inconclusive, expectations, require_pass
 from fencepost.testing.feeding.feeds import Feeds
 from fencepost.testing.feeding.records import GivenRecord
@@ -62,6 +59,7 @@ class Sim(FaultVerbs[PendingFault[Broken]]):
         self.report_paths: list[Path] = []
         self.goal_with_repeated_input: Goal | None = None
         self.has_checks = False
+        self.caveats: dict[str, str] = {}  # of the conditions that were checked at once
         self.verified_groups: set[str] = set()
         self._lab = lab
         self.injected: dict[str, Broken] = {}
@@ -144,19 +142,19 @@ class Sim(FaultVerbs[PendingFault[Broken]]):
     def _assert_now(self, statement: str) -> bool:
         """Raise CheckFailed for a false condition. Return False if it can only be evaluated when the run ends."""
         __tracebackhide__ = True
-        words = re.findall(r"[\w:(-]+", statement)
-        if any(word in TOTALS or word.startswith(("outage(", "delay(")) for word in words):
-            return False
         try:
-            is_true = self._lab.is_true(statement)
+            result = self._lab.evaluate(statement)
         except SelectorError:  # an invariant, or an invalid statement that Lab.check reports
             return False
-        if not is_true:
+        if result is None:
+            return False
+        if result.outcome == "violated":
             raise CheckFailed(f"It is not true that {statement}{self._values(statement)}.")
-        if self._lab.is_vacuous(statement):
-            raise Inconclusive(f"{statement} proves nothing, because no record has reached a broker.")
-        if wait := self._lab.wait_that_could_break(statement):
-            raise Inconclusive(f"{statement} is true so far, but {wait_in_test(wait)}.")
+        if result.outcome == "unknown":
+            doubt = "is true so far, but" if result.pending else "proves nothing, because there is"
+            raise Inconclusive(f"{statement} {doubt} {result.detail}.")
+        if result.caveat:
+            self.caveats[statement] = result.caveat
         return True
 
     @must_await

@@ -25,10 +25,16 @@ from fencepost.runtime.sim import SimTimeExhausted
 from fencepost.runtime.sim.patches import current_loop, patched, remove_stale_patches
 from fencepost.scenario import Document, Lab, Run, run_story
 from fencepost.scenario.run.evaluation import evaluate_trace
-from fencepost.scenario.run.kafka_notes import config_notes
 from fencepost.testing import short_faults
 from fencepost.testing.background_tasks import BackgroundTasks
-from fencepost.testing.expectations import CheckFailed, GoalKeys, Inconclusive, verdict_error, warn_of_caveats
+from fencepost.testing.expectations import (
+    CheckFailed,
+    GoalKeys,
+    Inconclusive,
+    caveat_warning,
+    verdict_error,
+    warn_of_caveats,
+)
 from fencepost.testing.feeding.feeds import Feeds
 from fencepost.testing.goals.in_simulation import commit_order_warnings
 from fencepost.testing.html_report import write_report
@@ -97,13 +103,14 @@ class SimulatedRun:
         """What to warn about if the run has passed."""
         if self._supervisor is None or self._sim is None or self._lab is None:
             return []
-        durations = self._run.result.fault_durations if self._run else ()
+        remarks = [remark for remark in self._run.result.run_remarks if remark.limits_the_pass] if self._run else []
         return [
             *self._supervisor.warnings.values(),
             *self._work.warnings(),
             *commit_order_warnings(self._lab, self._began_us, self._sim.verified_groups),
-            *short_faults.in_simulation(durations, self._sim.injected),
-            *config_notes(self._run.trace if self._run else ()),
+            *short_faults.in_simulation((remark.duration for remark in remarks if remark.duration), self._sim.injected),
+            *(remark.text for remark in remarks if not remark.duration),
+            *(caveat_warning(condition, caveat) for condition, caveat in self._sim.caveats.items()),
         ]
 
     @property

@@ -54,7 +54,7 @@ def test_run_warns_of_a_duration_unlike_the_stated_one(fault, others, warning):
 def test_slow_shutdown_is_shown_but_its_downtime_counts_as_tried():
     result = result_of(scenario("stop: b1, for: 1s"), "cluster/restarts={shutdown-time: 3s}")
     assert re.search(r"lasted 4\S* instead of 1s, including the time to shut down", str(result.warnings))
-    assert not result.untried
+    assert not any(remark.untried for remark in result.remarks)
 
 
 @pytest.mark.parametrize(

@@ -29,12 +29,13 @@ class Case(Struct, frozen=True):
 
 
 class Suite(Struct, frozen=True):
-    """One `testsuite`."""
+    """One `testsuite`. Its warnings become its standard output."""
 
     name: str
     cases: Sequence[Case]
     time_s: float
     properties: Mapping[str, object] = field(default_factory=dict)
+    warnings: Sequence[str] = ()
 
 
 def junit_document(name: str, suites: Sequence[Suite]) -> str:
@@ -54,6 +55,8 @@ def junit_document(name: str, suites: Sequence[Suite]) -> str:
                 _add(testcase, case.status, message=case.message).text = details
             elif details:
                 _add(testcase, "system-out").text = details
+        if suite.warnings:
+            _add(element, "system-out").text = _text("\n".join(f"warning: {text}" for text in suite.warnings))
     ElementTree.indent(root)
     return '<?xml version="1.0" encoding="UTF-8"?>\n' + ElementTree.tostring(root, encoding="unicode") + "\n"
 
@@ -66,16 +69,19 @@ def junit_xml(results: Sequence[RunResult]) -> str:
 def _suite(result: RunResult) -> Suite:
     name = result.scenario if result.variant is None else f"{result.scenario}[{result.variant}]"
     properties = {key: getattr(result, key) for key in ("seed", "target", "verdict", "replay", "trace_hash")}
-    return Suite(name, [_case(check, result.replay) for check in result.checks], result.wall_s, properties)
+    cases = [_case(check, result.replay) for check in result.checks]
+    return Suite(name, cases, result.wall_s, properties, result.remarks_beside_checks)
 
 
 def _case(check: CheckResult, replay: str) -> Case:
     name = f"{check.id}: {check.statement}"
+    caveats = [f"warning: {check.caveat}"] if check.outcome == "holds" and check.caveat else []
     if check.is_as_expected:
-        return Case(name, "passed")
+        unchecked = [f"warning: not checked: {check.detail}"] if check.outcome == "unknown" else []
+        return Case(name, "passed", details=[*unchecked, *caveats])
     message = f"{check.outcome}, expected {check.expected}: {check.detail}"
     status: CaseStatus = "error" if check.outcome == "unknown" else "failure"
-    return Case(name, status, message, (*check.violations, f"replay: {replay}"))
+    return Case(name, status, message, (*check.violations, *caveats, f"replay: {replay}"))
 
 
 def _add(parent: ElementTree.Element, tag: str, **attributes: object) -> ElementTree.Element:

@@ -12,6 +12,7 @@ from fencepost.analysis.outcomes.counts import GroupRecords, ShareGroupRecords, 
 from fencepost.analysis.report.fault_duration import FaultDuration
 from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.analysis.report.figures.steady_state import OfferedLoad, SteadyState
+from fencepost.analysis.report.remarks import NOT_BESIDE_CHECKS, Remark, sentences
 from fencepost.analysis.report.timeline import Timeline
 from fencepost.analysis.report.unacknowledged import UnacknowledgedRecords
 from fencepost.base.json_objects import JsonFields
@@ -216,8 +217,8 @@ class RunResult:
     changes: tuple[str, ...] = ()
     """The variant's changes, in the syntax of `--set`."""
 
-    unfired: tuple[str, ...] = ()
-    """A description of each step that never fired, with the reason."""
+    run_remarks: tuple[Remark, ...] = ()
+    """Those that do not depend on the outcome of a check. Outputs read `remarks`."""
 
     given_up: tuple[UnacknowledgedRecords, ...] = ()
     slowest_start_s: float = 0.0
@@ -227,7 +228,6 @@ class RunResult:
     """The story of the first record that was lost, duplicated or reordered. `story` is the same as one line."""
 
     topics: tuple[TopicResult, ...] = ()
-    warnings: tuple[str, ...] = ()
     records: tuple[TopicRecords, ...] = ()
     groups: tuple[GroupRecords, ...] = ()
     obstacles: tuple[str, ...] = ()
@@ -248,10 +248,6 @@ class RunResult:
     load: OfferedLoad | None = None
     steady_state: SteadyState | None = None
     """Measured only if the scenario asks for it, because that takes another pass over the trace."""
-    fault_durations: tuple[FaultDuration, ...] = ()
-    """Those that were shorter or much longer than stated. Each is also among the warnings."""
-    untried: tuple[tuple[str, str], ...] = ()
-    """The path of each setting of a step that the run did not test, and what happened instead."""
     kafka_versions: tuple[str, ...] = ()
     """The Kafka releases of the nodes, in order of appearance. Empty if none was stated."""
     checked_topics: tuple[str, ...] = ()
@@ -270,6 +266,31 @@ class RunResult:
         unexpected = [check for check in violated if not check.is_as_expected]
         # Expecting `sometimes` to fail says that a symptom is absent, as in a variant with a fix.
         return unexpected or [check for check in violated if check.kind != "sometimes"]
+
+    @property
+    def remarks(self) -> tuple[Remark, ...]:
+        """All that the run did not cover. A caveat counts only while its check holds."""
+        return *self.run_remarks, *(Remark("caveat", text, check) for check, text in self.caveats.items())
+
+    @property
+    def unfired(self) -> tuple[str, ...]:
+        """A description of each step that never fired, with the reason."""
+        return tuple(remark.text for remark in self.remarks if remark.kind == "unfired")
+
+    @property
+    def warnings(self) -> tuple[str, ...]:
+        """The JSON field for the remarks that are neither in `unfired` nor in a check."""
+        return tuple(sentences(self.remarks, omit=NOT_BESIDE_CHECKS | {"unfired"}))
+
+    @property
+    def remarks_beside_checks(self) -> list[str]:
+        """The sentences for an output that also lists the checks."""
+        return sentences(self.remarks, omit=NOT_BESIDE_CHECKS)
+
+    @property
+    def fault_durations(self) -> tuple[FaultDuration, ...]:
+        """Those that were shorter or much longer than stated."""
+        return tuple(remark.duration for remark in self.remarks if remark.duration)
 
     @property
     def caveats(self) -> dict[str, str]:
@@ -314,7 +335,8 @@ RESULT_FIELDS = JsonFields(
             scenario variant target seed verdict checks sent acked failed unknown consumed lost duplicates leaderless_s
             story replay trace_hash virtual_s wall_s anomalies changes unfired given_up slowest_start_s history topics
             warnings records groups obstacles outages clients delays healing_s suggested_duration_s
-            has_outlasted_timeouts""",
+            has_outlasted_timeouts remarks""",
+        Remark: "kind text subject limits_the_pass",
         CheckResult: """
             id kind statement outcome expected detail violations violation_count sightings unseen evidence
             evidence_count pending lacks_evidence scope caveat may_limit_outage""",

@@ -155,7 +155,7 @@ def steady_state_sentences(result: RunResult) -> list[str]:
 
 
 def _note_lines(result: RunResult) -> Iterator[str]:
-    for note in (*result.unfired, *result.warnings):
+    for note in result.remarks_beside_checks:
         yield from wrapped(f"○ {note}")
     if command := trace_command(result):
         yield TRACE_PREFIX + command

@@ -15,6 +15,7 @@ from fencepost.analysis.report.figures.table import Row, Table, table_of
 from fencepost.analysis.report.figures.text import lines_by_topic, table_lines, time_legend
 from fencepost.analysis.report.harm import has_loss, wait_clause
 from fencepost.analysis.report.layout import wrapped
+from fencepost.analysis.report.remarks import sentences
 from fencepost.analysis.report.result import RunResult
 from fencepost.analysis.report.terminal import title, unchecked_loss
 from fencepost.analysis.verdicts import BY_NAME, FAILS_AS_EXPECTED, PASS
@@ -72,7 +73,7 @@ class ComparedRun(NamedTuple):
             bool(unchecked_loss(result)),
             result.changes,
             result.varied,
-            (*result.unfired, *result.warnings),
+            sentences(result.remarks),
             figures_of(result),
         )
 
@@ -228,6 +229,6 @@ def variants_text(results: Sequence[RunResult]) -> str:
     comparison = compare(results)
     if len(results) == 1:
         return "\n".join(lines_by_topic(comparison.table))
-    headline = [line for sentences in comparison.headline for line in wrapped(sentences, 0, 0)]
+    headline = [line for text in comparison.headline for line in wrapped(text, 0, 0)]
     layout = lines_by_topic if len(results[0].topics) > 1 else table_lines
     return "\n".join([*headline, "", *layout(comparison.table), *comparison.legend])

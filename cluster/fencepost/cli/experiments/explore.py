@@ -91,6 +91,7 @@ def explore(
     required = [check.id for check in schedules.stated.kept if not check.optional]
     if seed is not None:
         trial = _show_one(command, schedules(seed), seed, plan.execution, as_json=as_json)
+        _print_warnings([trial], printed=[] if as_json else [trial])
         raise typer.Exit(_conclude([trial], required, as_json=as_json))
     begin = ExploredSeeds(document).first_untried if continues else (1 if first is None else first)
     if continues:
@@ -104,6 +105,7 @@ def explore(
             pool = stack.push(open_pool(jobs or os.cpu_count() or 1, scheduler or ""))
         exploration = Exploration(document, pool, lambda seed: _replay(command, seed), is_hashing=as_json)
         reporter.explore(exploration, range(begin, begin + seeds), keep_going=keep_going, shrinking=shrinking)
+    _print_warnings(reporter.trials, reporter.printed)
     raise typer.Exit(_conclude(reporter.trials, required, as_json=as_json))
 
 
@@ -112,6 +114,12 @@ def _print_notes(notes: Sequence[str]) -> None:
 
     for note in notes:
         typer.echo("\n".join(wrapped(note, 0, 2)), err=True)
+
+
+def _print_warnings(trials: Sequence[Trial], printed: Sequence[Trial]) -> None:
+    from fencepost.scenario.explore.trial import warnings_of
+
+    _print_notes([f"warning: {text}" for text in warnings_of(trials, printed)])
 
 
 def _show_one(
@@ -135,6 +143,7 @@ class _Reporter:
     as_json: bool
     verdicts: list[str] = field(default_factory=list)
     trials: list[Trial] = field(default_factory=list)
+    printed: list[Trial] = field(default_factory=list)
     virtual_s: float = 0.0
     began_s: float = field(default_factory=time.perf_counter)
 
@@ -172,6 +181,7 @@ class _Reporter:
         elif trial.verdict != "as-expected":
             _clear()
             print(trial.text, flush=True)
+            self.printed.append(self.trials[-1])
         elif trial.stalled:
             _clear()
             typer.echo(f"warning: seed {trial.seed}: {'; '.join(trial.stalled)}", err=True)
@@ -206,7 +216,7 @@ def _conclude(trials: Sequence[Trial], required: Sequence[str], *, as_json: bool
 
 
 def _exit_code(trials: Sequence[Trial], required: Sequence[str]) -> int:
-    """Report the checks that lacked evidence or had a caveat, and return the exit code."""
+    """Report the checks that lacked evidence, and return the exit code."""
     from fencepost.scenario.explore.trial import missing_evidence
 
     verdicts = {trial.verdict for trial in trials}
@@ -218,9 +228,6 @@ def _exit_code(trials: Sequence[Trial], required: Sequence[str]) -> int:
     checks = dict.fromkeys(name for trial in trials for name in trial.evidence)
     if unproven := [name for name in checks if not any(trial.evidence.get(name) for trial in trials)]:
         typer.echo(f"warning: no seed had evidence for {', '.join(unproven)}", err=True)
-    for name in required:
-        if example := next((trial for trial in trials if name in trial.caveats), None):
-            _print_notes([f"warning: check {name}, for example in seed {example.seed}: {example.caveats[name]}"])
     return 3 if "inconclusive" in verdicts else 0
 
 

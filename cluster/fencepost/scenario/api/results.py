@@ -12,6 +12,7 @@ from fencepost.analysis.report.figures.measurement import Figures
 from fencepost.analysis.report.figures.text import table_lines
 from fencepost.analysis.report.html.overview import overview
 from fencepost.analysis.report.html.templates import environment
+from fencepost.analysis.report.remarks import sentences
 from fencepost.analysis.report.terminal import closing_line, counts_line
 from fencepost.scenario.run.records import RecordRow
 from fencepost.scenario.sweep.page import notebook_html, save_sweep
@@ -33,8 +34,7 @@ class ScenarioRun:
         """One dict for each record that was sent."""
         self.replay = result.replay
         """The command that repeats the run. It is empty for a scenario without a file."""
-        caveats = (f"check {check}: {caveat}" for check, caveat in result.caveats.items())
-        self.warnings: list[str] = [*result.unfired, *result.warnings, *caveats]
+        self.warnings: list[str] = sentences(result.remarks)
 
     def to_json(self) -> dict[str, Any]:
         """Return the object that `fencepost run --json` prints."""
@@ -48,7 +48,9 @@ class ScenarioRun:
 
     def _repr_html_(self) -> str:
         template = environment(__package__).get_template("run.html")
-        return template.render(overview=overview(self._result), counts=counts_line(self._result))
+        return template.render(
+            overview=overview(self._result), counts=counts_line(self._result), warnings=self.warnings
+        )
 
 
 class Sweep:

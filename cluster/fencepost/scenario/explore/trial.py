@@ -11,6 +11,7 @@ from pathlib import Path
 
 from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.report import RunResult, terminal_text
+from fencepost.analysis.report.remarks import NOT_IN_EXPLORE, Remark
 from fencepost.base.trace.events import RecordAcknowledged, RecordConsumed
 from fencepost.base.trace.selection import select
 from fencepost.base.trace.shares import ShareRecordProcessed
@@ -93,8 +94,25 @@ class Trial:
     undecided: tuple[str, ...] = ()
     """The checks that neither held nor failed."""
 
-    caveats: dict[str, str] = field(default_factory=dict)
-    """What each check that held does not show."""
+    remarks: tuple[Remark, ...] = ()
+
+
+def warnings_of(trials: Sequence[Trial], printed: Sequence[Trial] = ()) -> list[str]:
+    """Return each remark once, unless the text of a `printed` trial has it."""
+    seen = {remark.key for trial in printed for remark in trial.remarks}
+    warnings = []
+    for trial in trials:
+        for remark in trial.remarks:
+            if remark.kind in NOT_IN_EXPLORE or remark.key in seen:
+                continue
+            seen.add(remark.key)
+            example = f"for example in seed {trial.seed}"
+            if remark.kind == "caveat":
+                warnings.append(f"check {remark.subject}, {example}: {remark.text}")
+            else:
+                is_in_all = all(remark in other.remarks for other in trials)
+                warnings.append(remark.text if is_in_all else f"{remark.text} ({example})")
+    return warnings
 
 
 def missing_evidence(trials: Sequence[Trial], required: Sequence[str] = ()) -> str:
@@ -156,7 +174,7 @@ def try_document(
         {name: records[name] for name in plan.clients},
         result.acked + result.consumed,
         tuple(check.id for check in result.checks if check.outcome == "unknown"),
-        result.caveats,
+        result.remarks,
     )
 
 

@@ -12,6 +12,7 @@ from dataclasses import replace
 from datetime import timedelta
 from functools import partial
 
+from fencepost.analysis.report.remarks import Remark, remarks_of
 from fencepost.base.errors import ErrorCode
 from fencepost.base.own_clients import OWN_CLIENTS, POLLER
 from fencepost.base.trace.clients import LoginFailed, RequestFailed
@@ -85,9 +86,10 @@ async def _run(
     is_causal = subscription.is_causal_since(began_us)
     result = with_uncertain_clocks(run.result, plan.checks, subscription.clock_error_us, is_causal=is_causal)
     elapsed_s = round(target.now_us() / US_PER_SECOND, 3)
-    warnings = (_OTHERS_UNCHECKED, *result.warnings, *differences(given.cluster, plan.cluster))
+    unlike_stated = remarks_of("ignored", differences(given.cluster, plan.cluster))
+    remarks = (Remark("unobserved", _OTHERS_UNCHECKED), *result.run_remarks, *unlike_stated)
     topics = tuple(topic.name for topic in plan.cluster.topics)
-    result = replace(result, virtual_s=elapsed_s, wall_s=elapsed_s, warnings=warnings, checked_topics=topics)
+    result = replace(result, virtual_s=elapsed_s, wall_s=elapsed_s, run_remarks=remarks, checked_topics=topics)
     return replace(run, result=result)
 
 

@@ -27,7 +27,8 @@ from fencepost.analysis.outages.tracker import OutageTracker
 from fencepost.analysis.outages.unfinished import UnfinishedWait, unfinished_waits
 from fencepost.analysis.outcomes.checker import HistoryOperation
 from fencepost.analysis.outcomes.evidence import Evidence, ReplicaLog
-from fencepost.analysis.report import CheckResult, RunResult, TopicResult, given_up, verdict_of
+from fencepost.analysis.report import CheckResult, Outcome, RunResult, TopicResult, given_up, verdict_of
+from fencepost.analysis.report.remarks import Remark, remarks_of
 from fencepost.analysis.report.timeline import timeline_of
 from fencepost.base.config.configs import Configs
 from fencepost.base.ids import TopicPartition
@@ -81,6 +82,10 @@ _TOTALS = {"lost": "no-lost-acks", "duplicates": "no-duplicates"}
 
 _CLIENTS_RECOVER = "clients-recover"
 _CAPACITY_LIFTED = "when the final healing lifted cluster/capacity, so the run does not show that it recovers"
+_UNCOUNTED_SENDS = (
+    "It does not count sends that timed out or had another unknown outcome, and this run had some. "
+    "`unknown` counts them."
+)
 
 StallCause = Callable[[str, Collection[str]], str]
 """Given a workload and the topics that lost records, returns why the scenario intentionally stalls it, if it does."""
@@ -304,7 +309,6 @@ class Evaluation:
             history=story.record,
             replay="",
             anomalies=anomalies_of(invariants.summaries, observer.trace),
-            unfired=unfired_steps(self._steps, observer.moments),
             given_up=given_up(self.ledger.clients.failures, start_us),
             slowest_start_s=_slowest_start_s(observer.trace),
             topics=topics,
@@ -317,12 +321,23 @@ class Evaluation:
             clients=tuple(client_services(explanation, outages, delays)),
             delays=delays,
             timeline=timeline_of(explanation, outages, delays, end_us),
-            warnings=(
-                *(f"optional step {describe_miss(miss)}" for step, miss in misses.items() if step in optional),
+            run_remarks=(
+                *remarks_of("unfired", unfired_steps(self._steps, observer.moments)),
+                *(
+                    Remark("missed", f"optional step {describe_miss(miss)}", step)
+                    for step, miss in misses.items()
+                    if step in optional
+                ),
                 *self._short_repeats(),
-                *self._uncounted_failures(final),
-                *(f"{wait.clause} {_CAPACITY_LIFTED}" for wait in overloads[:1]),
-                *(f"{name} did not recover, because {cause}" for name, cause in stalls.items() if cause),
+                *(
+                    Remark("unrecovered", f"{wait.clause} {_CAPACITY_LIFTED}", "cluster/capacity")
+                    for wait in overloads[:1]
+                ),
+                *(
+                    Remark("unrecovered", f"{name} did not recover, because {cause}")
+                    for name, cause in stalls.items()
+                    if cause
+                ),
                 *kafka_notes(observer.trace, evidence.setting.voters, evidence.since_us, presets=self._presets),
                 *release_warnings(observer.trace, evidence.setting.voters),
             ),
@@ -383,20 +398,12 @@ class Evaluation:
             detail = f"{wait.clause} when the run ended, and a longer wait could change this. {remedy}"
         return replace(result, outcome="unknown", detail=detail, pending=is_running, observed="")
 
-    def _short_repeats(self) -> Iterator[str]:
+    def _short_repeats(self) -> Iterator[Remark]:
         for step in self._steps:
             fired = self.observer.moments.times_fired(step.id)
             if step.every is not None and 0 < fired < (step.every.count or 0):
-                yield f"step {step.id} fired only {fired} of {step.every.count} times"
-
-    def _uncounted_failures(self, results: Sequence[CheckResult]) -> Iterator[str]:
-        holding = {result.id for result in results if result.outcome == "holds"}
-        for check in self.checks:
-            if check.id in holding and check.expression and check.expression.omits_unknown_sends(self.observer.scope):
-                yield (
-                    f"check {check.id} does not count sends that timed out or had another unknown outcome, "
-                    "and this run had some. `unknown` counts them"
-                )
+                text = f"step {step.id} fired only {fired} of {step.every.count} times"
+                yield Remark("repeats", text, untried=f"steps/{step.id}/every/count")
 
     def _sees(self, what: type[Invariant] | Expression) -> bool:
         """Whether the backend provides what an invariant or a condition needs."""
@@ -427,10 +434,7 @@ class Evaluation:
             is_throughout = check.kind in ("always", "never") and not check.moments
             if result.outcome != "violated" and is_throughout and check.expression.counts_losses:
                 result = evaluator.at_end(check, scope, totals)  # a loss may show only after the next election
-        if result.outcome == "holds" and check.expression.is_vacuous(scope):
-            return replace(result, outcome="unknown", detail=NO_RECORDS)
-        caveats = (latency_caveat(self.outages, name) for name in check.expression.timed_clients)
-        return replace(result, caveat=next(filter(None, caveats), result.caveat))
+        return _qualified(result, check.expression, scope)
 
     def _topics(self, evidence: Evidence, explanation: Explanation, end_us: int) -> tuple[TopicResult, ...]:
         durability = self.invariants.by_name[_TOTALS["lost"]]
@@ -470,6 +474,30 @@ class Evaluation:
             )
             results.append(result)
         return tuple(results)
+
+
+def evaluate_now(statement: str, expression: Expression, scope: Scope) -> CheckResult:
+    """Evaluate a condition on the current state, by the rules for a `finally` check of a running cluster."""
+    assert scope.outages is not None
+    outcome: Outcome = "holds" if expression.is_true(scope) else "violated"
+    result = _qualified(CheckResult(statement, "finally", statement, outcome, "holds"), expression, scope)
+    waits = [*unfinished_waits(scope.outages, scope.now_us), *growing_lags(scope.outages, scope.now_us)]
+    if result.outcome == "holds" and (wait := LongerWaits(waits, scope).that_could_break(expression)):
+        return replace(result, outcome="unknown", detail=wait_in_test(wait), pending=True)
+    return result
+
+
+def _qualified(result: CheckResult, expression: Expression, scope: Scope) -> CheckResult:
+    """Withdraw a condition's pass if it has no evidence, and add what its values leave out."""
+    assert scope.outages is not None
+    holds = result.outcome == "holds"
+    if holds and expression.is_vacuous(scope):
+        return replace(result, outcome="unknown", detail=NO_RECORDS)
+    of_latencies = (latency_caveat(scope.outages, name) for name in expression.timed_clients)
+    caveat = next(filter(None, of_latencies), result.caveat)
+    if holds and expression.omits_unknown_sends(scope):
+        caveat = f"{_UNCOUNTED_SENDS} {caveat}".rstrip()
+    return replace(result, caveat=caveat)
 
 
 def _is_about_recovery(check: PlannedCheck) -> bool:

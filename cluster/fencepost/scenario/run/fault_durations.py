@@ -131,8 +131,6 @@ def unreached_settings(steps: Sequence[PlannedStep], moments: Steps) -> Iterator
         if step.action is not None and (not fired or step.id in missed or step.id in moments.refused):
             yield f"steps/{step.id}", f"step {step.id} had no effect"
             continue
-        if step.every is not None and fired < (step.every.count or 0):
-            yield f"steps/{step.id}/every/count", f"step {step.id} fired only {fired} of {step.every.count} times"
         if step.every is not None and fired == 1 and step.every.count != 1:
             yield f"steps/{step.id}/every/period", f"step {step.id} fired only once"
         if counts_hits and step.id in moments.hits and hits < (stated := _setting(step, "count")):

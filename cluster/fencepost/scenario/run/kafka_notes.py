@@ -13,6 +13,7 @@ from msgspec import Struct
 
 from fencepost.analysis.cluster.entities import configs_by_name
 from fencepost.analysis.cluster.incarnations import with_incarnations
+from fencepost.analysis.report.remarks import Remark, remarks_of
 from fencepost.base.capacity import HANDLER_COUNT, QUEUE_LIMIT
 from fencepost.base.config.configs import DEFINITIONS, GROUP_DEFINITIONS, SAFEGUARDS, TOPIC_DEFINITIONS
 from fencepost.base.config.ignored import ignored_configs, ignored_levels
@@ -80,8 +81,8 @@ class _Run(Struct, frozen=True):
 
 def kafka_notes(
     trace: Sequence[Traced], controllers: Sequence[str], since_us: int = 0, *, presets: Mapping[str, str] | None = None
-) -> tuple[str, ...]:
-    """Return a warning for each ignored config, each of `presets` that applies, and each difference that was found."""
+) -> tuple[Remark, ...]:
+    """Return a remark for each ignored config, each of `presets` that applies, and each difference that was found."""
     broker: dict[str, str] = {}
     topic: dict[str, str] = {}
     events = [one.event for one in select(trace, NodeConfigured, BrokerConfigApplied, TopicConfigApplied)]
@@ -91,15 +92,15 @@ def kafka_notes(
         values.update(text.partition("=")[::2] for text in event.configs)
     if not any(isinstance(event, NodeConfigured) for event in events):
         return ()
-    notes = config_notes(trace)
+    notes = remarks_of("ignored", dict.fromkeys(_config_notes(trace)))
     if ("flush.ms" in topic or "log.flush.interval.ms" in broker) and _FLUSH_SCHEDULER not in broker:
-        notes.append(f"flush.ms has no effect without {_FLUSH_SCHEDULER}, as in Kafka")
+        notes.append(Remark("ignored", f"flush.ms has no effect without {_FLUSH_SCHEDULER}, as in Kafka"))
     topics = {event.topic for event in events if isinstance(event, TopicConfigApplied)}
     unused = {name for internal, name in REPLICATION_FACTORS.items() if internal not in topics}
     if _FLUSH_SCHEDULER not in broker and not list(select(trace, LogStartMoved)):
         unused.add(INITIAL_DELAY)
     notes += [
-        f"Fencepost set {name}={value}; Kafka's default is {DEFINITIONS[name].default}"
+        Remark("preset", f"Fencepost set {name}={value}; Kafka's default is {DEFINITIONS[name].default}")
         for name, value in (presets or {}).items()
         if name not in unused
     ]
@@ -108,15 +109,11 @@ def kafka_notes(
     differences = [text for detect in DETECTORS.values() for text in detect(run)]
     if broker.get(SAFEGUARDS) == "true" and run.has_step(_DESTROYING):
         differences.insert(0, f"{SAFEGUARDS} is on, so records may have survived that Kafka loses")
-    return (*notes, *(f"differs from Kafka: {text}" for text in differences))
-
-
-def config_notes(trace: Sequence[Traced]) -> list[str]:
-    """Return a warning for each value that the newest release of the run ignores, or with which it would not start."""
-    return list(dict.fromkeys(_config_notes(trace)))
+    return (*notes, *(Remark("difference", f"differs from Kafka: {text}") for text in differences))
 
 
 def _config_notes(trace: Sequence[Traced]) -> Iterator[str]:
+    """Describe each value that the newest release of the run ignores, or with which it would not start."""
     static = _distinct_configs(trace, NodeConfigured)
     if not static:
         return

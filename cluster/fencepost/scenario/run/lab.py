@@ -27,8 +27,7 @@ from pydantic import ValidationError
 
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.cluster.wording import count
-from fencepost.analysis.outages.growing_lags import growing_lags
-from fencepost.analysis.outages.unfinished import UnfinishedWait, unfinished_waits
+from fencepost.analysis.report import CheckResult
 from fencepost.base.config.configs import DEFINITIONS
 from fencepost.base.fault_catalogue import BY_VERB, kind_of
 from fencepost.base.fault_hits import Hits
@@ -68,7 +67,7 @@ from fencepost.scenario.language.planning.check_planner import plan_check
 from fencepost.scenario.language.planning.plan import HealAction, OperationAction, PlannedCheck, PlannedStep
 from fencepost.scenario.language.planning.step_planner import StepPlanner
 from fencepost.scenario.language.validation_errors import describe_error_detail
-from fencepost.scenario.run.lower_bounds import LongerWaits
+from fencepost.scenario.run.evaluation import evaluate_now
 from fencepost.scenario.run.observer import Observer
 from fencepost.scenario.run.watches import current_values
 
@@ -190,13 +189,13 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         """Whether a condition is about the outcomes of records, and there have been none."""
         return self._planner.expression(condition).is_vacuous(self._observer.scope)
 
-    def wait_that_could_break(self, condition: str) -> UnfinishedWait | None:
-        """Return a wait in progress that could yet break a limit, such as one on a producer's latency."""
+    def evaluate(self, condition: str) -> CheckResult | None:
+        """Check a condition now. Return None if it needs the whole run."""
         scope = self._observer.scope
-        assert scope.outages is not None
-        now_us = self._target.now_us()
-        waits = [*unfinished_waits(scope.outages, now_us), *growing_lags(scope.outages, now_us)]
-        return LongerWaits(waits, scope).that_could_break(self._planner.expression(condition))
+        scope.now_us = self._target.now_us()
+        self._learn_topics()
+        expression = self._planner.expression(condition, at_end=True)
+        return None if expression.at_end_only or expression.outages else evaluate_now(condition, expression, scope)
 
     # --- injecting and healing ---------------------------------------------------------------------
 

@@ -17,6 +17,7 @@ from importlib import import_module
 from pathlib import Path
 from typing import Any, Literal, TypeVar, get_args
 
+from fencepost.analysis.report.remarks import remarks_of
 from fencepost.base.trace.events import Traced
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab import Target
@@ -272,9 +273,8 @@ def run_on_kafka(
     kind, port = ObservedKafkaTarget if plan.programs else KafkaTarget, plan.execution.port if plan.execution else 0
     target = cache(lambda: kind(plan.cluster, distribution, port))
     run = run_in_real_time(target, plan, seed, replay, on_event)
-    result = replace(
-        run.result, warnings=(*run.result.warnings, *ignored_on_kafka(plan)), kafka_versions=(distribution.version,)
-    )
+    remarks = (*run.result.run_remarks, *remarks_of("ignored", ignored_on_kafka(plan)))
+    result = replace(run.result, run_remarks=remarks, kafka_versions=(distribution.version,))
     return replace(run, result=result, observed=target().observed)
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from fencepost.analysis.cluster.entities import configs_by_name
+from fencepost.analysis.report.remarks import Remark
 from fencepost.base.config.configs import Configs
 from fencepost.base.config.initial_levels import initial_levels
 from fencepost.base.features import DEFAULT_VERSION, VERSION_CONFIG, unsupported_level
@@ -19,16 +20,17 @@ def traced_versions(trace: Sequence[Traced]) -> tuple[str, ...]:
     return tuple(dict.fromkeys(version or DEFAULT_VERSION for version in stated)) if any(stated) else ()
 
 
-def release_warnings(trace: Sequence[Traced], controllers: Sequence[str]) -> Iterator[str]:
-    """Yield a warning for each way in which the run did not follow the nodes' releases."""
+def release_warnings(trace: Sequence[Traced], controllers: Sequence[str]) -> Iterator[Remark]:
+    """Yield a remark for each way in which the run did not follow the nodes' releases."""
     versions = traced_versions(trace)
     for release in sorted(set(_values_of(AS_VERSION_CONFIG, trace)) - {""}):
         if versions:
-            yield f"{AS_VERSION_CONFIG}={release} is ignored on nodes that have a version"
+            yield Remark("ignored", f"{AS_VERSION_CONFIG}={release} is ignored on nodes that have a version")
         elif release != DEFAULT_VERSION:
-            yield f"brokers had the requests of {release}, but replicated as {DEFAULT_VERSION}; see --kafka-version"
+            text = f"brokers had the requests of {release}, but replicated as {DEFAULT_VERSION}; see --kafka-version"
+            yield Remark("difference", text)
     if versions and (problem := _level_beyond_controller(trace, controllers)):
-        yield f"differs from Kafka: {problem}. Kafka needs the controllers upgraded first"
+        yield Remark("difference", f"differs from Kafka: {problem}. Kafka needs the controllers upgraded first")
 
 
 def _values_of(config: str, trace: Sequence[Traced]) -> list[str]:

@@ -22,6 +22,7 @@ from fencepost.analysis.outcomes.checker import HistoryOperation
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.analysis.report import RunResult
 from fencepost.analysis.report.figures.steady_state import OfferedLoad, RecordTimes, steady_state
+from fencepost.analysis.report.remarks import Remark, remarks_of
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import NodeFaulted, PhaseBegan, Traced
 from fencepost.base.units import US_PER_SECOND
@@ -409,30 +410,29 @@ class _Runner:
         steady = steady_state(load, trace, RecordTimes(trace)) if self._plan.scenario.measures_throughput else None
         moments, phases = self._observer.moments, self._observer.phases
         faults = FaultDurations(moments, trace, phases["heal"])
-        durations = tuple(faults.unlike_stated(self._fired))
-        untried = [(duration.path, duration.sentence) for duration in durations if not duration.is_tried]
-        untried += faults.unfinished_loops(self._fired)
-        untried += unreached_starts(self._plan.clients, phases["heal"] - phases["faults"])
+        untried = [
+            *faults.unfinished_loops(self._fired),
+            *unreached_starts(self._plan.clients, phases["heal"] - phases["faults"]),
+            *unreached_settings(self._plan.steps, moments),
+        ]
         stated = {check.id: check for check in self._evaluation.checks}
         return replace(
             result,
             checks=tuple(
                 with_figures(check, stated.get(check.id), moments, phases["faults"]) for check in result.checks
             ),
-            fault_durations=durations,
-            untried=(*untried, *unreached_settings(self._plan.steps, moments)),
             load=load,
             steady_state=steady,
-            warnings=(
-                *self._plan.warnings,
-                *result.warnings,
-                *(duration.sentence for duration in durations),
-                *rejoin_warnings(self._fired, moments, trace, self._plan.cluster),
-                *self._ignored_keys(),
-                *ignored_client_configs(self._plan.clients),
-                *self._workloads.warnings(),
-                *jitter_warnings(self._plan),
-                *(steady.limits if steady else ()),
+            run_remarks=(
+                *remarks_of("ignored", self._plan.warnings),
+                *result.run_remarks,
+                *map(Remark.of_duration, faults.unlike_stated(self._fired)),
+                *remarks_of("overlap", rejoin_warnings(self._fired, moments, trace, self._plan.cluster)),
+                *remarks_of("ignored", [*self._ignored_keys(), *ignored_client_configs(self._plan.clients)]),
+                *remarks_of("probes", self._workloads.warnings()),
+                *remarks_of("ignored", jitter_warnings(self._plan)),
+                *remarks_of("throughput", steady.limits if steady else ()),
+                *(Remark("untried", instead, untried=path) for path, instead in untried),
             ),
             scenario=self._plan.scenario.name,
             variant=self._plan.variant,

@@ -14,6 +14,7 @@ from math import inf
 
 from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.analysis.report import CheckResult, RunResult, verdict_of
+from fencepost.analysis.report.remarks import Remark
 from fencepost.base.units import US_PER_SECOND
 from fencepost.scenario.language.planning.plan import PlannedCheck
 from fencepost.scenario.run.evaluation import Evaluation
@@ -78,7 +79,8 @@ def with_runner_stalls(result: RunResult, evaluation: Evaluation, recorded: Sequ
         f"{observed}. Its clients and steps did not run then, so waits and timeouts include time that the cluster "
         "did not cause. Run it again on a machine with less load"
     )
-    return replace(result, checks=checks, verdict=verdict_of(checks), warnings=(warning, *result.warnings))
+    remarks = (Remark("unobserved", warning), *result.run_remarks)
+    return replace(result, checks=checks, verdict=verdict_of(checks), run_remarks=remarks)
 
 
 def _describe(stalls: Sequence[RunnerStall], zero_us: int) -> str:

@@ -12,6 +12,7 @@ from dataclasses import replace
 from fencepost.analysis.invariants.invariant import Invariant
 from fencepost.analysis.invariants.registry import INVARIANTS, OF_CONTROLLERS
 from fencepost.analysis.report import CheckResult, RunResult, verdict_of
+from fencepost.analysis.report.remarks import Remark
 from fencepost.base.trace import events, groups
 from fencepost.base.trace.event import Traced
 from fencepost.lab.targets.trace_recording import TraceGap
@@ -88,9 +89,10 @@ def with_gaps(of_clients: RunResult, of_nodes: RunResult, traced: Evaluation, ga
     also_inexact = "consumers' waits and " if of_clients.lost else ""
     warning = (
         f"the trace has a gap: {_causes(gaps)}.{unchecked} Records are counted from the "
-        f"clients' reports and the read-back, and {also_inexact}the downtime of partitions and brokers may be inexact"
+        f"clients' reports and the read-back, and {also_inexact}the outages of partitions and brokers may be inexact"
     )
-    return replace(of_clients, checks=checks, verdict=verdict_of(checks), warnings=(warning, *of_clients.warnings))
+    remarks = (Remark("unobserved", warning), *of_clients.run_remarks)
+    return replace(of_clients, checks=checks, verdict=verdict_of(checks), run_remarks=remarks)
 
 
 def _causes(gaps: Iterable[TraceGap]) -> str:

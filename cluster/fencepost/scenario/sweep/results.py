@@ -2,17 +2,17 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from typing import Any
 
 from fencepost.analysis.cluster.wording import count
-from fencepost.analysis.report.fault_duration import FaultDuration
 from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.analysis.report.figures.measurement import harm_amounts, in_order
 from fencepost.analysis.report.figures.phrases import PREDICATES
 from fencepost.analysis.report.figures.table import Row, Table, table_of
+from fencepost.analysis.report.remarks import merged_sentences, sentences
 from fencepost.analysis.verdicts import BY_NAME, INCONCLUSIVE, PASS, VerdictWords, worst
 from fencepost.base.plain_text import shown
 from fencepost.scenario.language.document import read_value
@@ -108,15 +108,10 @@ class SweepResults:
 
     def warnings(self) -> list[str]:
         """Return each warning of any run once, with the rows that it concerns."""
-        lasted_s: defaultdict[FaultDuration, list[float]] = defaultdict(list)
-        for duration in (duration for run in self.runs() for duration in run.fault_durations):
-            lasted_s[duration] += duration.lasted_s
-        merged = {duration: replace(duration, lasted_s=tuple(times)).sentence for duration, times in lasted_s.items()}
-        of_checks = _caveat_warnings(self.runs())
+        merged = merged_sentences(remark for run in self.runs() for remark in run.remarks)
 
         def warnings_of(run: MeasuredRun) -> list[str]:
-            durations = (merged[duration] for duration in run.fault_durations)
-            return [*run.combination.warnings, *run.warnings, *durations, *(of_checks[check] for check in run.caveats)]
+            return [*run.combination.warnings, *(merged[remark.key] for remark in run.remarks if remark.key in merged)]
 
         return list(with_rows(self.table(), self.by_combination(), warnings_of))
 
@@ -196,20 +191,8 @@ def _with_columns(table: Table, totals: Sequence[Figure]) -> Table:
     return replace(table, columns=list(filter(is_shown, figures)), others=others)
 
 
-def _caveat_warnings(runs: Sequence[MeasuredRun]) -> dict[str, str]:
-    """Return one warning for each check that has caveats. Their times and counts can differ in every run."""
-    caveats: defaultdict[str, list[str]] = defaultdict(list)
-    for run in runs:
-        for check, caveat in run.caveats.items():
-            caveats[check].append(caveat.removesuffix("."))
-    return {
-        check: f"check {check}{', for example' if len(set(texts)) > 1 else ''}: {texts[0]}"
-        for check, texts in caveats.items()
-    }
-
-
 def _notes(run: MeasuredRun) -> list[str]:
-    return [note for note in run.figures.notes if note not in run.warnings]
+    return [note for note in run.figures.notes if note not in sentences(run.remarks)]
 
 
 def _verdicts(runs: Sequence[MeasuredRun]) -> str:

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 
-from fencepost.analysis.report.fault_duration import FaultDuration, is_among
+from fencepost.analysis.report.fault_duration import is_among
 from fencepost.analysis.report.figures.measurement import Figures, figures_of
+from fencepost.analysis.report.remarks import Remark
 from fencepost.analysis.report.variants import verdict_label
 from fencepost.analysis.verdicts import BY_NAME, INCONCLUSIVE, PASS
 from fencepost.lab.errors import COULD_NOT_START, USAGE, LabError
@@ -34,11 +35,8 @@ class MeasuredRun:
     """The exit code for its error, if it crashed."""
     send_errors: tuple[str, ...] = ()
     """The errors of the sends that failed or had an unknown outcome."""
-    warnings: tuple[str, ...] = ()
-    fault_durations: tuple[FaultDuration, ...] = ()
-    """Their warnings are not among the others, because a sweep merges them."""
+    remarks: tuple[Remark, ...] = ()
     qualified_label: str = ""
-    caveats: dict[str, str] = field(default_factory=dict)
     suggested_duration_s: int | None = None
     has_outlasted_timeouts: bool = False
 
@@ -47,11 +45,12 @@ class MeasuredRun:
         """Measure a finished run. It does not pass if a varied value never applied."""
         result = run.result
         problems = [f"check {check.id}: {check.outcome}" for check in result.checks if not check.is_as_expected]
-        untried = [instead for path, instead in result.untried if is_among(path, combination.paths)]
+        untried = [
+            remark.text for remark in result.remarks if remark.untried and is_among(remark.untried, combination.paths)
+        ]
         if untried and result.verdict == PASS.run:
             result, problems = replace(result, verdict="inconclusive"), untried
         errors = dict.fromkeys(sends.error for delay in result.delays for sends in delay.errors)
-        of_durations = {duration.sentence for duration in result.fault_durations}
         return cls(
             combination,
             result.seed,
@@ -59,10 +58,8 @@ class MeasuredRun:
             figures_of(result, run.trace),
             "; ".join(problems),
             send_errors=tuple(errors),
-            warnings=(*result.unfired, *(warning for warning in result.warnings if warning not in of_durations)),
-            fault_durations=result.fault_durations,
+            remarks=result.remarks,
             qualified_label=verdict_label(result),
-            caveats=result.caveats,
             suggested_duration_s=result.suggested_duration_s,
             has_outlasted_timeouts=result.has_outlasted_timeouts,
         )

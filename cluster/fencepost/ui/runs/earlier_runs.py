@@ -18,6 +18,7 @@ from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.analysis.report import RunResult
 from fencepost.analysis.report.figures.definitions import figure_named
 from fencepost.analysis.report.figures.steady_state import SteadyState
+from fencepost.analysis.report.remarks import Remark, remarks_of
 from fencepost.analysis.views.frames import read_trace
 from fencepost.base.trace.events import NodeStarted
 from fencepost.lab.text_files import file_lines, plain_or_gzipped, read_text
@@ -38,7 +39,7 @@ def restored_result(folder: Path) -> RunResult:
         warning = (
             f"waits, failed sends and outages are not shown: the scenario is no longer valid ({error.problems[0]})"
         )
-        return replace(stored, warnings=(*stored.warnings, warning))
+        return replace(stored, run_remarks=(*stored.run_remarks, Remark("unobserved", warning)))
     measured = _measured(plan, folder)
     stated = {check.id: check for check in plan.checks}
     checks = tuple(with_subjects(check, stated[check.id]) if check.id in stated else check for check in stored.checks)
@@ -58,10 +59,16 @@ def _stored_result(stored: dict[str, Any]) -> RunResult:
     fields |= {name: stored[name] or 0 for name in ("lost", "duplicates")}  # the checks say whether they are known
     return replace(
         msgspec.convert(fields, RunResult),
+        run_remarks=_stored_remarks(stored),
         groups=groups,
         step_times=step_times,
         steady_state=SteadyState({figure: value for figure, value in steady.items() if figure}),
     )
+
+
+def _stored_remarks(stored: dict[str, Any]) -> tuple[Remark, ...]:
+    """Earlier releases saved no kinds, so warnings get one that no output omits."""
+    return *remarks_of("unfired", stored.get("unfired", ())), *remarks_of("unobserved", stored.get("warnings", ()))
 
 
 def _measured(plan: Plan, folder: Path) -> RunResult:

@@ -41,7 +41,7 @@ def run_summary(result: RunResult) -> dict[str, Any]:
         "recovery": _recovery_sentence(result),
         "suggested_duration_s": result.suggested_duration_s,
         "throughput": steady_state_sentences(result),
-        "warnings": [*result.unfired, *result.warnings],
+        "warnings": result.remarks_beside_checks,
         "outcomes": list(record_sentences(result)),
         "obstacles": result.obstacles,
         "closing": closing_line([result]),
