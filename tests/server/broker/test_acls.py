@@ -180,14 +180,15 @@ def test_describe_acls_requires_describe_on_cluster() -> None:
     secured(run)
 
 
-def test_create_acls_without_authorizer_gets_security_disabled() -> None:
+@pytest.mark.parametrize("configs", [{}, dict.fromkeys(AUTHORIZER, "")])
+def test_create_acls_without_authorizer_gets_security_disabled(configs: dict[str, str]) -> None:
     async def run(broker: LoneBroker) -> None:
         creations = [named_request(CREATE_ACLS, 3).creations[0]]
         fields = {name: getattr(creations[0], name) for name in type(creations[0]).__dataclass_fields__}
         response = await broker.client().request(CREATE_ACLS, 3, {"creations": [fields]})
         assert error_of(response.results[0]) == "SECURITY_DISABLED"
 
-    on_broker(run)
+    on_broker(run, configs)
 
 
 UNRESTRICTED = ("ApiVersions", "SaslHandshake", "SaslAuthenticate", "DescribeCluster")

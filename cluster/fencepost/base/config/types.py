@@ -138,7 +138,7 @@ class ConfigDefinition(Struct, frozen=True):
             self._check_list(name, value)
         elif self.type in _LARGEST or self.type is ConfigType.DOUBLE:
             self._check_number(name, value, in_lab)
-        elif self.words and value not in self.words:
+        elif self.words and value not in (*self.words, self.default):
             raise _invalid(f"{name} must be one of {', '.join(self.words)}, not {value!r}")
 
     def ranges_of(self, name: str) -> tuple[Range, ...]:
