@@ -337,8 +337,10 @@ class Supervisor:
             "directory": str(target.directory(name)),
         }
 
-    async def _admin_access(self, _request: dict[str, Any]) -> dict[str, Any]:
+    async def _admin_access(self, request: dict[str, Any]) -> dict[str, Any]:
         """Return the nodes, how recent their metadata is, and the administrator's client properties."""
+        if request.get("needs_login") and isinstance(self.target, RoutesClients):  # a tool may bring its own
+            self.target.require_client_access()
         observation = await self.target.observe()
         return {
             **self._ps(),

@@ -29,7 +29,7 @@ class ClusterConnection(ProtocolClient):
     """
 
     def __init__(self, name: str) -> None:
-        access = send_command(name, "admin-access")
+        access = send_command(name, "admin-access", needs_login=True)
         brokers = [node for node in access["nodes"] if "broker" in node["roles"]]
         # A broker that is cut off from the controllers still responds, with leaders that may have been replaced.
         brokers.sort(key=lambda node: access["metadata_offsets"].get(node["name"], -1), reverse=True)
