@@ -1,5 +1,9 @@
 """KAFKA_CREATE_TOPICS."""
 
+import asyncio
+from types import SimpleNamespace
+from unittest.mock import AsyncMock
+
 import pytest
 from tests.cli.command_line import SOON_S, eventually
 from tests.cli.servers.kafka_image.test_running_nodes import project as project  # noqa: PLC0414 - a fixture
@@ -7,6 +11,8 @@ from tests.cli.servers.kafka_image.test_running_nodes import project as project 
 from fencepost.cli.servers.kafka_image.settings import of_container
 from fencepost.cli.servers.kafka_image.topics import take_topics
 from fencepost.lab.spec import TopicSpec
+from fencepost.lab.targets.local.node_with_topics import NodeWithTopics
+from fencepost.server.node.node import Node
 
 COMPACT = {"cleanup.policy": "compact"}
 
@@ -33,6 +39,18 @@ def test_malformed_entry_is_named_and_skipped(entry, capsys):
     assert "'a' in KAFKA_CREATE_TOPICS is not created" in capsys.readouterr().err
 
 
+@pytest.mark.parametrize("failing_step", ["_create_topics", "_create_users"])
+def test_unexpected_error_ends_the_node(monkeypatch, failing_step):
+    monkeypatch.setattr(Node, "__init__", lambda *_: None)
+    monkeypatch.setattr(Node, "run", lambda _: asyncio.sleep(SOON_S))
+    monkeypatch.setattr(NodeWithTopics, "_create_users", AsyncMock())
+    monkeypatch.setattr(NodeWithTopics, failing_step, AsyncMock(side_effect=KeyError))
+    node = NodeWithTopics(SimpleNamespace(voters=()), None, topics=[], users={}, identity="")
+    with pytest.raises(ExceptionGroup) as failure:
+        asyncio.run(node.run())
+    assert failure.group_contains(KeyError)
+
+
 @pytest.mark.thorough
 @pytest.mark.live
 def test_ready_broker_has_its_topics_and_creates_the_rest_when_brokers_join(project):
@@ -47,5 +65,6 @@ def test_ready_broker_has_its_topics_and_creates_the_rest_when_brokers_join(proj
 
     assert replica_counts() == {"single": [1, 1, 1]}
     assert "topic bad could not be created: cleanup.policy" in project.log(0)
+    assert project.log(0).count("topic pair is not created until 2 brokers run") == 1
     project.start(1, "broker", **quorum)
     eventually(lambda: replica_counts() == {"single": [1, 1, 1], "pair": [2]})

@@ -22,7 +22,7 @@ def take_topics(settings: Settings) -> list[TopicSpec]:
         else:
             say(f"Warning: {topic.name!r} in {TOPICS_VARIABLE} is not created. Write name:partitions:replicas.")
     if topics:
-        say(f"{TOPICS_VARIABLE}: each topic is created once enough brokers run: {', '.join(topics)}")
+        say(f"{TOPICS_VARIABLE} creates {', '.join(topics)}. If a job also creates them, remove this variable.")
     return list(topics.values())
 
 

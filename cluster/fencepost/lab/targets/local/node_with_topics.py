@@ -18,6 +18,7 @@ from fencepost.server.node.runtime import Runtime
 _log = logging.getLogger(__name__)
 
 _POLL_S = 0.1
+_TOO_FEW_BROKERS = "topic %s is not created until %d brokers run. If no more will start, give it fewer replicas"
 
 
 class NodeWithTopics(NodeWithUsers):
@@ -34,26 +35,30 @@ class NodeWithTopics(NodeWithUsers):
 
     async def run(self) -> None:
         """Serve until a stop is requested, and stop gracefully."""
-        creating_topics = asyncio.create_task(self._create_topics())
-        try:
+        async with asyncio.TaskGroup() as tasks:
+            creating_topics = tasks.create_task(self._create_topics())
             await super().run()
-        finally:
             creating_topics.cancel()
-            await asyncio.wait([creating_topics])
 
     def _placeable_topics(self) -> list[TopicSpec]:
         broker_count = len(self.image.live_brokers())
         return [topic for topic in self._pending_topics.values() if topic.replication_factor <= broker_count]
 
     async def _create_topics(self) -> None:
+        reported: set[str] = set()
         while self._pending_topics:
             await asyncio.sleep(_POLL_S)
             if not self.is_unfenced:  # its metadata may be stale
                 continue
             for name in self._pending_topics.keys() & self.image.topics.keys():
                 del self._pending_topics[name]
-            for topic in self._placeable_topics():
-                await self._create_topic(topic)
+            placeable = self._placeable_topics()
+            for topic in list(self._pending_topics.values()):
+                if topic in placeable:
+                    await self._create_topic(topic)
+                elif topic.name not in reported:
+                    reported.add(topic.name)
+                    _log.warning(_TOO_FEW_BROKERS, topic.name, topic.replication_factor)
 
     async def _create_topic(self, topic: TopicSpec) -> None:
         """The topic stays pending until this broker has it, unless the controller rejects it."""

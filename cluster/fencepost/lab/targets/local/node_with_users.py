@@ -46,12 +46,10 @@ class NodeWithUsers(Node):
 
     async def run(self) -> None:
         """Serve until a stop is requested, and stop gracefully."""
-        creating_users = asyncio.create_task(self._create_users())
-        try:
+        async with asyncio.TaskGroup() as tasks:
+            creating_users = tasks.create_task(self._create_users())
             await super().run()
-        finally:
             creating_users.cancel()
-            await asyncio.wait([creating_users])
 
     def set_controllers(self, controllers: tuple[Voter, ...]) -> None:
         """Also sends pending users to the new addresses."""
