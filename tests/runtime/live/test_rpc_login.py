@@ -57,7 +57,7 @@ def node_beside(peer, folder, *, is_broker=True):
 
 
 @in_event_loop
-async def test_every_method_but_the_health_check_needs_the_token(tmp_path):
+async def test_every_method_but_the_health_check_needs_the_token(tmp_path, caplog):
     async with StubNode(tmp_path, login=LOGIN) as node, open_lab_channel("", HOST, node.port) as channel:
         assert await admitted(node.port, "", METHODS) == set()
         for wrong in (OTHER_LOGIN.token, LOGIN.token[:-1], "~"):
@@ -65,6 +65,7 @@ async def test_every_method_but_the_health_check_needs_the_token(tmp_path):
         assert await admitted(node.port, password_token({"app": "pw", "admin": "teapot"})) == SAMPLE
         response = await HealthStub(channel).Check(HealthCheckRequest())
         assert response.status == response.NOT_SERVING
+    assert caplog.text.count("a broker without this node's credentials was rejected") == 1
 
 
 @pytest.mark.thorough

@@ -40,7 +40,8 @@ _APIS = (
 )
 _WAITING = (
     "%s reaches no majority of the brokers that have the metadata. It passes health checks and lists its stored "
-    "topics, but serves nothing else. Start the other brokers: %s"
+    "topics, but serves nothing else. Start the other brokers: %s. If they wait for a health check that needs more, "
+    "use `condition: service_started` between brokers in Compose"
 )
 
 

@@ -66,7 +66,7 @@ def test_broker_without_a_shared_secret_warns(capsys, variables):
 )
 def test_controller_that_is_unsure_of_the_brokers_login_stays_open(capsys, difference):
     assert planned(CONTROLLER | difference).login == NO_LOGIN
-    assert "It is unauthenticated" in capsys.readouterr().err
+    assert "does not protect this controller. For mutual TLS" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(("mechanism", "is_ignored"), [("PLAIN", False), ("GSSAPI", True)])

@@ -199,7 +199,8 @@ def test_brokers_that_name_zookeeper_restart_each_after_the_previous_is_healthy(
         producer.produce("orders", b"before")
         assert producer.flush(SOON_S) == 0
         for node in nodes:
-            project.kill(node)
+            project.processes[node].terminate()
+            assert project.processes[node].wait(SOON_S) == 0, "the last one stops without a majority"
 
         start_until_healthy(0)
         admin = project.wait_for_brokers(0)

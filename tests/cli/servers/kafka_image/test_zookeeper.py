@@ -62,6 +62,7 @@ def test_new_cluster_starts_only_when_every_broker_has_returned_empty(brokers):
         with pytest.raises(LabError, match=f"cannot rejoin its cluster without {node_id + 1}@") as failure:
             brokers.start_empty(node_id)
         assert "service_started" in failure.value.remedy
+        assert "delete ZooKeeper's data" in failure.value.remedy
     assert brokers.start_empty(3) == Membership("new3", 3, (brokers.address(3),), "new3")
 
 

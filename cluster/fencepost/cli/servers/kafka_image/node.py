@@ -53,6 +53,8 @@ if TYPE_CHECKING:
     from fencepost.runtime.live.processes.node_process import Companion
 
 _DEFAULT_CLUSTER_ID = "5L6g3nShT-eMCtK--X86sw"  # that of Apache's image
+_ZOOKEEPER_DEFAULTS = {"fencepost.controlled.shutdown.timeout.ms": "6000"}
+"""The last brokers to stop have no majority that could approve it. They close their logs before Docker kills them."""
 _KEY_REMEDY = (
     "For mutual TLS between nodes, mount one volume at /var/lib/fencepost in all of them, and set "
     "FENCEPOST_SECURITY_DIR=/var/lib/fencepost/security."
@@ -158,7 +160,9 @@ def plan(
 
 
 def _defaults(settings: Settings, stated: StatedQuorum) -> Mapping[str, str]:
-    if settings.is_bitnami or stated.uses_zookeeper:
+    if stated.uses_zookeeper:
+        return _ZOOKEEPER_DEFAULTS
+    if settings.is_bitnami:
         return {}
     if stated.is_self_contained:
         return {} if stated.roles or stated.voters else CONFLUENT_LOCAL.defaults  # no other image starts without both
@@ -214,7 +218,7 @@ def _log_plan(settings: Settings, spec: LaunchSpec) -> None:
     if spec.identity:
         say(f"{port}. It requires the key {spec.identity}.")
     elif spec.login.is_required:
-        say(f"{port}. It requires credentials of the inter-broker listener, and is not encrypted.")
+        say(f"{port}. It requires credentials of the inter-broker listener, has no ACLs, and is not encrypted.")
     elif restricts_clients and not is_loopback(spec.bind_host or config.host):
         say(
             f"Warning: {port}, without the TLS, logins and ACLs of the listeners. Anyone who reaches that port can "
@@ -222,3 +226,5 @@ def _log_plan(settings: Settings, spec: LaunchSpec) -> None:
         )
     else:
         say(f"{port}. It is unauthenticated and accepts faults, so do not publish it.")
+        if not config.is_broker:
+            say(f"A login on the brokers does not protect this controller. {_KEY_REMEDY}")

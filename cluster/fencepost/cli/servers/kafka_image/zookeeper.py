@@ -44,9 +44,10 @@ _LEGACY_LISTEN_S = 12.0
 _SETTLE_S = 20.0
 """How long brokers that start together may take to register."""
 _JOIN_S = 60.0
-_START_TOGETHER = (
+_ABSENT_REMEDY = (
     "An empty broker is not healthy before it joins, so no other may wait for that: in Compose, use "
-    "`condition: service_started` between brokers."
+    "`condition: service_started` between brokers. If those brokers or their data are gone for good, start a cluster "
+    "without topics: delete ZooKeeper's data, or end the ZooKeeper address of all brokers with a new path such as /new."
 )
 _REPLICA_COUNTS = (
     "default.replication.factor",
@@ -140,7 +141,7 @@ class ZooKeeper:
             if time.monotonic() - start_s > (_JOIN_S if absent else _SETTLE_S):
                 raise _cannot_rejoin(absent if roster else "ZooKeeper")
             if absent and absent != reported:
-                say(f"Waiting for the brokers that have the cluster's metadata: {absent}. {_START_TOGETHER}")
+                say(f"Waiting for the brokers that have the cluster's metadata: {absent}. {_ABSENT_REMEDY}")
                 reported = absent
             time.sleep(_POLL_S)
 
@@ -236,7 +237,7 @@ def _cannot_rejoin(absent: str) -> LabError:
     start_over = f"start all brokers and ZooKeeper empty: {START_EMPTY}"
     if absent:
         cause = f"This broker is empty, and cannot rejoin its cluster without {absent}."
-        return LabError(cause, f"Start what is missing, and then this broker. {_START_TOGETHER} Or {start_over}.")
+        return LabError(cause, f"Start what is missing, and then this broker. {_ABSENT_REMEDY} Or {start_over}.")
     cause = "This broker is empty, and too few of the running brokers have the cluster's metadata for it to rejoin."
     return LabError(cause, f"Restore its volume, or {start_over}.")
 

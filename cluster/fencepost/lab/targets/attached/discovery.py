@@ -36,8 +36,8 @@ _NODE_NAME = re.compile(r"\w[\w.-]{0,99}")
 _PORT_REMEDY = "Give the node's --rpc-port, which is 19092 by default."
 _RELEASE_REMEDY = "Use the same release here and on the nodes."
 _LOGIN_REMEDY = (
-    "Pass --security-dir with a folder whose users.properties has the brokers' own login, as name=password. "
-    "Or attach to a Compose project by its name."
+    "Pass --security-dir with a folder whose users.properties starts with the brokers' own login or a super user's, as "
+    "name=password. Use the password that the nodes were started with. Or attach to a Compose project by its name."
 )
 _KEY_REMEDY = "Pass --security-dir with a copy of the nodes' own. It has their key, nodes.pem."
 

@@ -34,11 +34,16 @@ _IDENTIFY = "/fencepost.watch.Watch/Identify"
 _PUBLIC = ("/grpc.health.", "/grpc.reflection.")
 _BETWEEN_BROKERS = ("/fencepost.replication.", "/fencepost.transactions.", "/fencepost.sharing.")
 _TO_CONTROLLERS = ("/fencepost.raft.", "/fencepost.controller.")
+_JOINING = ("/fencepost.controller.Controller/Handshake", "/fencepost.controller.Controller/FollowMetadata")
 _FINDING_CONTROLLERS = (_IDENTIFY, "/fencepost.inspect.Inspect/Describe")
 
 _OPTIONS = (("grpc.enable_http_proxy", 0), ("grpc.use_local_subchannel_pool", 1))
 _TIMEOUT_S = 2.0
 _RESULT_LIFETIME_S = 1.0
+_REJECTED_BROKER = (
+    "a broker without this node's credentials was rejected. If it is new, give it an inter-broker user or certificate "
+    "that this node accepts, and a release after 0.8.0"
+)
 
 _logger = logging.getLogger(__name__)
 
@@ -54,6 +59,7 @@ class LoginInterceptor(grpc.aio.ServerInterceptor):
         self._is_valid = lru_cache(RPC_TOKEN_CHECKS_MAX)(self._verify)
         self._delegated: dict[tuple[str, str], asyncio.Task[bool]] = {}
         self._reported_members: set[int] = set()
+        self._has_reported_rejection = False
 
     async def intercept_service(self, continuation: Callable[[Any], Awaitable[Any]], handler_call_details: Any) -> Any:
         """Return the method's handler, or one that rejects the call before it reads a request."""
@@ -62,6 +68,9 @@ class LoginInterceptor(grpc.aio.ServerInterceptor):
         is_allowed = method.startswith(_PUBLIC) or self._is_valid(token)
         if not is_allowed and NO_DELEGATION[0] not in headers:
             is_allowed = await self._delegate(method, token)
+        if not is_allowed and method in _JOINING and not self._has_reported_rejection:
+            self._has_reported_rejection = True
+            _logger.warning(_REJECTED_BROKER)  # a broker of 0.8.0 does not log the cause itself
         return (
             await continuation(handler_call_details) if is_allowed else grpc.stream_stream_rpc_method_handler(_reject)
         )
