@@ -1,6 +1,7 @@
-"""Time `fencepost test` on the bundled example, with its bug fixed. The target is two minutes on two idle cores.
+"""Time `fencepost test --jobs 1` on the bundled example with its bug fixed: with `--quick`, and the full suite.
 
-With the `fencepost` command of a release as the argument, the target is to take at most 1.25 times as long.
+BASELINE adds the full suite of another installation, which the targets then refer to. Each full suite takes about
+eight minutes.
 """
 
 import json
@@ -8,33 +9,60 @@ import os
 import subprocess
 import sys
 import tempfile
+from collections import Counter
+from itertools import pairwise
 from pathlib import Path
 
-TARGET_S = 120
-RATIO_MAX = 1.25
+from tests.bench.baseline import programs
+
+QUICK_RATIO_MAX, FULL_RATIO_MAX = 0.25, 1.15
 EXAMPLE = Path(__file__).resolve().parents[2] / "scenarios/example/billing.py"
+STAGES = {
+    "start": "cluster start",
+    "faults": "service start",
+    "started": "faults",
+    "heal": "recovery and read-back",
+    "end": "",
+}
+"""The stages of a schedule, by the phase or step that begins them."""
 
 
-def measure(label: str, fencepost: list[str]) -> float:
+def stage_times_s(report: Path) -> Counter[str]:
+    """Return the time of each stage, added up over the schedules."""
+    totals: Counter[str] = Counter()
+    for path in report.glob("*/events.jsonl"):
+        events = map(json.loads, path.read_text().splitlines())
+        marks = (event for event in events if event["kind"] in ("PhaseBegan", "StepFired"))
+        times_us = {mark.get("phase") or mark["step"]: mark["t"] for mark in marks}
+        totals.update({STAGES[start]: (times_us[end] - times_us[start]) / 1e6 for start, end in pairwise(STAGES)})
+    return totals
+
+
+def measure(label: str, fencepost: str, *flags: str) -> float:
     """Run the suite, and print and return its duration. Raises CalledProcessError unless it passes."""
     with tempfile.TemporaryDirectory() as directory:
         service = Path(directory, EXAMPLE.name)
         service.write_text(EXAMPLE.read_text().replace('ACKS = "1"', 'ACKS = "all"'))
         options = ["--input", "orders", "--output", "invoices", "--strict", "--json", "--report", directory]
-        command = [*fencepost, "test", *options, "--", sys.executable, str(service)]
+        command = [fencepost, "test", "--jobs", "1", *flags, *options, "--", sys.executable, str(service)]
         report = json.loads(subprocess.run(command, stdout=subprocess.PIPE, check=True).stdout)
-    passed_s = [schedule["duration_s"] for schedule in report["schedules"] if schedule["status"] == "pass"]
-    totals = f"{len(passed_s)} schedules in {report['wall_s']:.0f} s, {sum(passed_s):.0f} s if added up"
-    print(f"{label}: {totals}; {os.cpu_count()} cores, load average {os.getloadavg()[0]:.1f}", flush=True)
+        stages_s = stage_times_s(Path(directory))
+    stages_s["checks and reports"] = report["wall_s"] - stages_s.total()
+    passed = sum(schedule["status"] == "pass" for schedule in report["schedules"])
+    print(f"{label}: {passed} schedules in {report['wall_s']:.0f} s; load average {os.getloadavg()[0]:.1f}")
+    print("  " + ", ".join(f"{stage} {time_s:.0f} s" for stage, time_s in stages_s.items()), flush=True)
     return report["wall_s"]
 
 
 def main() -> int:
-    """Return 1 if the suite misses its target."""
-    wall_s = measure("this version", [sys.executable, "-m", "fencepost"])
-    target_s = RATIO_MAX * measure("release", sys.argv[1:]) if sys.argv[1:] else TARGET_S
-    print(f"{wall_s / target_s:.2f} times the target of {target_s:.0f} s")
-    return int(wall_s > target_s)
+    """Return 1 if a target is missed."""
+    fencepost, *baseline = programs()
+    quick_s, full_s = measure("quick", fencepost, "--quick"), measure("full", fencepost)
+    reference_s = measure("BASELINE", *baseline) if baseline else full_s
+    print(f"quick: {quick_s / reference_s:.3f} times the suite's time, at most {QUICK_RATIO_MAX}")
+    if baseline:
+        print(f"full: {full_s / reference_s:.3f} times, at most {FULL_RATIO_MAX}")
+    return int(quick_s > QUICK_RATIO_MAX * reference_s or full_s > FULL_RATIO_MAX * reference_s)
 
 
 if __name__ == "__main__":

@@ -166,6 +166,8 @@ class Profile:
     record_s: float = 0.0
     output_delay_s: float = 0.0
     commit_interval_s: float = 0.0
+    session_timeout_s: float = 0.0
+    """How long a classic group waits for a killed member, or 0 if the service joined none."""
     aggregates: Aggregates | None = None
     contents: tuple[str, ...] = ()
     totals: tuple[RunningTotal, ...] = ()

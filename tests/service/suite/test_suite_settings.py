@@ -87,6 +87,30 @@ def test_flags_override_the_file_and_merge_pairs(invoke):
     assert rerun == ["--env", "B=3", "--output", "paid", "--no-strict"]
 
 
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("flags", "text", "names"),
+    [
+        ("--quick", "", ["leader-loss"]),
+        ("--quick", "only: rolling-restart", ["leader-loss"]),
+        ("--quick --only rolling-restart", "", ["rolling-restart"]),
+        ("--only rolling-restart", "quick: true", ["rolling-restart"]),
+        ("--include rolling-restart --skip leader-loss", "quick: true", ["rolling-restart"]),
+        ("--no-quick", "quick: true", ["leader-loss", "rolling-restart"]),
+    ],
+)
+def test_quick_combines_with_the_other_selections(invoke, suite, monkeypatch, *, flags, text, names):
+    monkeypatch.setattr(schedules, "load_suite", lambda _folder: suite[:3])
+    _, selected, rerun = invoke(flags, MINIMAL + text)
+    assert (selected, rerun) == (["baseline", *names], [])
+
+
+def test_quick_rejects_a_suite_without_quick_schedules(invoke, suite, monkeypatch):
+    monkeypatch.setattr(schedules, "load_suite", lambda _folder: suite[:1])
+    with pytest.raises(LabError, match="your suite has none"):
+        invoke("--quick", MINIMAL)
+
+
 def test_paths_and_commands_start_at_the_directory_of_the_file(invoke, tmp_path):
     folder = tmp_path / "service"
     folder.mkdir()

@@ -78,7 +78,6 @@ def test(
     from fencepost.service.suite.dependency_schedules import FOLDER, dependency_schedules
     from fencepost.service.suite.output_schedules import output_schedules
     from fencepost.service.suite.program_keys import has_registry, program_keys, sink_keys, written_topics
-    from fencepost.service.suite.quick import quick_names
 
     cluster_flags = _cluster_flags(on, kafka, fetch_kafka)
     path = config or Path(FILE_NAME)
@@ -118,8 +117,7 @@ def test(
         if values.get(fixed_port) and jobs not in (None, 1):
             raise LabError(f"Only one cluster at a time can use --{fixed_port}.", "Remove --jobs.", USAGE)
     client = program_keys(settings)
-    only = values.get("only") or (quick_names(available, client["verify"]) if values.get("quick") else ())
-    selected = schedules.select(available, only, values.get("include", ()), values.get("skip", ()))
+    selected = _select(available, settings, client["verify"])
     services = values.get("service", ())
     default_name = services[0] if len(services) == 1 else (settings.directory or Path.cwd()).name
     name = values.get("name") or (None if "run" in client else default_name)
@@ -146,12 +144,24 @@ def test(
             selected,
             repeated,
             unselected=unselected,
+            is_quick=settings.is_quick,
             jobs=jobs,
             directory=values.get("report"),
             contract_file=contract_file,
             as_json=as_json,
         )
     )
+
+
+def _select(available: Sequence[FaultSchedule], settings: SuiteSettings, verify: dict[str, Any]) -> list[FaultSchedule]:
+    from fencepost.service.suite.quick import quick_names
+    from fencepost.service.suite.schedules import select
+
+    only, include, skip = (settings.values.get(name, ()) for name in ("only", "include", "skip"))
+    if settings.is_quick and not (only := quick_names(available, verify)):
+        cause = f"{settings.label('quick')} selects bundled schedules by name, and your suite has none of them."
+        raise LabError(cause, "Choose schedules with --only.", USAGE)
+    return select(available, only, include, skip)
 
 
 def _cluster_flags(on: str, kafka: Path | None, release: str | None) -> list[str]:
@@ -170,6 +180,7 @@ def _run(
     options: Sequence[str],
     *,
     unselected: Sequence[str],
+    is_quick: bool,
     jobs: int | None,
     directory: Path | None,
     contract_file: Path | None,
@@ -213,6 +224,7 @@ def _run(
             kafka_release=release,
             kafka_version=service.kafka_version,
             ignored_configs=service.ignored_configs,
+            is_quick=is_quick,
         )
         report.save(directory)
     return _conclude(report, directory, contract_file, as_json=as_json)

@@ -54,6 +54,7 @@ def measure_profile(seen: Assessment, activity: LiveActivity, deployment: Deploy
         capabilities=tuple(name for name, present in has.items() if present),
         shared_resources=tuple(deployment.shared_resources()),
         start_s=start_s(seen, began_us),
+        session_timeout_s=max((join.session_timeout_ms for join in activity.events(JoinRequested)), default=0) / 1000,
         memory_bytes=memory_bytes,
         cpu_s=cpu_s,
         uses_consumer_protocol=bool(activity.select(ConsumerAssigned)),

@@ -1,4 +1,8 @@
-"""The schedules of `--quick`, with which the full suite also starts."""
+"""The schedules of `--quick`, with which the full suite also starts.
+
+They catch the most broken programs in a quarter of the suite's time. `tests/service/suite/test_quick.py` has the
+programs, and `tests/bench/service_suite.py` measures the time.
+"""
 
 from __future__ import annotations
 
@@ -9,14 +13,15 @@ from fencepost.service.suite.schedules import FaultSchedule
 
 _QUICK = (
     "leader-loss",
-    "dropped-writes",
+    "lost-responses",
     "write-errors-TOPIC",
     "abortable-errors",
+    "broker-gone",
+    "aborted-input",
     "sigkill-writing",
     "sigkill-committing",
     "dependency-down",
     "sigkill-dependency",
-    "sink-errors",
 )
 _QUICK_WITH_STORE = (*_QUICK, "sigkill-after-commit", "sigkill-working")
 """Brokers cannot block the writes to a data store or a sink, so `sigkill-writing` does not test those."""

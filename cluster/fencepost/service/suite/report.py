@@ -82,6 +82,7 @@ class SuiteReport:
     """The release that the user stated."""
     ignored_configs: Sequence[str] = ()
     """A warning for each stated broker config that had no effect."""
+    is_quick: bool = False
 
     @property
     def cluster(self) -> str:
@@ -164,8 +165,10 @@ class SuiteReport:
     def omissions(self) -> str:
         """Sentences about the schedules that did not run and the configs without effect, or an empty string."""
         parts = []
-        for names, reason in ((self.named("skip"), "skipped"), (self.unselected, "not selected")):
-            listed = ", ".join(names) if len(names) <= _LISTED_MAX else counted(len(names), "schedule")
+        not_selected = "left out with --quick" if self.is_quick else "not selected"
+        for names, reason in ((self.named("skip"), "skipped"), (self.unselected, not_selected)):
+            is_listed = self.is_quick or len(names) <= _LISTED_MAX
+            listed = ", ".join(names) if is_listed else counted(len(names), "schedule")
             parts += [f"{listed} ({reason})"] if names else []
         not_tried = [f"Not tried: {'; '.join(parts)}."] if parts else []
         return " ".join([*not_tried, *(f"{shown(text, _LINE_MAX)}." for text in self.ignored_configs)])
@@ -244,6 +247,7 @@ class SuiteReport:
             "kafka_release": self.kafka_release or None,
             **({"kafka_version": self.kafka_version} if self.kafka_version else {}),
             **({"ignored_configs": list(self.ignored_configs)} if self.ignored_configs else {}),
+            **({"is_quick": True} if self.is_quick else {}),
             "exit_code": self.exit_code,
             "wall_s": round(self.wall_s, 1),
             "longest_outage_s": self.longest_outage_s,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import time
 import traceback
 from collections.abc import Generator, Iterator, Sequence
@@ -14,9 +15,11 @@ from fencepost.lab.errors import LabError
 from fencepost.runtime.worker import Worker
 from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.recording_file import recording_path
-from fencepost.service.result import Profile, ServiceResult
+from fencepost.service.result import Profile, ServiceResult, counted
+from fencepost.service.suite.estimate import suite_duration_s
 from fencepost.service.suite.pages import CLUSTER_PAGE, PAGE
 from fencepost.service.suite.parallelism import choose_jobs, parallel_reason
+from fencepost.service.suite.quick import quick_names
 from fencepost.service.suite.report import ScheduleOutcome
 from fencepost.service.suite.schedules import AGAIN, CONTROL, SERVICE, FaultSchedule, ServiceUnderTest
 from fencepost.service.suite.worker import run_schedule
@@ -101,6 +104,12 @@ class SuiteRunner:
         jobs = jobs or possible
         if jobs > 1:  # a long schedule that starts last would run alone, and more steps usually take longer
             applicable.sort(key=lambda schedule: -len(schedule.document.get("steps", ())))
+        quick = quick_names(applicable, self._service.client["verify"])
+        applicable.sort(key=lambda schedule: schedule.name not in quick)
+        if len(applicable) > 1:
+            scenarios = [schedule.bind(self._service, profile) for schedule in applicable]
+            duration = counted(math.ceil(suite_duration_s(scenarios, baseline.result, jobs) / 60), "minute")
+            self._progress.note(f"Estimated time for the other {len(applicable)} schedules: about {duration}.")
         yield from self._run_all(applicable, profile, jobs)
 
     def _confirm_aggregates(

@@ -42,6 +42,7 @@ class _Summary(msgspec.Struct):
     kafka_release: str | None = None
     kafka_version: str = ""
     ignored_configs: list[str] = []
+    is_quick: bool = False
 
 
 class _Check(TypedDict):
@@ -115,6 +116,7 @@ class SavedSuite:
             summary.kafka_release or "",
             summary.kafka_version,
             summary.ignored_configs,
+            summary.is_quick,
         )
 
     def _is_recorded(self, name: str) -> bool:

@@ -297,14 +297,19 @@ def learned_keys(profile: Profile) -> Document:
 
 
 def _adapt_waits(step: Document, service: ServiceUnderTest, profile: Profile) -> None:
-    anchor, _, delay = (part.strip() for part in step.get("after", "").partition("+"))
+    anchor = step.get("after", "").partition("+")[0].strip()
     if anchor and step["id"] == OUTAGE and service.outage:
         step["after"] = f"{anchor} + {service.outage}"
-    elif anchor and step["id"] == NEXT_COMMIT and profile.commit_interval_s + 1 > _seconds(delay or "0s"):
+    elif anchor and step["id"] == NEXT_COMMIT and profile.commit_interval_s + 1 > delay_s(step):
         step["after"] = f"{anchor} + {profile.commit_interval_s + 1:.0f}s"
     if "when" in step and "timeout" in step and not step.get("optional"):
         extra_s = 2 * (profile.commit_interval_s + profile.output_delay_s + profile.record_s)
         step["timeout"] = f"{max(_seconds(step['timeout']) + extra_s, _stall_timeout_s(service)) * 1000:.0f}ms"
+
+
+def delay_s(step: Document) -> float:
+    """Return the delay in a step's `after`."""
+    return _seconds(step.get("after", "").partition("+")[2].strip() or "0s")
 
 
 def _stall_timeout_s(service: ServiceUnderTest) -> float:

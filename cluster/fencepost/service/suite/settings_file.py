@@ -42,6 +42,12 @@ class SuiteSettings:
         self.values[name] = {**self.values.get(name, {}), **value} if SETTINGS[name].kind == "pairs" else value
         self.origins.pop(name, None)
 
+    @property
+    def is_quick(self) -> bool:
+        """Whether `quick` selects the schedules. `only` overrides it, but the file never overrides a flag."""
+        outranks_only = "only" in self.origins and "quick" not in self.origins
+        return bool(self.values.get("quick")) and (outranks_only or not self.values.get("only"))
+
     def label(self, key: str) -> str:
         """Return how an error refers to a setting, given its name or its key in a scenario."""
         name = next((each.name for each in SETTINGS.values() if each.target.rpartition("/")[2] == key), key)

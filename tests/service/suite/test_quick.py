@@ -1,0 +1,93 @@
+"""What `--quick` catches and leaves out, and the order and estimated duration of a suite."""
+
+from dataclasses import replace
+from unittest.mock import Mock
+
+import pytest
+from tests.library_bugs.releases import BUGS
+from tests.service.suite.recorded_runs import RUNS
+
+from fencepost.scenario.language.programs.program import Verify
+from fencepost.service.result import Profile, ServiceResult
+from fencepost.service.suite.catalogue import STANDARD_SUITE
+from fencepost.service.suite.dependency_schedules import dependency_schedules
+from fencepost.service.suite.estimate import suite_duration_s
+from fencepost.service.suite.output_schedules import output_schedules
+from fencepost.service.suite.quick import quick_names
+from fencepost.service.suite.report import ScheduleOutcome, SuiteReport
+from fencepost.service.suite.runner import SuiteRunner
+from fencepost.service.suite.schedules import ServiceUnderTest, load_suite
+
+pytestmark = pytest.mark.thorough
+
+COPIER = ServiceUnderTest("app", {"run": ["app"], "verify": {"input": "orders", "output": ["invoices"]}})
+CAUGHT_BY = {
+    # reset-latest needs no fault, and sum-without-ids is the same program as sum.
+    **{
+        name: run.schedule
+        for name, run in RUNS.items()
+        if run.finding and name not in ("reset-latest", "sum-without-ids")
+    },
+    **{name: bug["found-by"] for name, bug in BUGS.items() if "found-by" in bug},
+    # Live tests run these.
+    "no-failover": "broker-gone",
+    "two_topics.py": "write-errors-receipts",
+    "auto_committer.py": "sigkill-after-commit",
+    "outbox-skip-on-error": "db-down",
+    # These were each run once with --only.
+    "ignore-delivery-errors": "write-errors-invoices",
+    "one-bootstrap": "broker-gone",
+    "charger.py": "sigkill-committing",
+}
+"""The broken programs that the suite catches, each with a schedule in which it fails."""
+
+WITH_STORE = ("external-offsets", "auto_committer.py")
+
+
+@pytest.fixture(scope="module")
+def suite():
+    schedules = load_suite()
+    schedules += output_schedules(schedules, ["invoices", "receipts"])
+    schedules += dependency_schedules(STANDARD_SUITE, ["db"], has_registry=False)
+    return {schedule.name: schedule for schedule in schedules}
+
+
+def test_quick_schedules_cover_three_quarters_of_the_broken_programs(suite):
+    missed = [
+        program
+        for program, schedule in CAUGHT_BY.items()
+        if not quick_names([suite[schedule]], {"results": ["rows"]} if program in WITH_STORE else {})
+    ]
+    assert missed == ["no-flush", "same-epoch", "no-restart", "busy-loop", "illegal-generation", "stranded-batch"]
+    assert len(missed) <= len(CAUGHT_BY) / 4
+
+
+def test_summary_names_every_schedule_that_quick_left_out(suite):
+    outcomes = [ScheduleOutcome("baseline", "", ServiceResult())]
+    report = SuiteReport("app", Verify(output=["out"]), [], [], outcomes, 1.0, list(suite)[1:], is_quick=True)
+    assert f"Not tried: {', '.join(list(suite)[1:])} (left out with --quick)." in report.footer(None)
+
+
+@pytest.mark.parametrize("jobs", [1, 2])
+def test_suite_prints_an_estimate_and_starts_with_the_quick_schedules(suite, tmp_path, monkeypatch, jobs):
+    result, progress = ServiceResult(profile=Profile(capabilities=("output",))), Mock()
+
+    def pass_all(_runner, schedules, _profile, _jobs):
+        return (ScheduleOutcome(schedule.name, "", result) for schedule in schedules)
+
+    monkeypatch.setattr(SuiteRunner, "_run_all", pass_all)
+    schedules = [suite[name] for name in ("baseline", "rolling-restart", "long-pause", "lost-responses")]
+    outcomes = SuiteRunner(COPIER, tmp_path, progress).run(schedules, jobs)
+    ran = [outcome.name for outcome in outcomes if not outcome.result.skipped]
+    assert ran == ["baseline", "lost-responses", "rolling-restart"]
+    progress.note.assert_called_once_with("Estimated time for the other 2 schedules: about 1 minute.")
+
+
+def test_estimate_includes_the_outage_and_the_session_timeout(suite):
+    def estimate_s(outage="8s", session_timeout_s=6, jobs=1):
+        scenarios = [suite[name].bind(replace(COPIER, outage=outage)) for name in ("full-outage", "sigkill-writing")]
+        return suite_duration_s(scenarios, ServiceResult(profile=Profile(session_timeout_s=session_timeout_s)), jobs)
+
+    assert estimate_s(outage="68s") == estimate_s() + 60
+    assert estimate_s(session_timeout_s=45) == estimate_s() + 39
+    assert 360 < estimate_s(outage="6m", jobs=8) < estimate_s(outage="6m")
