@@ -177,7 +177,29 @@ with Interrupts(grace_period_s=0.01):
 @pytest.mark.live
 def test_full_disk_leaves_no_truncated_bytecode(tmp_path):
     (tmp_path / "long.py").write_text(f"TEXT = {'x' * 100_000!r}\n")
-    cached = "import sys, fencepost.runtime.whole_bytecode; sys.dont_write_bytecode = False; sys.pycache_prefix = None"
+    cached = "import sys, fencepost.runtime.bytecode_loader; sys.dont_write_bytecode = False; sys.pycache_prefix = None"
     full = "import resource; resource.setrlimit(resource.RLIMIT_FSIZE, (4096, 4096))"
     assert python(f"{full}; {cached}; import long", tmp_path).returncode == 0
     assert python(f"{cached}; import long", tmp_path).stderr == ""
+
+
+@pytest.mark.thorough
+@pytest.mark.live
+def test_cache_prefix_gets_only_missing_and_stale_bytecode(tmp_path):
+    for name in ("installed", "stale"):
+        (tmp_path / f"{name}.py").write_text("VALUE = 1")
+    cached = "import sys, fencepost.runtime.bytecode_loader; sys.dont_write_bytecode = False; sys.pycache_prefix ="
+    python(f"{cached} None; import installed, stale", tmp_path)
+    for name in ("missing", "stale"):
+        (tmp_path / f"{name}.py").write_text("VALUE = 22")
+    assert python(f"{cached} 'cache'; import installed, stale, missing; print(stale.VALUE)", tmp_path).stdout == "22\n"
+    assert {path.name.partition(".")[0] for path in tmp_path.glob("cache/**/*.pyc")} == {"missing", "stale"}
+
+
+@pytest.mark.thorough
+@pytest.mark.live
+def test_validate_loads_neither_broker_nor_controller(tmp_path):
+    code = "import sys, fencepost.cli; assert not fencepost.cli._run(['validate', 'starter']); print(*sys.modules)"
+    modules = python(code, tmp_path).stdout.split()
+    assert "fencepost.lab.spec" in modules
+    assert not {"fencepost.server.broker", "fencepost.server.controller"} & {*modules}

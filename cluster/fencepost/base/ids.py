@@ -8,6 +8,7 @@ from functools import lru_cache
 from typing import NamedTuple, NewType
 from uuid import UUID
 
+from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.limits import TOPIC_NAME_LENGTH_MAX
 
 NodeId = NewType("NodeId", int)
@@ -72,3 +73,18 @@ class TopicPartition(NamedTuple):
 
 partition_key = lru_cache(maxsize=4096)(TopicPartition)
 """`TopicPartition`, several times cheaper for code that needs one per record."""
+
+
+def check_topic_name(name: str) -> None:
+    """Raise KafkaError(INVALID_TOPIC_EXCEPTION) for a name that Kafka does not allow."""
+    problem = ""
+    if not name:
+        problem = "the empty string is not allowed"
+    elif name in (".", ".."):
+        problem = "'.' or '..' is not allowed"
+    elif len(name) > TOPIC_NAME_LENGTH_MAX:
+        problem = f"the length of '{name}' is longer than the max allowed length {TOPIC_NAME_LENGTH_MAX}"
+    elif not LEGAL_NAME.fullmatch(name):
+        problem = f"'{name}' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'"
+    if problem:
+        raise KafkaError(ErrorCode.INVALID_TOPIC_EXCEPTION, f"Topic name is invalid: {problem}")

@@ -66,7 +66,7 @@ def _prepare(arguments: list[str]) -> None:
             stream.reconfigure(errors="replace" if stream.isatty() else "backslashreplace")
     os.environ.setdefault("GRPC_VERBOSITY", "ERROR")  # otherwise gRPC logs every disconnected peer
     importlib.import_module("fencepost.runtime.without_hypothesis")
-    importlib.import_module("fencepost.runtime.whole_bytecode")
+    importlib.import_module("fencepost.runtime.bytecode_loader")
     if sys.dont_write_bytecode:  # set in some shells; recompiling would dominate startup time
         launcher = importlib.import_module("fencepost.runtime.python_process")
         sys.pycache_prefix = sys.pycache_prefix or str(launcher.compiled_code_directory())

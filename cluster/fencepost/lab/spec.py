@@ -20,7 +20,7 @@ from fencepost.base.features import (
     VERSION_CONFIG,
     unsupported_level,
 )
-from fencepost.base.ids import NodeId
+from fencepost.base.ids import NodeId, check_topic_name
 from fencepost.base.kafka_releases import release_order
 from fencepost.base.limits import BROKERS_MAX, CONTROLLERS_MAX, PARTITIONS_PER_TOPIC_MAX
 from fencepost.base.log_dirs import LogDirs
@@ -321,7 +321,6 @@ def check_topic(topic: TopicSpec, broker_count: int, release: str) -> None:
             f"{topic.name} needs {topic.replication_factor} replicas, but there {are} {count(broker_count, 'broker')}."
         )
         raise LabError(cause, "Start more brokers with -n, or lower the replication factor.", USAGE)
-    from fencepost.server.controller import check_topic_name  # lazy: a start without topics does not need it
 
     try:
         check_topic_name(topic.name)

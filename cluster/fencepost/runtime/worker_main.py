@@ -6,5 +6,5 @@ from fencepost.runtime.worker import serve
 
 if __name__ == "__main__":
     import_module("fencepost.runtime.without_hypothesis")
-    import_module("fencepost.runtime.whole_bytecode")
+    import_module("fencepost.runtime.bytecode_loader")
     serve()

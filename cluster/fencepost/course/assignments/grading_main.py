@@ -6,7 +6,7 @@ from fencepost.runtime.collector import ProcessKind, keep_existing_objects, tune
 
 if __name__ == "__main__":
     import_module("fencepost.runtime.without_hypothesis")
-    import_module("fencepost.runtime.whole_bytecode")
+    import_module("fencepost.runtime.bytecode_loader")
     tune_collector(ProcessKind.SUPERVISOR)
     grading = import_module("fencepost.course.assignments.subprocess_grading")
     keep_existing_objects()

@@ -44,6 +44,8 @@ def kafka_names() -> tuple[str, ...]:
 
 def check_apis(names: Sequence[str], *, requests_only: bool = False) -> None:
     """Raise ValueError for an unknown API name. `requests_only` excludes the RPCs between nodes."""
+    if not names:  # the list of APIs loads the whole broker
+        return
     known = kafka_names() if requests_only else (*rpc_names(), *kafka_names())
     for name in names:
         if name in known:

@@ -28,7 +28,7 @@ from fencepost.server.controller.recovery import ReplicaLogs
 from fencepost.server.controller.requests import allocate_producer_ids, elect_leaders
 from fencepost.server.controller.scram_changes import alter_scram_credentials
 from fencepost.server.controller.sessions import BrokerSessions
-from fencepost.server.controller.topics import check_topic_name, create_partitions, create_topics, delete_topics
+from fencepost.server.controller.topics import create_partitions, create_topics, delete_topics
 
 __all__ = [
     "CONTROL_STATES",
@@ -44,7 +44,6 @@ __all__ = [
     "alter_scram_credentials",
     "assign_replicas_to_directories",
     "balance_leaders",
-    "check_topic_name",
     "create_acls",
     "create_partitions",
     "create_topics",

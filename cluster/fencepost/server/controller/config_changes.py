@@ -20,13 +20,13 @@ from fencepost.base.config.configs import (
 from fencepost.base.config.releases import REMOVED_IN, ConfigTable, is_removed
 from fencepost.base.config.types import ConfigType, UpdateMode
 from fencepost.base.errors import ErrorCode, KafkaError
+from fencepost.base.ids import check_topic_name
 from fencepost.base.kafka_releases import REMOVED_CONFIGS_ARE_OVERLOOKED
 from fencepost.base.limits import STRING_BYTES_MAX
 from fencepost.rpc import controller_pb2 as rpc
 from fencepost.rpc import metadata_pb2 as pb
 from fencepost.server.controller.decision import ControllerResult, topic_settings, validating_release
 from fencepost.server.controller.leadership import Records
-from fencepost.server.controller.topics import check_topic_name
 from fencepost.server.metadata import (
     BROKER_RESOURCE,
     CLIENT_METRICS_RESOURCE,

@@ -8,8 +8,8 @@ from uuid import UUID
 
 from fencepost.base.config.configs import TOPIC_DEFINITIONS, Configs, check_config, check_together
 from fencepost.base.errors import ErrorCode, KafkaError
-from fencepost.base.ids import LEGAL_NAME, METADATA_TOPIC, NodeId, TopicId
-from fencepost.base.limits import PARTITIONS_PER_CLUSTER_MAX, PARTITIONS_PER_TOPIC_MAX, TOPIC_NAME_LENGTH_MAX
+from fencepost.base.ids import METADATA_TOPIC, NodeId, TopicId, check_topic_name
+from fencepost.base.limits import PARTITIONS_PER_CLUSTER_MAX, PARTITIONS_PER_TOPIC_MAX
 from fencepost.base.ports import Rng
 from fencepost.rpc import controller_pb2 as rpc
 from fencepost.rpc import metadata_pb2 as pb
@@ -95,21 +95,6 @@ def _check_name(image: MetadataImage, name: str, taken: dict[str, str]) -> None:
     other = taken.get(_collision_key(name))
     if other is not None:
         raise KafkaError(ErrorCode.INVALID_TOPIC_EXCEPTION, f"Topic '{name}' collides with existing topic: {other}")
-
-
-def check_topic_name(name: str) -> None:
-    """Raise KafkaError(INVALID_TOPIC_EXCEPTION) for a name that Kafka does not allow."""
-    problem = ""
-    if not name:
-        problem = "the empty string is not allowed"
-    elif name in (".", ".."):
-        problem = "'.' or '..' is not allowed"
-    elif len(name) > TOPIC_NAME_LENGTH_MAX:
-        problem = f"the length of '{name}' is longer than the max allowed length {TOPIC_NAME_LENGTH_MAX}"
-    elif not LEGAL_NAME.fullmatch(name):
-        problem = f"'{name}' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'"
-    if problem:
-        raise KafkaError(ErrorCode.INVALID_TOPIC_EXCEPTION, f"Topic name is invalid: {problem}")
 
 
 def _collision_key(name: str) -> str:

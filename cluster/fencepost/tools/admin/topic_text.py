@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
 
+from fencepost.base.ids import check_topic_name
 from fencepost.base.limits import TOPIC_NAME_LENGTH_MAX
 from fencepost.base.plain_text import shown
 from fencepost.tools.errors import usage
@@ -18,7 +19,6 @@ INTERNAL_TOPICS = ("__consumer_offsets", "__share_group_state", "__transaction_s
 def name_problem(name: str) -> str | None:
     """Return why a topic name is invalid, or None. The client would otherwise retry it until the timeout."""
     from fencepost.base.errors import KafkaError
-    from fencepost.server.controller.topics import check_topic_name
 
     try:
         check_topic_name(name)

@@ -45,7 +45,7 @@ class Zygote:
         self._children: dict[int, _Child] = {}
         module, _, attribute = factory.partition(":")
         importlib.import_module("fencepost.runtime.without_hypothesis")
-        importlib.import_module("fencepost.runtime.whole_bytecode")
+        importlib.import_module("fencepost.runtime.bytecode_loader")
         tune_collector(ProcessKind.BULK)  # imports create many objects and little garbage
         self._factory = getattr(importlib.import_module(module), attribute)
         self._node_process = importlib.import_module("fencepost.runtime.live.processes.node_process")

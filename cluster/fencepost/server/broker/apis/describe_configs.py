@@ -30,12 +30,12 @@ from fencepost.base.config.configs import (
 )
 from fencepost.base.config.types import ConfigDefinition
 from fencepost.base.errors import ErrorCode, KafkaError
+from fencepost.base.ids import check_topic_name
 from fencepost.base.kafka_releases import REMOVED_CONFIGS_ARE_OVERLOOKED, is_at_least
 from fencepost.protocol.long_work import LongWork
 from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.loggers import BROKER_LOGGER_RESOURCE, check_own_name, logger_levels
-from fencepost.server.controller import check_topic_name
 from fencepost.server.metadata import (
     BROKER_RESOURCE,
     CLIENT_METRICS_RESOURCE,

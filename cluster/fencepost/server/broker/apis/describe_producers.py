@@ -8,10 +8,10 @@ INVALID_TOPIC_EXCEPTION.
 from __future__ import annotations
 
 from fencepost.base.errors import ErrorCode, KafkaError
+from fencepost.base.ids import check_topic_name
 from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.partitions import find_partition
-from fencepost.server.controller import check_topic_name
 from fencepost.server.storage import ProducerState
 
 
