@@ -3,19 +3,22 @@
 With BASELINE, the two installations are measured in turn, and a ratio in parentheses says how many times better this
 one is. The targets that depend on a baseline are in `production.py`.
 
-Arguments select tables or rows by the start of their names. `up` runs only if it is selected.
+Arguments select tables or rows by the start of their names. `up` and `waits` run only if they are selected.
 """
 
 from __future__ import annotations
 
+import ctypes
 import json
 import os
+import resource
 import subprocess
 import sys
 import tempfile
 import time
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from pathlib import Path
 from statistics import median
 from typing import Any, NamedTuple
@@ -30,6 +33,16 @@ WIDE_COST_MAX = 1.4
 
 COMMANDS = {"run demo": 5, "run leader-crash-acks-all": 3, "run starter --no-report": 3}  # repeats
 FAST_FILES_MB_MAX = 12
+
+FIRST_DEMO = "first run demo"  # as in a new container: installed bytecode, PYTHONDONTWRITEBYTECODE and an empty cache
+INCIDENT = str(FAILOVER.with_name("incident.yaml"))
+WAITS = {  # repeats, and the arguments
+    "validate": (5, ["validate", INCIDENT]),
+    FIRST_DEMO: (5, ["run", "demo"]),
+    "failover of 60 s": (3, ["run", INCIDENT]),
+    "why of that failover": (1, ["run", INCIDENT, "--why", "--jobs=1"]),
+}
+_PR_SET_CHILD_SUBREAPER = 36
 
 USUAL, WIDE, FAST = "3 partitions", "300 partitions", "500 records a second"
 SIZES = {  # repeats, and the overrides of failover.yaml; the longest runs come first
@@ -95,6 +108,34 @@ def commands_table(installed: Sequence[str], names: Sequence[str]) -> None:
         repeats = COMMANDS[name]
         wall_s, cpu_s, *_ = zip(*compare([[program, *name.split()] for program in installed], repeats), strict=True)
         _row(name, _cell(wall_s), _cell(cpu_s))
+
+
+def waits_table(installed: Sequence[str], names: Sequence[str]) -> None:
+    """The CPU time includes workers that a command does not wait for, which needs Linux."""
+    ctypes.CDLL(None).prctl(_PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
+    _head("wait", "CPU, s")
+    for name in names:
+        repeats, arguments = WAITS[name]
+        prefix = []
+        if name == FIRST_DEMO:
+            prefix = ["env", "PYTHONPYCACHEPREFIX="]
+            compare([[*prefix, program, *arguments] for program in installed], 1)  # compiles the modules, as pip does
+            prefix += ["PYTHONDONTWRITEBYTECODE=1", "XDG_CACHE_HOME=cache"]
+        times_s: list[list[float]] = [[] for _ in installed]
+        for repeat in range(repeats):
+            for index in in_turn(len(installed), repeat):
+                before_s = _descendants_cpu_s()
+                compare([[*prefix, installed[index], *arguments]], 1)
+                times_s[index].append(_descendants_cpu_s() - before_s)
+        _row(name, _cell([*map(median, times_s)]))
+
+
+def _descendants_cpu_s() -> float:
+    with suppress(ChildProcessError):  # none is left
+        while True:
+            os.wait()
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
 
 
 def explore_table(installed: Sequence[str], _names: Sequence[str]) -> None:
@@ -192,6 +233,7 @@ def main(*selected: str) -> None:
         "explore": (explore_table, ["explore"]),
         "sizes": (sizes_table, list(SIZES)),
         "up": (up_table, ["up"]),
+        "waits": (waits_table, list(WAITS)),
     }
     selected = selected or ("commands", "explore", "sizes")
     chosen = [
@@ -200,7 +242,7 @@ def main(*selected: str) -> None:
         if (names := [name for name in rows if title in selected or name.startswith(selected)])
     ]
     if not chosen:
-        sys.exit(f"No such table or row. Choose from: {'; '.join([*tables, *COMMANDS, *SIZES])}")
+        sys.exit(f"No such table or row. Choose from: {'; '.join([*tables, *COMMANDS, *SIZES, *WAITS])}")
     installed = programs()
     for program in installed:  # fill the bytecode cache
         compare([[*_failover(program), "--set=duration=6s", "--set=steps=[]"]], 1)

@@ -54,9 +54,10 @@ _CLIENT_CONFIGS = (
 _EMBEDDED = "<!-- embedded -->"
 _ICON = re.compile(r'<link rel="icon"[^>]*>\n')
 _STYLESHEET = re.compile(r'<link rel="stylesheet" href="static/([a-z]+\.css)">')
-_IMPORT = re.compile(r'(?<=from ")\.[\w./-]+\.js(?=";)')
-_FOR_READERS = re.compile(r"/\*\*.*?\*/|^ *//[^\n]*|^ +", re.DOTALL | re.MULTILINE)
-"""JSDoc, lines of comment and indentation, which are a quarter of the modules that every report and export embeds."""
+_IMPORT = re.compile(r'from "(\.[\w./-]+\.js)";')
+_JSDOC = re.compile(r"/\*\*.*?\*/", re.DOTALL)
+_INDENTATION_AND_COMMENT = re.compile(r"\n *(?://.*)?")
+"""With JSDoc, they are a quarter of the modules that every report and export embeds."""
 
 
 def workloads_of(scenario: Mapping[str, Any]) -> dict[str, Any]:
@@ -155,8 +156,8 @@ def import_map() -> str:
 
 def _data_url(name: str) -> str:
     folder = posixpath.dirname(name)
-    source = _IMPORT.sub(lambda found: posixpath.normpath(posixpath.join(folder, found[0])), asset(name))
-    source = _FOR_READERS.sub("", source)
+    source = _IMPORT.sub(lambda found: f'from "{posixpath.normpath(posixpath.join(folder, found[1]))}";', asset(name))
+    source = _JSDOC.sub("", _INDENTATION_AND_COMMENT.sub("\n", f"\n{source}")[1:])
     return f"data:text/javascript;base64,{base64.b64encode(source.encode()).decode()}"
 
 

@@ -114,7 +114,12 @@ def _fork_server() -> BaseContext:
 
     context = get_context("forkserver")
     context.set_forkserver_preload(
-        ["fencepost.runtime.without_hypothesis", try_document.__module__, "fencepost.server.node.node"]
+        [
+            "fencepost.runtime.without_hypothesis",
+            "fencepost.runtime.bytecode_loader",
+            try_document.__module__,
+            "fencepost.server.node.node",
+        ]
     )
     with inherited_by_children():
         resource_tracker.ensure_running()  # first, because it unblocks SIGINT
