@@ -487,6 +487,12 @@ CATALOGUE: tuple[FaultKind, ...] = (
         example="feature: {upgrade: transaction.version, to: 2}",
         limits="every registered broker must support the level",
     ),
+    _operator_step(
+        "skip-time", "operation", "operation",
+        "move every wall clock forward, and run the expiry checks that would have been due", "",
+        example="skip-time: 8d", limits="clients and replication do no work in that time, and no session times out",
+        lacking=dict.fromkeys(("local", "docker", "kafka"), "only the simulator controls every clock"),
+    ),
     _operator_step("add-broker", "operation", "nodes", "add a new broker to the cluster", "", example="add-broker: b4"),
     FaultKind(
         "remove-broker", "operation", "nodes", "shut a broker down gracefully and permanently", "",

@@ -39,7 +39,7 @@ def test_empty_log_with_checkpointed_high_watermark_reports_data_loss() -> None:
 @pytest.mark.parametrize("is_restarted", [False, True])
 def test_power_loss_never_leaves_records_without_their_topic_id(is_restarted: bool) -> None:
     for seed in range(20):
-        disk = SimDisk("b1", Random(seed), lambda: 0.0, 30_000, 0)
+        disk = SimDisk("b1", Random(seed), lambda: 0.0, 30_000)
         log = open_log(disk)
         log.assign_topic_id(UUID(int=8))
         if is_restarted:

@@ -42,6 +42,7 @@ from fencepost.base.trace.events import (
     TopicDeleted,
     Traced,
 )
+from fencepost.base.trace.faults import TimeSkipped
 from fencepost.base.units import US_PER_SECOND
 
 _ABOVE_ALL_OFFSETS = 2**63
@@ -302,6 +303,8 @@ class Timeline:
         """Each request for an unclean election, with its time."""
         self.broker_states: dict[int, list[Traced[BrokerStateChanged]]] = {}
         """By broker ID: each change of its registration, as first applied."""
+        self.skips: list[tuple[int, int]] = []
+        """When each `skip-time` step fired, and how many milliseconds it skipped."""
         self.clock_faults: dict[str, int] = {}
         """By node: when a fault first changed its clock."""
         self._elr_changes = [_ElrChange(time_us=-1, metadata_offset=-1, is_enabled=setting.eligible_leader_replicas)]
@@ -326,6 +329,7 @@ class Timeline:
             NodeStarted.kind: self._on_node_started,
             NodeFaulted.kind: self._on_node_faulted,
             StepFired.kind: self._on_step,
+            TimeSkipped.kind: lambda traced, event: self.skips.append((traced.time_us, event.duration_ms)),
             BrokerStateChanged.kind: self._on_broker_state,
             **self.configs.handlers,
         }

@@ -186,7 +186,7 @@ class KeyedRecords:
 
     def _on_step(self, traced: Traced, event: StepFired) -> None:
         """Remember a fault of any clock, after which a tombstone may expire at any time."""
-        self._has_clock_fault |= event.action == "clock"
+        self._has_clock_fault |= event.action in ("clock", "skip-time")
 
     def _on_sent(self, traced: Traced, event: RecordSent) -> None:
         """Add a sent record to the index, if it has a key.

@@ -52,3 +52,9 @@ class RecordsDeleted(TraceEvent, frozen=True):
     topic: str
     partition: int
     before: int
+
+
+class TimeSkipped(TraceEvent, frozen=True):
+    """A step has moved every wall clock forward. The times of the trace do not include that."""
+
+    duration_ms: int

@@ -186,12 +186,16 @@ class FaultInjector:
         is_blocked = verdict_for(rules, one, other, None).stops or verdict_for(rules, other, one, None).stops
         return is_blocked, sum(rule.covers(one, other) or rule.covers(other, one) for rule in rules)
 
-    def check(self, order: ResolvedFault) -> None:
-        """Raise LabError (usage) if this backend lacks a fault, or cannot apply it to its targets."""
-        kind = BY_VERB[order.verb]
-        if reason := kind.why_lacking(self._target.kind, order.settings):
+    def check_backend(self, order: ResolvedFault) -> None:
+        """Raise LabError (usage) if this backend lacks a fault or an operator step."""
+        if reason := BY_VERB[order.verb].why_lacking(self._target.kind, order.settings):
             cause = f"There is no {order.verb} on the {self._target.kind} backend."
             raise LabError(cause, f"{reason[0].upper()}{reason[1:]}.", USAGE)
+
+    def check(self, order: ResolvedFault) -> None:
+        """Raise LabError (usage) if this backend lacks a fault, or cannot apply it to its targets."""
+        self.check_backend(order)
+        kind = BY_VERB[order.verb]
         if self._attached is not None:
             self._attached.check_fault(order.verb, order.targets)
         try:

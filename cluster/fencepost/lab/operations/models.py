@@ -9,9 +9,11 @@ from pydantic import BeforeValidator, Field, model_validator
 
 from fencepost.base.config.types import SHORT_MAX
 from fencepost.base.limits import PARTITIONS_PER_TOPIC_MAX
-from fencepost.lab.quantities import parse_bandwidth
+from fencepost.lab.quantities import parse_bandwidth, parse_duration_us
 from fencepost.lab.spec import TopicSpec
 from fencepost.lab.strict_models import ANY_CASE_BOOLEANS, ConfigText, Strict, TextList
+
+_SKIP_MAX = "36500d"
 
 
 def _position(given: object) -> object:
@@ -254,13 +256,35 @@ class Produce(Strict):
     partition: int | None = Field(None, ge=0, description="one partition's number; round-robin by default")
 
 
+class SkipTime(Strict):
+    """Time that passes without being simulated."""
+
+    duration: str = Field(description="how much time passes, such as 8d")
+
+    @model_validator(mode="before")
+    @classmethod
+    def _duration_alone(cls, given: Any) -> Any:
+        return given if isinstance(given, Mapping) else {"duration": str(given)}
+
+    @model_validator(mode="after")
+    def _is_in_range(self) -> Self:
+        if not 0 < self.duration_ms <= parse_duration_us(_SKIP_MAX) // 1000:
+            raise ValueError(f"write a duration from 1ms to {_SKIP_MAX}, not {self.duration}")
+        return self
+
+    @property
+    def duration_ms(self) -> int:
+        """The parsed duration."""
+        return parse_duration_us(self.duration) // 1000
+
+
 Operation = (
     Elect | Reassign | ConfigChange | CreateTopic | DeleteTopic | AddPartitions | DeleteRecords | ResetOffsets
     | AbortTransaction | Revoke | Grant | Password | Quota | Produce | MoveReplica | FeatureChange
-    | AddController | RemoveController
+    | AddController | RemoveController | SkipTime
 )  # fmt: skip
 
-TAKES_NAME_ALONE = ("delete-topic", "add-controller", "remove-controller")
+TAKES_NAME_ALONE = ("delete-topic", "add-controller", "remove-controller", "skip-time")
 """The steps whose one argument can be written without its key."""
 
 OPERATIONS: Mapping[str, type[Operation]] = {
@@ -281,5 +305,6 @@ OPERATIONS: Mapping[str, type[Operation]] = {
     "password": Password,
     "quota": Quota,
     "feature": FeatureChange,
+    "skip-time": SkipTime,
     "produce": Produce,
 }

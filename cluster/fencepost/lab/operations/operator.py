@@ -20,6 +20,7 @@ from fencepost.lab.client.kafka_client import KafkaClient
 from fencepost.lab.client.router import Rejected, Router
 from fencepost.lab.client.security import ClientSecurity
 from fencepost.lab.faults.injector import FaultInjector
+from fencepost.lab.faults.resolved_fault import ResolvedFault
 from fencepost.lab.operations import acls, models, voters
 from fencepost.lab.operations.direct_config import alter_configs_via
 from fencepost.lab.operations.produce import StepProducer
@@ -27,7 +28,7 @@ from fencepost.lab.operations.routing import RESPONSE_S, FaultAwareRouter
 from fencepost.lab.operations.segment_size import TopicConfigs, replacing_small_size, send_topic_configs
 from fencepost.lab.security.credentials import ACL_CONFIGS
 from fencepost.lab.targets.admin_client import admin_client, client_security
-from fencepost.lab.targets.interface import LAB, RenamesDirectories, Target
+from fencepost.lab.targets.interface import LAB, RenamesDirectories, SkipsTime, Target
 from fencepost.lab.targets.user_calls import new_password
 from fencepost.protocol.wire import ApiKey, Fields
 
@@ -57,7 +58,9 @@ class Operator:
         faults: FaultInjector,
         security: ClientSecurity | None = None,
         committed_topic_id: Callable[[str], str] = lambda _topic: "",
+        unnoticed_failures: Callable[[], Collection[str]] = tuple,
     ) -> None:
+        self._unnoticed_failures = unnoticed_failures
         self._target = target
         self._faults = faults
         self._security = security
@@ -152,8 +155,19 @@ class Operator:
                 await self._change_access(router, operation)
             case models.FeatureChange():
                 await _change_feature(router, operation)
+            case models.SkipTime():
+                self._skip_time(operation.duration_ms)
             case _:
                 raise AssertionError(operation)
+
+    def _skip_time(self, duration_ms: int) -> None:
+        self._faults.check_backend(ResolvedFault("skip-time"))
+        assert isinstance(self._target, SkipsTime), "the catalogue lists the backends that support it"
+        # No session times out in skipped time, so a dead member would keep its group's offsets from expiring.
+        if failed := ", ".join(sorted(self._unnoticed_failures())):
+            reason = f"the cluster has not noticed the failure of {failed}: skip after the session timeout, or use stop"
+            raise Rejected(ErrorCode.INVALID_REQUEST, reason=reason)
+        self._target.skip_time(duration_ms)
 
     async def _change_config(self, router: FaultAwareRouter, change: models.ConfigChange) -> None:
         if change.broker is not None:

@@ -213,6 +213,7 @@ class ManualFaults:
         if self.before_step is not None:
             await self.before_step()
         if BY_VERB[request.verb].takes == "operation":
+            self._table.check_backend(ResolvedFault(request.verb))
             return await self._operate(request)
         if request.verb == "add-broker":
             await self._table.provision_brokers(request.selectors[0])

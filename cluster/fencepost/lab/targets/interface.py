@@ -306,6 +306,14 @@ class HasElectionTimers(Protocol):
 
 
 @runtime_checkable
+class SkipsTime(Protocol):
+    """A backend that controls the wall clocks of all nodes and clients."""
+
+    def skip_time(self, duration_ms: int) -> None:
+        """Move them forward, and start the brokers' expiry checks that would have been due."""
+
+
+@runtime_checkable
 class CallsControllers(Protocol):
     """A backend that can send a request to a chosen controller, without a broker."""
 

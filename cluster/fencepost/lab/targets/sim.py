@@ -23,6 +23,7 @@ from fencepost.base.trace.events import (
     Traced,
     WritebackConfigured,
 )
+from fencepost.base.trace.faults import TimeSkipped
 from fencepost.base.trace.restarts import GracePeriodExpired
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.client.attempts import Attempts
@@ -287,6 +288,18 @@ class SimTarget:
         machine = self._require_running(name)
         assert machine.process is not None
         return machine.process.context.run(machine.faults.requests.expire_election_timer)
+
+    def skip_time(self, duration_ms: int) -> None:
+        """Move every wall clock forward, and start the expiry checks. A paused broker runs them when it resumes."""
+        from fencepost.server.node.node import Node  # lazy, as in `_new_node`
+
+        loop = self._simulation.loop
+        loop.skipped_s += duration_ms / 1000
+        self.emit(LAB, TimeSkipped(duration_ms))
+        for name, node in self._nodes.items():
+            process = self._simulation.machine(name).process
+            if process is not None and isinstance(node, Node) and node.broker_role is not None:
+                loop.call_soon(node.broker_role.on_time_skipped, duration_ms, context=process.context)
 
     async def resume(self, name: str) -> None:
         """Resume a paused node or client."""

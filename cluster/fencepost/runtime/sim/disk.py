@@ -60,7 +60,6 @@ class SimFile:
 
     def written(self, now: float, writeback_s: float) -> None:
         """Record a write. Each new mark also writes back the bytes that are old enough."""
-        self.modified_s = now
         marks = self.marks
         if marks and now - marks[-1][0] < writeback_s / WRITEBACK_MARKS_MAX:
             marks[-1][1] = len(self.content)
@@ -102,7 +101,12 @@ class SimDisk:
     """An in-memory `Disk`. `capacity_bytes` limits its size and `sync_delay_ms` slows it down; both may change."""
 
     def __init__(
-        self, name: str, rng: Random, now: Callable[[], float], writeback_ms: float, epoch_s: float = 0
+        self,
+        name: str,
+        rng: Random,
+        now: Callable[[], float],
+        writeback_ms: float,
+        wall_time_s: Callable[[], float] | None = None,
     ) -> None:
         self.capacity_bytes: int | None = None
         self.sync_delay_ms = 0.0
@@ -110,7 +114,7 @@ class SimDisk:
         self._name = name
         self._rng = rng
         self._now = now
-        self._epoch_s = epoch_s  # the wall-clock time at which `now` is zero
+        self._wall_time_s = wall_time_s or now
         self._writeback_s = writeback_ms / 1000
         self._files = _Files(name)
         self._put: dict[str, tuple[float, bytes | None]] = {}  # unsynced puts: the time and the previous content
@@ -126,6 +130,7 @@ class SimDisk:
             data = chunk if room is None else chunk[: max(0, room)]
             file.content += data
             self._used_bytes += len(data)
+            file.modified_s = self._wall_time_s()
             file.written(self._now(), self._writeback_s)
             if room is not None and len(chunk) > room:
                 raise DiskError(errno.ENOSPC, "no space left on device", path)
@@ -141,7 +146,7 @@ class SimDisk:
 
     def modified_ms(self, path: str) -> int:
         """Return the wall-clock time of the file's last write."""
-        return int((self._epoch_s + self._files[path].modified_s) * 1000)
+        return int(self._files[path].modified_s * 1000)
 
     def truncate(self, path: str, size_bytes: int) -> None:
         """Truncate a file. Raises DiskError if it is shorter than `size_bytes`."""
@@ -150,7 +155,7 @@ class SimDisk:
             raise DiskError(errno.EINVAL, f"the file has only {len(file.content)} bytes, not {size_bytes}", path)
         self._used_bytes -= len(file.content) - size_bytes
         file.truncate(size_bytes)
-        file.modified_s = self._now()
+        file.modified_s = self._wall_time_s()
 
     def replace(self, path: str, content: bytes) -> None:
         """Replace a file atomically and durably."""
@@ -161,7 +166,7 @@ class SimDisk:
         file = self._files[path] = SimFile()
         file.content += content
         file.durable_bytes = len(content)
-        file.modified_s = self._now()
+        file.modified_s = self._wall_time_s()
         self._used_bytes += len(content) - old_bytes
 
     def put(self, path: str, content: bytes) -> None:

@@ -90,6 +90,7 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
         self._heap_size_limit = HEAP_SIZE_MIN
         self.now = START_S
         self.elapsed_us = 0
+        self.skipped_s = 0.0  # time that has passed only for wall clocks
         self._time_limit = START_S + time_limit_s
         self._timers_set = 0
         self.next_number: Callable[[], int] = count(1).__next__  # serial numbers of this run

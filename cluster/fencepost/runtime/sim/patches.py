@@ -194,9 +194,14 @@ def _monotonic(real: Callable[[], float]) -> float:
     return real() if loop is None else loop.now
 
 
+def wall_time_s(loop: SimLoop) -> float:
+    """Return the simulated seconds since 1970."""
+    return EPOCH_S + loop.skipped_s + loop.now
+
+
 def _wall_time(real: Callable[[], float]) -> float:
     loop = _thread.loop
-    return real() if loop is None else EPOCH_S + loop.now
+    return real() if loop is None else wall_time_s(loop)
 
 
 def _running_loop(real: Callable[[], asyncio.AbstractEventLoop]) -> asyncio.AbstractEventLoop:
@@ -213,7 +218,7 @@ def _fast_function(owner: Any, name: str, dispatch: Callable[[Any], Any]) -> Pat
 
 
 def _at_virtual_time(real: Callable[[float], Any], loop: SimLoop, seconds: float | None = None) -> Any:
-    return real(EPOCH_S + loop.now if seconds is None else seconds)
+    return real(wall_time_s(loop) if seconds is None else seconds)
 
 
 def _strftime(real: Callable[..., str], _loop: SimLoop, form: str, when: Any = None) -> str:
@@ -224,7 +229,7 @@ _TIME_AND_ENTROPY = (
     _fast_function(time, "time", _wall_time),
     _fast_function(time, "monotonic", _monotonic),
     _fast_function(time, "perf_counter", _monotonic),
-    _function(time, "time_ns", lambda loop: int((EPOCH_S + loop.now) * 1e9)),
+    _function(time, "time_ns", lambda loop: int(wall_time_s(loop) * 1e9)),
     _function(time, "monotonic_ns", lambda loop: int(loop.now * 1e9)),
     _function(time, "perf_counter_ns", lambda loop: int(loop.now * 1e9)),
     *(_function(time, one, partial(_at_virtual_time, getattr(time, one))) for one in ("gmtime", "localtime", "ctime")),

@@ -14,7 +14,7 @@ from fencepost.base.timer_phases import NEW_PROCESS
 from fencepost.runtime.sim.loop import SimLoop
 from fencepost.runtime.sim.machines import Process
 from fencepost.runtime.sim.network import SimulatedNetwork
-from fencepost.runtime.sim.patches import EPOCH_S
+from fencepost.runtime.sim.patches import wall_time_s
 from fencepost.runtime.sim.rpc_call import SimRpcError
 from fencepost.runtime.sim.rpc_channel import SimChannel
 from fencepost.runtime.sim.rpc_server import SimRpcServer
@@ -35,7 +35,7 @@ class SimClock:
 
     def wall_ms(self) -> int:
         """Milliseconds since 1970; every run begins at the same moment."""
-        return int((EPOCH_S + self._loop.now) * 1000)
+        return int(wall_time_s(self._loop) * 1000)
 
 
 class SimRuntime:

@@ -20,7 +20,7 @@ from fencepost.runtime.sim.errors import SimEscape, SimProcessFailed
 from fencepost.runtime.sim.loop import START_S, SimLoop
 from fencepost.runtime.sim.machines import Machine, Process
 from fencepost.runtime.sim.network import Latency, SimulatedNetwork
-from fencepost.runtime.sim.patches import EPOCH_S, Randomness, patched, simulated_environment
+from fencepost.runtime.sim.patches import Randomness, patched, simulated_environment, wall_time_s
 from fencepost.runtime.sim.recording import SimTracer, StepRecorder, TraceRecorder
 from fencepost.runtime.sim.runtime import SimRuntime
 from fencepost.runtime.sim.tcp import connect, listen
@@ -103,7 +103,9 @@ class Simulation:
         """Return the machine of that name, building it when there is none."""
         machine = self.network.machines.get(name)
         if machine is None:
-            disk = SimDisk(name, self.rng(f"disk/{name}"), self.loop.time, self.writeback_ms, EPOCH_S)
+            disk = SimDisk(
+                name, self.rng(f"disk/{name}"), self.loop.time, self.writeback_ms, lambda: wall_time_s(self.loop)
+            )
             faults = NodeFaults(self.rng(f"faults/{name}"))
             machine = Machine(name, self.loop, disk, faults, self.network.process_ended)
             self.network.machines[name] = machine

@@ -25,6 +25,7 @@ from typing import Any
 
 from pydantic import ValidationError
 
+from fencepost.analysis.cluster import unnoticed
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.report import CheckResult
@@ -136,7 +137,9 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         self._expect = expect
         self._reconfigure = reconfigure
         self._temporary_changes: dict[str, Callable[[], None]] = {}  # how to undo each, by the ID of its firing
-        self._operator = Operator(target, faults, committed_topic_id=self._topic_id)
+        self._operator = Operator(
+            target, faults, committed_topic_id=self._topic_id, unnoticed_failures=self._unnoticed_failures
+        )
         self.interrupted_operations = 0
         """How many operator steps were still waiting for their response when they were cancelled."""
         self._rejections: dict[str, Rejected] = {}
@@ -427,6 +430,12 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
     def _partition_count(self, topic: str) -> int:
         self._observer.catch_up()
         return self._observer.view.partition_count(topic)
+
+    def _unnoticed_failures(self) -> set[str]:
+        self._observer.catch_up()
+        view = self._observer.view
+        can_fence = view.active_controller() is not None
+        return unnoticed.in_any_group(view) | (unnoticed.in_any_isr(view) if can_fence else set())
 
     def _topic_id(self, topic: str) -> str:
         # The trace of real nodes arrives late, and in combined mode it has only the brokers' metadata.

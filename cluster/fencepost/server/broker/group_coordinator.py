@@ -44,6 +44,13 @@ class GroupCoordinator(CoordinatorRuntime[GroupShard]):
         """Delete the offsets of deleted topics."""
         self.submit_to_all(lambda shard: shard.on_topics_deleted(frozenset(topics.values())))
 
+    def on_time_skipped(self, skipped_ms: int) -> None:
+        """Bring the next check for expired offsets forward."""
+        for hosted in self._shards.values():
+            if hosted.state is ShardState.ACTIVE:
+                hosted.shard.advance_offset_expiry(skipped_ms / hosted.shard.settings.offsets_retention_check_ms)
+                hosted.arm_timer()
+
     async def serve(self, hosted: HostedShard[GroupShard]) -> None:
         """Load a shard, and trace its offsets."""
         await super().serve(hosted)

@@ -120,6 +120,12 @@ class BrokerRole:
             metadata_task.cancel()
             replication_task.cancel()
 
+    def on_time_skipped(self, skipped_ms: int) -> None:
+        """Run the expiry checks that would have been due in a period that the simulator has skipped."""
+        self._context.spawn(self._replication.on_time_skipped(skipped_ms))
+        self._context.groups.on_time_skipped(skipped_ms)
+        self._context.transactions.on_time_skipped(skipped_ms)
+
     async def _recover(self) -> None:
         await self.delays.recover()
         self._on_delta(delta_between(self.follower.image, self.follower.image))  # the replicas now take their roles

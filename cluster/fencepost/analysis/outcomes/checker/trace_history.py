@@ -42,7 +42,7 @@ def check_trace(trace: Sequence[Traced], setting: Setting, read_us: int | None =
 
 def with_clock_faults(setting: Setting, trace: Sequence[Traced]) -> Setting:
     """Return the setting that holds in a run. After a clock fault, tombstones may be removed at any time."""
-    if not any(step.event.action == "clock" for step in select(trace, StepFired)):
+    if not any(step.event.action in ("clock", "skip-time") for step in select(trace, StepFired)):
         return setting
     topics = {name: replace(topic, delete_retention_ms=0) for name, topic in setting.topics.items()}
     return replace(setting, topics=topics, default_topic=replace(setting.default_topic, delete_retention_ms=0))

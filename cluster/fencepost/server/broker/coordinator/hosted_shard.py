@@ -133,7 +133,7 @@ class HostedShard(Generic[S]):
         if self._host.tracer.enabled:
             topic, number = partition.topic_partition
             self._host.tracer.emit(CoordinatorLoaded(topic, number, self.leader_epoch, end))
-        self._arm()
+        self.arm_timer()
 
     def _load_batches(self, offset: int, end: int) -> int:
         """Replay some batches, and return the next offset; `end` if compaction removed all the rest."""
@@ -214,7 +214,7 @@ class HostedShard(Generic[S]):
         if outcome.error is ErrorCode.NONE:
             self._on_appended(outcome)
             self._shard.replay_marker(marker.producer_id, marker.is_commit)
-            self._arm()  # offsets that the marker committed may need an expiry timer
+            self.arm_timer()  # offsets that the marker committed may need an expiry timer
         return outcome
 
     def _now(self) -> Moment:
@@ -241,7 +241,7 @@ class HostedShard(Generic[S]):
                 self._respond_when_committed(decision)
             else:
                 self._respond(decision.completions)
-        self._arm()
+        self.arm_timer()
         return ErrorCode.NONE
 
     def _append(self, decision: Decision) -> ErrorCode:
@@ -320,7 +320,7 @@ class HostedShard(Generic[S]):
 
     # --- timers -----------------------------------------------------------------------------------
 
-    def _arm(self) -> None:
+    def arm_timer(self) -> None:
         """Set the timer for the shard's next deadline. Firing too early is harmless."""
         due_ms = self._shard.next_deadline_ms()
         if due_ms is not None:
@@ -347,7 +347,7 @@ class HostedShard(Generic[S]):
             self._arm_at(self._host.clock.monotonic_ms() + RETRY_MS)  # one failure must not stop the shard's timers
             raise
         if self.state is ShardState.ACTIVE:
-            self._arm()
+            self.arm_timer()
 
     def _apply_expired_timers(self) -> None:
         while self.state is ShardState.ACTIVE:

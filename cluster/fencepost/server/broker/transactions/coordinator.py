@@ -155,6 +155,15 @@ class TransactionCoordinator(CoordinatorRuntime[TransactionShard]):
                 context = {"message": "transaction expiry failed", "exception": error}
                 asyncio.get_running_loop().call_exception_handler(context)
 
+    def on_time_skipped(self, skipped_ms: int) -> None:
+        """Run the checks whose interval fits in a skipped period."""
+        for hosted in self._shards.values():
+            if hosted.state is ShardState.ACTIVE:
+                if skipped_ms >= self._timeout_check_interval_ms:
+                    self._abort_timed_out(hosted)
+                if skipped_ms >= self._expiry_interval_ms:
+                    self._expire_ids(hosted)
+
     def _expire_ids(self, hosted: Hosted) -> None:
         hosted.submit_background(lambda shard: shard.expire(self._broker.clock.wall_ms()))
 

@@ -25,6 +25,7 @@ from fencepost.server.node.storage.log_cleaner import LogCleaner
 from fencepost.server.node.storage.log_flusher import LogFlusher
 from fencepost.server.replication import FetcherState, Partition, Replicas
 
+_RETENTION_INTERVAL = "log.retention.check.interval.ms"
 _LOG_START_INTERVAL = "log.flush.start.offset.checkpoint.interval.ms"
 
 _SLEEP_MS_MAX = 10**12
@@ -68,6 +69,7 @@ class ReplicationShell:
         )
         self._fetchers: dict[NodeId, tuple[ReplicaFetcher, asyncio.Task[None]]] = {}
         self._following: dict[tuple[TopicId, int], NodeId] = {}
+        self._due_ms: dict[str, int] = {}  # the next run of each periodic log task, by the config of its interval
         self._is_initialized = False
         self._failed: asyncio.Future[None] | None = None
         self._reconciling: asyncio.Handle | None = None
@@ -87,7 +89,7 @@ class ReplicationShell:
                 tasks.create_task(self._flusher.run())
                 tasks.create_task(self._cleaner.run())
                 tasks.create_task(self._checkpoint())
-                tasks.create_task(self._schedule("log.retention.check.interval.ms", self._enforce_retention))
+                tasks.create_task(self._schedule(_RETENTION_INTERVAL, self._enforce_retention))
                 tasks.create_task(self._schedule("log.flush.scheduler.interval.ms", self._flusher.flush_overdue))
                 tasks.create_task(self._schedule(_LOG_START_INTERVAL, self._checkpoint_log_starts))
                 tasks.create_task(self._delete_files())
@@ -170,9 +172,23 @@ class ReplicationShell:
         if self._runtime.phases.is_drawing and delay_ms < _SLEEP_MS_MAX:  # the initial delay ended long ago
             delay_ms = self._runtime.phases.delay_ms(interval_config, interval_ms)
         while delay_ms < _SLEEP_MS_MAX:
+            self._due_ms[interval_config] = self._runtime.clock.monotonic_ms() + delay_ms
             await asyncio.sleep(delay_ms / 1000)
             await task()
             delay_ms = interval_ms
+
+    async def on_time_skipped(self, skipped_ms: int) -> None:
+        """Delete what the last retention check of a skipped period would have deleted, and compact the logs."""
+        if self._failed is None:  # the logs are not open
+            return
+        clock = self._runtime.clock
+        if _RETENTION_INTERVAL in self._due_ms:
+            self._due_ms[_RETENTION_INTERVAL] -= skipped_ms
+            overdue_ms = clock.monotonic_ms() - self._due_ms[_RETENTION_INTERVAL]
+            if overdue_ms >= 0:
+                since_last_check_ms = overdue_ms % self._configs.integer(_RETENTION_INTERVAL)
+                await run_time_sliced(self._replicas.enforce_retention(clock.wall_ms() - since_last_check_ms))
+        await self._cleaner.on_time_skipped(skipped_ms)
 
     async def _enforce_retention(self) -> None:
         await run_time_sliced(self._replicas.enforce_retention(self._runtime.clock.wall_ms()))

@@ -40,12 +40,29 @@ class LogCleaner:
         self._replicas = replicas
         self._is_enabled = configs.flag("log.cleaner.enable")
         self._uncleanable: WeakSet[Log] = WeakSet()
+        self._turn = asyncio.Lock()
+        self._backdated_ms = 0
 
     async def run(self) -> None:
         """Compact all logs that are due, and check again every `log.cleaner.backoff.ms`, until cancelled."""
         while self._is_enabled:
             backoff_ms = self._replicas.configs.integer("log.cleaner.backoff.ms")
             await asyncio.sleep(self._runtime.phases.delay_ms("log-cleaner", backoff_ms) / 1000)
+            await self._clean_all()
+
+    async def on_time_skipped(self, skipped_ms: int) -> None:
+        """Run the first and the last pass of a skipped period. A tombstone's retention begins with the first."""
+        backoff_ms = self._replicas.configs.integer("log.cleaner.backoff.ms")
+        if self._is_enabled and skipped_ms >= backoff_ms:
+            await self._clean_all(backdated_ms=skipped_ms - backoff_ms)
+            await self._clean_all()
+
+    def _wall_ms(self) -> int:
+        return self._runtime.clock.wall_ms() - self._backdated_ms
+
+    async def _clean_all(self, backdated_ms: int = 0) -> None:
+        async with self._turn:
+            self._backdated_ms = backdated_ms
             found = self._filthiest()
             while found is not None:
                 await self._clean(*found)
@@ -55,7 +72,7 @@ class LogCleaner:
 
     async def _enforce_retention(self) -> None:
         for partition in self._cleanable():
-            if enforce_retention(partition, self._runtime.clock.wall_ms()):
+            if enforce_retention(partition, self._wall_ms()):
                 await asyncio.sleep(PAUSE_MS / 1000)
 
     def _cleanable(self) -> Iterator[Partition]:
@@ -69,7 +86,7 @@ class LogCleaner:
 
     def _filthiest(self) -> tuple[Partition, DirtyRange] | None:
         """Return the log with the highest dirty ratio among those due for compaction."""
-        now_ms = self._runtime.clock.wall_ms()
+        now_ms = self._wall_ms()
         best: tuple[Partition, DirtyRange] | None = None
         for partition in self._cleanable():
             dirty = dirty_range(partition.log, partition.last_stable_offset, now_ms)
@@ -94,7 +111,7 @@ class LogCleaner:
     async def _compact(self, partition: Partition, dirty: DirtyRange, kept: KeptOffsets) -> bool:
         """Run a compaction, and return whether it completed."""
         log = partition.log
-        steps = compact(log, dirty, self._runtime.clock.wall_ms(), kept)
+        steps = compact(log, dirty, self._wall_ms(), kept)
         try:
             while log.is_open:  # it may be deleted, move or fail between steps
                 path = next(steps, _DONE)

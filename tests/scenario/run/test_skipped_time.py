@@ -1,0 +1,119 @@
+"""The step `skip-time`. With FENCEPOST_SKIPPED_S=7200, it is compared with two simulated hours, which takes minutes."""
+
+from __future__ import annotations
+
+import os
+import re
+from pathlib import Path
+
+import pytest
+
+from fencepost.base.trace.events import LogCompacted, LogStartMoved
+from fencepost.base.trace.faults import TimeSkipped
+from fencepost.base.trace.groups import OffsetRemoved
+from fencepost.base.trace.selection import select
+from fencepost.scenario import ScenarioError, make_plan, read_document, run_in_simulation
+from fencepost.scenario.language.planning.target_support import unsupported_features
+from fencepost.scenario.run.runner import Run
+
+SKIPPED_S = int(os.environ.get("FENCEPOST_SKIPPED_S", "120"))
+MANUAL = (Path(__file__).parents[3] / "docs/scenarios.md").read_text()
+(RECIPE,) = re.findall(r"## Skipping days.*?```yaml\n(.*?)```", MANUAL, flags=re.DOTALL)
+ABSENT_CONSUMER = """
+lab: v2
+name: absent
+duration: 20s
+cluster: {brokers: 1, controllers: 1, topics: {t: {partitions: 1, replication-factor: 1}}}
+clients:
+  p1: {produce: t, rate: 2/s, count: 16}
+  p2: {produce: t, rate: 2/s, count: 6, starts: 11s}
+  r1: {consume: t, group: g, config: {auto.offset.reset: earliest}}
+"""
+
+
+def simulate(text: str) -> Run:
+    return run_in_simulation(make_plan(read_document(text)), 1, "")
+
+
+def expired(run: Run) -> tuple[dict[str, int], set[str]]:
+    """Return the log start offsets that have moved, and the groups that have lost offsets."""
+    starts = {traced.event.topic: traced.event.log_start_offset for traced in select(run.trace, LogStartMoved)}
+    return starts, {traced.event.group for traced in select(run.trace, OffsetRemoved)}
+
+
+def idle_period(step: str, simulated_s: int) -> str:
+    """Return a scenario whose check intervals are Kafka's defaults if the period lasts two hours."""
+    period_ms = SKIPPED_S * 1000
+    return f"""
+lab: v2
+name: idle
+duration: {simulated_s + 9}s
+cluster:
+  brokers: 1
+  controllers: 1
+  config:
+    offsets.retention.minutes: {SKIPPED_S // 120}
+    offsets.retention.check.interval.ms: {period_ms // 12}
+    log.retention.check.interval.ms: {period_ms // 24}
+  topics:
+    short: {{partitions: 1, replication-factor: 1, config: {{retention.ms: {period_ms // 2}}}}}
+    long: {{partitions: 1, replication-factor: 1, config: {{retention.ms: {period_ms * 3 // 2}}}}}
+    table:
+      partitions: 1
+      replication-factor: 1
+      config: {{cleanup.policy: compact, segment.ms: 100, delete.retention.ms: {period_ms // 2}}}
+clients:
+  p1: {{produce: short, rate: 2/s, count: 12}}
+  p2: {{produce: long, rate: 2/s, count: 12}}
+  p3: {{produce: table, rate: 1/s, count: 7, keys: 2, values: [tea, null]}}
+  late: {{produce: short, rate: 10/s, count: 3, starts: {simulated_s + 8}s}}
+  r1: {{consume: short, group: leaves, config: {{auto.offset.reset: earliest}}}}
+  r2: {{consume: long, group: stays, config: {{auto.offset.reset: earliest, fetch.max.wait.ms: 5000}}}}
+steps:
+  - {{at: 5s, stop: r1}}
+  - {{at: 7s, {step}}}
+"""
+
+
+@pytest.mark.thorough
+def test_skip_expires_the_same_as_simulating_that_time() -> None:
+    skipped = simulate(idle_period(f"skip-time: {SKIPPED_S}s", 0))
+    simulated = simulate(idle_period("note: idle", SKIPPED_S))
+    assert expired(skipped) == expired(simulated) == ({"short": 12}, {"leaves"})
+    kept = [[*select(run.trace, LogCompacted)][-1].event.kept for run in (skipped, simulated)]
+    assert kept[0] == kept[1]
+    assert skipped.result.verdict == simulated.result.verdict
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("duration", "expected"), [("8d", ({"t": 16}, {"g"})), ("6d", ({}, set()))])
+def test_recipe_of_manual_expires_only_what_is_older_than_a_week(duration: str, expected: object) -> None:
+    run = simulate(ABSENT_CONSUMER + RECIPE.replace("8d", duration))
+    assert expired(run) == expected
+    assert any(warning.startswith("skip-time") for warning in run.result.warnings)
+
+
+@pytest.mark.thorough
+def test_skip_runs_no_check_that_is_not_due() -> None:
+    intervals = {f"{name}.retention.check.interval.ms": 10**14 for name in ("log", "offsets")}
+    run = simulate(ABSENT_CONSUMER.replace("brokers: 1", f"brokers: 1, config: {intervals}") + RECIPE)
+    assert expired(run) == ({}, set())
+
+
+@pytest.mark.thorough
+def test_skip_is_rejected_while_a_killed_consumer_is_a_member() -> None:
+    run = simulate(ABSENT_CONSUMER + RECIPE.replace("stop", "kill"))
+    assert run.result.verdict == "inconclusive"
+    assert not [*select(run.trace, TimeSkipped)]
+
+
+@pytest.mark.parametrize("backend", ["local", "docker", "kafka"])
+def test_other_backends_reject_skip(backend: str) -> None:
+    (problem,) = unsupported_features(make_plan(read_document(ABSENT_CONSUMER + RECIPE)), backend)
+    assert f"skip-time is not available on {backend}" in problem
+
+
+@pytest.mark.parametrize("duration", ["8", "-1d", "0s", "99999999d", "nodes"])
+def test_invalid_duration_is_rejected(duration: str) -> None:
+    with pytest.raises(ScenarioError, match="duration"):
+        make_plan(read_document(ABSENT_CONSUMER + RECIPE.replace("8d", duration)))
