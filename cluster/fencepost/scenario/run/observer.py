@@ -28,7 +28,7 @@ from fencepost.scenario.language.conditions.expressions import Expression, Scope
 from fencepost.scenario.language.planning.plan import StepTime
 from fencepost.scenario.run.watches import Watch
 
-_BATCH_SIZE = 1000
+_BATCH_SIZE = 10_000
 _SCHEDULE_KINDS = (StepFired.kind, HealingBegan.kind, StepEnded.kind, PhaseBegan.kind)
 
 
