@@ -19,7 +19,7 @@ from fencepost.base.config.configs import DEFINITIONS, GROUP_DEFINITIONS, SAFEGU
 from fencepost.base.config.ignored import ignored_configs, ignored_levels
 from fencepost.base.config.presets import INITIAL_DELAY, REPLICATION_FACTORS
 from fencepost.base.config.releases import ConfigTable, config_release
-from fencepost.base.fault_catalogue import CATALOGUE
+from fencepost.base.fault_catalogue import BY_VERB, CATALOGUE
 from fencepost.base.ids import METADATA_TOPIC, NO_NODE
 from fencepost.base.kafka_releases import release_order
 from fencepost.base.trace.capacity import LoadMeasured
@@ -37,6 +37,7 @@ from fencepost.base.trace.events import (
     TopicConfigApplied,
     Traced,
 )
+from fencepost.base.trace.faults import TimeSkipped
 from fencepost.base.trace.groups import GroupConfigApplied
 from fencepost.base.trace.log_dirs import ReplicaPlaced
 from fencepost.base.trace.selection import select
@@ -104,6 +105,8 @@ def kafka_notes(
         for name, value in (presets or {}).items()
         if name not in unused
     ]
+    if list(select(trace, TimeSkipped)):
+        notes.append(Remark("difference", f"skip-time only expires data: {BY_VERB['skip-time'].limits}"))
     fired = [one.event for one in select(trace, StepFired) if one.time_us >= since_us]
     run = _Run(trace, controllers, since_us, fired, broker)
     differences = [text for detect in DETECTORS.values() for text in detect(run)]
