@@ -760,6 +760,17 @@ class FaultMethods(Generic[_R]):
         client_ids: _Names | None = None,
     ) -> _R:
         """Upgrade or downgrade a feature's level, as kafka-features does."""
+    def skip_time(
+        self,
+        targets: str | Mapping[str, Any] | None = None,
+        *,
+        duration: str | None = None,
+        id: str | None = None,
+        timeout: str | None = None,
+        optional: bool | None = None,
+        client_ids: _Names | None = None,
+    ) -> _R:
+        """Move every wall clock forward, and run the expiry checks that would have been due."""
     def add_broker(
         self,
         targets: _Names | None = None,
