@@ -72,7 +72,7 @@ def _tables_and_csv_agree(result, figures):
     stream = io.StringIO()
     write_csv(sweep.rows(), stream)
     (row,) = csv.DictReader(stream.getvalue().splitlines())
-    of_variants, of_seeds = compare([result]).table, sweep.table()
+    of_variants, of_seeds = compare([result]).table, sweep.wide_table()
     of_backends = [" ".join(line.split()) for line in comparison_table([result])]
     harmful_kinds = {figure.kind for figure in figures.harmful} - {"downtime"}
     assert harmful_kinds <= {figure.kind for figure in of_variants.columns}

@@ -112,6 +112,7 @@ def test_question_what_one_slow_broker_does(user: Experimenter, folder: Path) ->
     usual_ms, slow_ms = figures(rows, "p50_ms")
     assert slow_ms > usual_ms + 200
     assert figures(rows, "lost") == [0, 0]
+    user.page.get_by_role("button", name="more figure").click()
     assert user.shown("Median latency")[0] == f"{usual_ms:.0f} ms"
 
 
@@ -153,7 +154,7 @@ def test_result_is_outdated_from_the_first_key_until_run(page: Page, home: str, 
 def test_yaml_survives_a_mistake_and_a_reload_and_travels_in_a_link(page: Page, home: str, folder: Path) -> None:
     page.context.grant_permissions(["clipboard-read", "clipboard-write"])
     user, editor = opened(page, home, "own.yaml"), page.get_by_label("Scenario", exact=True)
-    user.enter("random timings", "2")
+    user.enter("seeds", "2")
     user.press("Edit as YAML")
     editor.fill(wrong := OWN.replace("profile", "profil"))
     page.reload()
@@ -182,7 +183,7 @@ def test_large_sweep_waits_for_run_and_keeps_its_rows_when_cancelled(page: Page,
     expect(page.locator(".verdict").first).to_contain_text("did not finish")
     expect(page.locator("#headline")).to_contain_text(re.compile(r"^After \d+ of 10,000 runs: "))
     expect(status).to_contain_text(f"Stopped: {len(figures(user.download('CSV', folder), 'seed'))} of")
-    user.enter("random timings", "5001")
+    user.enter("seeds", "5001")
     expect(page.locator("#mistakes")).to_contain_text("the limit is")
     page.reload()
     expect(page.locator("#headline")).to_have_text("This experiment has not run yet.")
@@ -214,11 +215,11 @@ def test_editor_says_what_overrides_a_long_text(page: Page, home: str) -> None:
 def test_run_does_not_hide_that_an_edit_was_rejected(page: Page, home: str) -> None:
     user = opened(page, home, "own.yaml")
     user.enter("Producer p1: acks", "1")
-    user.enter("random timings", "1,000")
+    user.enter("seeds", "1,000")
     user.press("Run")
     expect(page).to_have_url(re.compile("acks%3D1"))
     expect(page.locator("#mistakes")).to_contain_text("Not applied: '1,000' is not a number of seeds")
-    user.enter("random timings", "2")
+    user.enter("seeds", "2")
     expect(page.locator("#mistakes")).to_be_empty()
 
 

@@ -226,13 +226,16 @@ def test_run_without_a_summary_gets_the_same_one(here, tmp_path, folder):
 
 @pytest.mark.parametrize("folder", ["variants", "runs/demo/sweep", "markup"])
 def test_several_runs_without_a_summary_get_the_same_table(here, tmp_path, folder):
+    columns = saved_comparison(here / folder)["columns"]
+    shown = slice(None if folder == "variants" else sum(not column["is_minor"] for column in columns))
+
     def stated(place):
         comparison = saved_comparison(place)
-        cells = {tuple(row["labels"]): [cell["text"] for cell in row["cells"]] for row in comparison["rows"]}
+        cells = {tuple(row["labels"]): [cell["text"] for cell in row["cells"][shown]] for row in comparison["rows"]}
         options = json.dumps(comparison.get("experiment"))
         return (
             comparison["closing"],
-            [column["title"] for column in comparison["columns"]],
+            [column["title"] for column in comparison["columns"][shown]],
             cells,
             options,
             sweep_scenario(place),

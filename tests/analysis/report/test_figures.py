@@ -102,7 +102,7 @@ def test_legend_explains_the_times_of_an_outage_only_if_there_are_several():
         return " ".join(time_legend(table_of([], [Row([], [Figures(values, harmful)])]), **options))
 
     times = {Figure("offline"): 0.8, Figure("unwritable"): 1.7, Figure("wait"): 2.5}
-    assert legend(times).startswith("Downtime: ") and "Wait: " in legend(times)
+    assert legend(times).startswith("Total outage: ") and "Wait: " in legend(times)
     assert legend(times, follows_lanes=True).startswith("Offline: ")
     assert not legend({Figure("wait"): 2.5})
 

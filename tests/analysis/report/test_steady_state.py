@@ -68,7 +68,7 @@ def test_steady_latencies_exclude_connecting_and_the_first_join():
     assert figures["steady_p99_ms"] == pytest.approx(105, abs=2) and figures["p99_ms"] > 150
     assert 105 <= figures["end_to_end_p50_ms(group:g)"] <= figures["end_to_end_p99_ms"] < 250
     assert figures["wait_s(group:g)"] < 1 and run.result.delays[0].longest_s > 3
-    assert "offered rate of app" in figures_of(run.result, run.trace).notes[1]
+    assert "offered rate of app" in figures_of(run.result, run.trace).notes[0]
 
 
 @pytest.mark.thorough

@@ -14,6 +14,7 @@ from fencepost.analysis.report.csv_rows import write_csv
 from fencepost.analysis.report.figures.definitions import LOST, Figure
 from fencepost.analysis.report.figures.measurement import Figures
 from fencepost.analysis.report.figures.text import table_lines
+from fencepost.analysis.report.remarks import remarks_of
 from fencepost.cli.experiments import run as run_command
 from fencepost.cli.runs import sweep_output
 from fencepost.cli.runs.single_run import run_and_save
@@ -190,11 +191,92 @@ def test_seeds_lead_with_how_often_and_how_much(lost, headline, worst_seed):
             [3, 0, 4, None],
             "acks=1 lost 3 to 4 records. For 1 of 2 combinations, it is not known whether records were lost.",
         ),
-        ("rate=1/s,2/s,3/s,4/s,5/s", 1, [0, 0, 0, 4, 4], "2 of 5 combinations lost 4 records."),
+        (
+            "rate=1/s,2/s,3/s,4/s,5/s",
+            1,
+            [0, 0, 0, 4, 4],
+            "rate=4/s and rate=5/s lost 4 records. rate=1/s, rate=2/s and rate=3/s lost none.",
+        ),
+        (
+            "linger.ms=" + ",".join(map(str, range(20))),
+            1,
+            [0, 4] * 10,
+            "10 of 20 combinations lost 4 records. Records lost: 0 for linger.ms=0; 4 for linger.ms=19.",
+        ),
     ],
 )
 def test_few_combinations_are_named(vary, seeds, lost, headline):
     assert results_with(planned(vary, seeds=seeds), [("as-expected", value) for value in lost]).headline() == headline
+
+
+WAIT, STEADY = Figure("wait"), Figure("steady_p50")
+
+
+def measured(sweep, values_by_run, harmful=(LOST, WAIT), lower_bounds=()):
+    results = results_with(sweep, [])
+    for (combination, seed), values in zip(sweep.runs(), values_by_run, strict=True):
+        harms = frozenset(filter(values.get, harmful))
+        figures = Figures({LOST: 0} | values, harms, lower_bounds=frozenset(lower_bounds))
+        results.add(MeasuredRun(combination, seed, "as-expected", figures))
+    return results
+
+
+@pytest.mark.parametrize(
+    ("figure", "amounts", "lower_bounds", "start"),
+    [
+        (LOST, [3, 24, 0, 0], (), "acks=1 lost 3 to 24 records. acks=all lost none."),
+        (WAIT, [2, 8, 2, 8.1], (), "Longest wait: 2.0 s for linger.ms=0; 8.0 to 8.1 s for linger.ms=9."),
+        (WAIT, [2, 3, 2, 3, 4, 5, 4, 3], (), "No setting made a clear difference to these figures."),
+        (WAIT, [2, 8, 2, 8], [WAIT], "No setting made a clear difference before the runs ended."),
+        (WAIT, [2, 2, 2, None], (), "Longest wait: 2.0 s."),
+    ],
+)
+def test_headline_names_only_the_settings_that_made_a_difference(figure, amounts, lower_bounds, start):
+    sweep = planned("acks=1,all", "linger.ms=0,9", seeds=len(amounts) // 4)
+    results = measured(sweep, [{figure: amount} for amount in amounts], lower_bounds=lower_bounds)
+    assert results.headline().startswith(start)
+
+
+def test_headline_names_a_setting_that_changed_only_the_verdict():
+    results = results_with(planned("acks=1,all"), [("as-expected", 0), ("different", 0)])
+    assert results.headline().startswith("acks=all failed a check.")
+
+
+@pytest.mark.parametrize(
+    ("overrides", "columns"),
+    [
+        ((), [LOST, WAIT]),
+        (("steps=[]",), [STEADY]),
+        (("measure={from: 100ms}",), [LOST, WAIT, STEADY]),
+        (("expect=[{id: quick, finally: 'latency(p1, p99) < 1s'}]",), [LOST, WAIT, Figure("p99")]),
+        (("expect=[{id: once, finally: no-duplicates}]",), [LOST, WAIT, Figure("duplicates")]),
+    ],
+)
+def test_columns_and_their_note_follow_the_faults_and_what_was_stated(overrides, columns):
+    figures = WAIT, STEADY, *map(Figure, ("p99", "duplicates", "window_from", "window_until"))
+    values = [dict.fromkeys(figures, amount) for amount in (1, 9)]
+    results = measured(planned("acks=1,all", overrides=overrides), values, harmful=())
+    assert (results.table().columns, len(results.notes())) == (columns, STEADY in columns)
+
+
+def test_long_wait_of_a_reader_hides_no_difference_of_a_producer():
+    of_producer = Figure("wait", "p1", "producer")
+    results = measured(planned("acks=1,all"), [{WAIT: 45, of_producer: wait_s} for wait_s in (2, 9)])
+    assert results.table().columns == [LOST, WAIT, of_producer]
+
+
+def test_equal_columns_have_one_plot():
+    harms = LOST, Figure("skipped")
+    results = measured(planned("acks=1,all"), [dict.fromkeys(harms, amount) for amount in (4, 0)], harms)
+    assert [plot.figure for plot in plots.plots_of(results)] == [LOST]
+
+
+@pytest.mark.thorough
+def test_figures_of_a_blocked_producer_are_lower_bounds(command):
+    blocked = "--set=duration=5s", "--set=steps=[{id: cut, at: 2s, isolate: p1}]", "--vary=acks=all", "--no-report"
+    lower_bounds = json.loads(command(*blocked, "--json").stdout)["lower_bounds"].split("; ")
+    assert {"steady_p50_ms", "failed", "unknown"} <= set(lower_bounds)
+    assert "steady" in command(*blocked, "--verbose").stdout and "steady" not in command(*blocked).stdout
 
 
 def test_sweep_without_clients_leads_with_the_controllers():
@@ -211,10 +293,10 @@ def test_sweep_without_acknowledged_records_does_not_claim_that_they_survived():
 
 @pytest.mark.thorough
 def test_pages_say_what_each_time_means(tmp_path):
-    results, times = results_with(planned(), []), {Figure("unwritable"): 2, Figure("wait"): 3}
+    results, times = results_with(planned(), []), {Figure("unwritable"): 9, Figure("wait"): 3}
     results.add(MeasuredRun(*next(iter(results.plan.runs())), "as-expected", Figures(times, frozenset(times))))
     for page in (save_sweep(results, tmp_path).read_text(), notebook_html(results)):
-        assert "Downtime: writes made no progress" in page and "Wait: one record" in page
+        assert "Total outage: writes made no progress" in page and "Wait: one record" in page
 
 
 def test_each_variant_has_its_own_distribution():
@@ -266,7 +348,7 @@ def test_warning_appears_once_with_its_rows(has_warning, rows, tmp_path):
     results = results_with(planned("acks=1,all", "linger.ms=0,9", seeds=2), [])
     for combination, seed in results.plan.runs():
         warnings = ("<b> is ignored",) if has_warning(*combination.values, seed) else ()
-        results.add(MeasuredRun(combination, seed, "as-expected", warnings=warnings))
+        results.add(MeasuredRun(combination, seed, "as-expected", remarks=tuple(remarks_of("ignored", warnings))))
     assert Sweep(results).warnings == [f"<b> is ignored ({rows})"]
     assert repr(Sweep(results)).count("is ignored") == 1
     for page in (save_sweep(results, tmp_path).read_text(), notebook_html(results)):
@@ -407,5 +489,5 @@ def test_chosen_figures_hide_no_loss():
 def test_stated_sweep_chooses_its_variants_and_figures(command):
     stated = "--sweep", "--no-report", "--seeds=1", "--set=sweep={variants: [slower], figures: [acked]}"
     assert command(*stated, "--csv").stdout.count("--variant slower") == 2
-    assert "rate verdict acked 5/s 1 passed 5 10/s" in " ".join(command(*stated).stdout.split())
+    assert "rate verdict records acked 5/s 1 passed 5 10/s" in " ".join(command(*stated).stdout.split())
     assert "did you mean wait_s" in command(*stated, "--set=sweep/figures=[wait]").output

@@ -28,6 +28,11 @@ from fencepost.base.trace.waits import WorkloadEnded, WorkloadStarted
 _HARMLESS_STEPS = ("start", "produce", "create-topic")
 
 
+def is_fault(action: str) -> bool:
+    """Whether a step's action can disturb the cluster or a client."""
+    return action in (*BY_VERB, "reconfigure") and action not in _HARMLESS_STEPS
+
+
 def _identity(period: Period) -> tuple[object, ...]:
     return period.began_us, period.until_resumed().ended_us, period.partition, period.recovery
 
@@ -99,17 +104,13 @@ class OutageTracker:
             self.sends.end_load(traced.time_us)
 
     def _on_step(self, traced: Traced, event: StepFired) -> None:
-        """Note the clients that a scenario's step creates or stops, and the time of the first fault.
-
-        The faults are `reconfigure` and the actions of the fault catalogue, apart from `_HARMLESS_STEPS`.
-        """
+        """Note the clients that a scenario's step creates or stops, and the time of the first fault."""
         if event.action == "produce":
             self.one_time_producers.add(base_step(event.step))
         elif event.action != "start" and kind_of(event.action).group == "process":
             self.faulted_clients.update(event.targets)
         self._fired_us[event.step] = traced.time_us
-        is_fault = event.action in (*BY_VERB, "reconfigure") and event.action not in _HARMLESS_STEPS
-        if is_fault and self.first_fault_us is None:
+        if is_fault(event.action) and self.first_fault_us is None:
             self.first_fault_us = traced.time_us
 
     def _on_commit(self, traced: Traced, event: OffsetCommitted) -> None:

@@ -107,8 +107,13 @@ class GroupRecords:
         return f"{shown(self.group)}: {self._listed(GROUP_OUTCOMES, always, {})}"
 
     def _listed(self, outcomes: Sequence[str], always: Collection[str], labels: Mapping[str, str]) -> str:
-        """Format counts as in `3 skipped, 0 pending`. A count of zero is left out unless it is in `always`."""
-        labels = {"before_subscription": "before its first position", "aborted": "aborted but processed", **labels}
+        """Format counts as in `3 skipped, 0 in the backlog`. A count of zero is left out unless it is in `always`."""
+        labels = {
+            "pending": "in the backlog",
+            "before_subscription": "before its first position",
+            "aborted": "aborted but processed",
+            **labels,
+        }
         counts = {name: getattr(self, name) for name in outcomes}
         return ", ".join(
             f"{number:,} {labels.get(name, name)}" for name, number in counts.items() if number or name in always

@@ -111,7 +111,7 @@ def run(
         list[str] | None, typer.Option("--set", metavar="PATH=VALUE", help="Override a value: clients/p1/acks=1.")
     ] = None,
     verbose: Annotated[
-        bool, typer.Option("--verbose", "-v", help="List every check, including those that hold.")
+        bool, typer.Option("--verbose", "-v", help="List every check, or every figure of a sweep.")
     ] = False,
     as_json: Annotated[bool, typer.Option("--json", help="Print one JSON object per run.")] = False,
     report: Annotated[
@@ -214,6 +214,7 @@ def run(
                 scheduler=scheduler,
                 as_json=as_json,
                 as_csv=as_csv,
+                verbose=verbose,
                 is_saved=is_sweep and not no_report,
                 folder=report,
             )

@@ -163,7 +163,7 @@ def comparison(
     headline, changed = _surprise(now) or effect, changed_figures(before, now)
     blocks = [
         wrapped(change, hanging="  ", lines_max=3),
-        wrapped(headline or ("" if changed else "The record counts and the downtime are about the same.")),
+        wrapped(headline or ("" if changed else "The record counts and the outages are about the same.")),
         [f"  {line}" for line in picture],
         [f"  {line}" for line in changed],
         _address(report),

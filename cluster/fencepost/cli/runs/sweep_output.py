@@ -12,6 +12,7 @@ from pathlib import Path
 import typer
 
 from fencepost.analysis.report.csv_rows import write_csv
+from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.analysis.report.figures.text import table_lines, time_legend
 from fencepost.analysis.report.layout import wrapped
 from fencepost.analysis.report.terminal import REPLAY_PREFIX
@@ -43,6 +44,7 @@ class SweepRequest:
     scheduler: str
     as_json: bool
     as_csv: bool
+    verbose: bool
     is_saved: bool
     folder: Path | None
 
@@ -102,7 +104,7 @@ class SweepRequest:
     def _report(self, results: SweepResults) -> None:
         is_for_script = self.as_csv or self.as_json
         if is_for_script:
-            for remark in results.remarks():
+            for remark in _remarks(results, results.table().others):
                 typer.echo(shown(remark), err=True)
         try:
             self._print(results)
@@ -119,7 +121,7 @@ class SweepRequest:
         elif self.as_json:
             sys.stdout.writelines(f"{json.dumps(row)}\n" for row in results.rows())
         else:
-            print(shown("\n".join(_summary_lines(results))))
+            print(shown("\n".join(_summary_lines(results, verbose=self.verbose))))
         sys.stdout.flush()
 
     def _save(self, results: SweepResults) -> None:
@@ -135,28 +137,40 @@ class SweepRequest:
             typer.echo(f"report: {page}", err=True)
 
 
-def _summary_lines(results: SweepResults) -> Iterator[str]:
+def _summary_lines(results: SweepResults, *, verbose: bool) -> Iterator[str]:
     headlines = results.headline().splitlines()
     for headline in headlines:
         yield from wrapped(headline, 0, 2 if len(headlines) > 1 else 0)
     table = results.table()
-    yield from ("", *table_lines(table, with_medians=not results.plan.variations), "", *time_legend(table))
-    for remark in results.remarks():
+    yield from ("", *table_lines(table, with_medians=not results.plan.variations, widens=True), "")
+    if verbose:
+        yield from (*table_lines(replace(table, columns=table.others)), "")
+        table = replace(table, columns=[*table.columns, *table.others])
+    yield from time_legend(table)
+    for remark in _remarks(results, table.columns):
         yield from wrapped(remark, 0, 2)
     yield from _replay_lines(results)
     yield from wrapped(results.moments_hint("--set step-jitter=500ms"), 0)
+
+
+def _remarks(results: SweepResults, printed: Sequence[Figure]) -> list[str]:
+    return [*results.remarks(), *(f"note: {note}" for note in results.further_notes(printed))]
 
 
 def _replay_lines(results: SweepResults) -> Iterator[str]:
     """Describe the worst run, and then the first run with each other problem, crashes first."""
     by_problem: dict[str, MeasuredRun] = {}
     if (worst := results.worst_run()) is not None:
-        yield f"The worst seed was {worst.seed} ({worst_harm_text(worst)})."
+        if not results.plan.variations:
+            yield f"The worst seed was {worst.seed} ({worst_harm_text(worst)})."
         by_problem[worst.problem] = worst
     for run in sorted(results.runs(), key=lambda run: run.verdict != CRASHED):
         if run.problem:
             by_problem.setdefault(run.problem, run)
     for run in list(by_problem.values())[:_REPLAYS_SHOWN_MAX]:
-        if run.problem:
-            yield from wrapped(f"{run.label}: {plain_text.shown(run.problem)}", 0)
+        problem = plain_text.shown(run.problem)
+        if run is worst and results.plan.variations:
+            yield from wrapped(f"The worst run ({problem or worst_harm_text(run)}):", 0)
+        elif problem:
+            yield from wrapped(f"{run.label}: {problem}", 0)
         yield REPLAY_PREFIX + results.replay(run)

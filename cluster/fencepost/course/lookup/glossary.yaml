@@ -525,6 +525,8 @@ Fencepost:
       configuration.
   Backend:
     text: 'Where a scenario runs: `sim`, `local`, `docker` or `kafka`.'
+  Backlog:
+    text: The records that are still waiting for an acknowledgement, or for a reader. CSV and JSON call it `pending`.
   Baseline:
     text: The run without faults with which `fencepost test` starts.
   Check:
@@ -572,7 +574,10 @@ Fencepost:
   Operator step:
     text: An administrative action, such as a reassignment or a config change.
   Outage:
-    text: A period in which a client, a partition or the controllers made no progress.
+    text: >-
+      A period in which a client, a partition or the controllers made no progress. The *total outage* adds up such
+      periods. An offline partition is one cause, and too few in-sync replicas are another.
+    also: [downtime]
   Playground:
     text: A simulated cluster in the web UI that you break by hand.
   Profile:
@@ -613,6 +618,8 @@ Fencepost:
     text: >-
       The outcome of a check or a run: pass, fail or inconclusive. [Exit codes](results.md#exit-codes) lists each
       command's words for them.
+  Wait:
+    text: The time from the send of one record until its producer had the outcome, or its reader finished it.
   Watcher:
     text: The process with which `fencepost attach` observes nodes that it did not start.
   Workload, built-in client:

@@ -28,6 +28,7 @@ _OF_GROUPS = ("skipped", "repeated", "aborted")
 _OF_TOPICS = ("lost", "duplicates", "blocked")
 _OF_REPLICAS = ("leader", "isr", "elr", "replicas")
 _OF_REBALANCES = ("group-state", "generation")
+_OF_PERCENTILE = {"median": "p50", "p50": "p50", "max": "wait"}
 _SEND_ERRORS = ("failed", "unknown")
 
 
@@ -61,6 +62,21 @@ def _figures(check: PlannedCheck) -> tuple[Figure, ...]:
         return ()
     subjects = dict.fromkeys(_OF_GROUPS, check.scope.group) | dict.fromkeys(_OF_TOPICS, check.scope.topic)
     return (Figure(kind, subjects.get(kind, "")),)
+
+
+def compared_figures(check: PlannedCheck) -> Iterator[Figure]:
+    """Yield the figures that a sweep shows for a check. One that a leader changes at some time limits no figure."""
+    yield from (figure for figure in _figures(check) if (check.kind, figure.kind) != ("sometimes", "offline"))
+    for name, arguments in terms_of(check.expression) if check.expression else ():
+        subject, *options = map(str.strip, arguments.split(","))
+        if name == "latency":
+            yield Figure(_OF_PERCENTILE.get(options[0] if options else "", "p99"), subject)
+        elif name == "rate" and subject.startswith("acked"):
+            yield Figure("records_per_second", subject.partition("(")[2])
+        elif name == "lag" and subject.startswith("group:"):
+            yield Figure("pending", subject.removeprefix("group:"))
+        elif name == "acked":
+            yield Figure("acked")
 
 
 def _of_outages(condition: Expression) -> Iterator[Figure]:

@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from itertools import chain, combinations, product
 from math import prod
 
+from fencepost.analysis.outages.tracker import is_fault
 from fencepost.analysis.report.figures.definitions import TOTALS, Figure
 from fencepost.lab.selectors import did_you_mean
 from fencepost.scenario.errors import ScenarioError
@@ -15,6 +16,7 @@ from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.language.planning.step_jitter import movable_steps
 from fencepost.scenario.language.setting_names import full_paths, with_setting
+from fencepost.scenario.run.checked_figures import compared_figures
 from fencepost.scenario.run.launch import World, require_backend
 from fencepost.scenario.sweep.variations import Variation, override_warning, variations_of
 
@@ -47,6 +49,9 @@ class SweepPlan:
     """Whether there are several seeds, and all fire the timed steps at the same times."""
     figures: Sequence[Figure] = ()
     """The figures to show, if the scenario chooses them."""
+    checked_figures: frozenset[Figure] = frozenset()
+    has_faults: bool = True
+    asks_for_throughput: bool = False
 
     @property
     def warnings(self) -> list[str]:
@@ -107,7 +112,8 @@ def plan_sweep(
     if variations:
         check_size(len(variants) * prod(len(variation.values) for variation in variations), len(seeds))
     found = []
-    has_jitter = has_exact_steps = False
+    checked: frozenset[Figure] = frozenset()
+    has_jitter = has_exact_steps = has_faults = asks_for_throughput = False
     for variant in variants:
         plan = make_plan(document, variant, overrides)
         path_lists = [full_paths(variation.name, plan.document) for variation in variations]
@@ -121,8 +127,13 @@ def plan_sweep(
             found.append(replace(combination, warnings=warnings, paths=tuple(paths)))
             has_jitter |= varied.scenario.step_jitter > 0
             has_exact_steps |= _has_exact_steps(varied)
+            has_faults |= any(is_fault(step.verb) for step in varied.steps)
+            asks_for_throughput |= varied.scenario.measures_throughput
+            checked = checked.union(*map(compared_figures, varied.checks))
     repeats_moments = len(seeds) > 1 and has_exact_steps and not has_jitter
-    return SweepPlan(document, variations, found, seeds, repeats_moments, figures)
+    return SweepPlan(
+        document, variations, found, seeds, repeats_moments, figures, checked, has_faults, asks_for_throughput
+    )
 
 
 def _has_exact_steps(plan: Plan) -> bool:

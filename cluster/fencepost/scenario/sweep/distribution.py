@@ -8,44 +8,90 @@ from collections.abc import Iterator, Sequence
 from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.plurals import noun_for
 from fencepost.analysis.report.figures.definitions import DEFINITIONS, LOST, Figure
-from fencepost.analysis.report.figures.measurement import Figures, range_of
+from fencepost.analysis.report.figures.measurement import range_of
 from fencepost.analysis.report.figures.phrases import PREDICATES
-from fencepost.analysis.report.figures.table import Row
+from fencepost.analysis.report.figures.table import Row, Table
+from fencepost.analysis.verdicts import FAIL
 from fencepost.base.plain_text import shown
+from fencepost.scenario.sweep.effects import contrast_text, rows_name
 from fencepost.scenario.sweep.runs import MeasuredRun
 
 _WAIT = Figure("wait")
 _INACTIVE = Figure("inactive")
 _ERRORS_SHOWN_MAX = 3
-_NAMED_MAX = 4
-_NAME_LENGTH_MAX = 45
+_CONTRASTS_MAX = 2
+
+_RunsByRow = Sequence[Sequence[MeasuredRun]]
 
 
-def distribution_text(samples: Sequence[Sequence[MeasuredRun]], noun: str, names: Sequence[str] = ()) -> str:
-    """Describe the harm in some samples. Each has the runs of one `noun`, which is a seed or a combination.
+def seeds_text(runs: Sequence[MeasuredRun], columns: Sequence[Figure]) -> str:
+    """Describe the harm in the runs of one combination."""
+    table = Table((), [Row((), [run.conclusive_figures]) for run in runs], columns)
+    harms = [*_harm_sentences(table), *_error_sentences(runs)]
+    loss = _unknown_loss_text(table) or ("" if harms else _no_loss_text(runs))
+    recovery = _recovery_sentences(table, [[run] for run in runs])
+    return " ".join(filter(None, [*harms, loss, *recovery, *_time_sentences(table)]))
 
-    If the samples are few and have short `names`, the worst harm names them instead of counting them.
-    """
-    rows = [Row((), [run.conclusive_figures for run in runs]) for runs in samples]
-    runs = [run for runs in samples for run in runs]
-    sentences = [*_harm_sentences(rows, noun, names), *_error_sentences(runs)]
+
+def combinations_text(table: Table, runs_by_row: _RunsByRow) -> str:
+    """Describe the harm in a sweep, and name the settings that made a difference to its columns."""
+    runs = [run for runs in runs_by_row for run in runs]
+    harms = [*_harm_sentences(table), *_error_sentences(runs)]
+    named = [total for total in table.totals if total.kind in PREDICATES and rows_name(table, _harmed(table, total))]
+    contrasts = _contrasts(table, [figure for figure in table.columns if Figure(figure.kind) not in named])
+    sentences = [*harms, _unknown_loss_text(table), *_recovery_sentences(table, runs_by_row)]
+    failed = [index for index, runs in enumerate(runs_by_row) if any(run.verdict == FAIL.run for run in runs)]
+    if rows_name(table, failed) and all(failed != _harmed(table, total) for total in named):
+        has_failed = [run.verdict == FAIL.run for index in failed for run in runs_by_row[index]]
+        sentences.append(f"{rows_name(table, failed)} failed a check{_share_text(has_failed)}.")
+    if LOST not in named:  # a setting that decides whether records are lost is the whole answer
+        sentences += contrasts or _time_sentences(table)
+    if not contrasts and _have_same_outcome(table):
+        limit = "before the runs ended" if any(run.figures.is_cut_short for run in runs) else "to these figures"
+        sentences.insert(0, f"No setting made a clear difference {limit}.")
+    if not harms and not _unknown_loss_text(table) and (LOST in table.totals or not any(sentences)):
+        sentences.append(_no_loss_text(runs))
+    return " ".join(filter(None, sentences))
+
+
+def _contrasts(table: Table, figures: Sequence[Figure]) -> list[str]:
+    texts = {figure: text for figure in figures if (text := contrast_text(table, figure))}
+    primary = [figure for figure in texts if not figure.definition.is_secondary]
+    return [texts[figure] for figure in primary or texts][:_CONTRASTS_MAX]
+
+
+def _have_same_outcome(table: Table) -> bool:
+    """Whether several rows have the same verdicts, harms and recovery, and no figure is unknown."""
+    counts = [figure for figure in table.columns if figure.is_count]
+    outcomes = {
+        (row.verdict, any(run.is_cut_short for run in row.runs), *map(row.is_harmful, counts)) for row in table.rows
+    }
+    is_known = all(row.values(figure) and not row.has_unknown(figure) for row in table.rows for figure in table.columns)
+    return len(table.rows) > 1 and bool(table.columns) and is_known and len(outcomes) == 1
+
+
+def _unknown_loss_text(table: Table) -> str:
+    undecided = sum(row.has_unknown(LOST) and not row.is_harmful(LOST) for row in table.rows)
+    return f"For {_counted(table, undecided)}, it is not known whether records were lost." if undecided else ""
+
+
+def _no_loss_text(runs: Sequence[MeasuredRun]) -> str:
     has_clients = any(figure.role for run in runs for figure in run.figures.values)
-    inactive_s = [value for row in rows for value in row.values(_INACTIVE)]
-    if undecided := sum(row.has_unknown(LOST) and not row.is_harmful(LOST) for row in rows):
-        sentences.append(f"For {undecided} of {count(len(rows), noun)}, it is not known whether records were lost.")
-    elif not sentences and (has_clients or not any(inactive_s)):
-        seeds = {run.seed for run in runs}
-        tried = "only seed" if len(seeds) == 1 else count(len(seeds), "seed")
-        has_no_acks = all(run.figures.values.get(Figure("acked")) == 0 for run in runs)
-        finding = "No record was acknowledged" if has_no_acks else "No acknowledged record was lost"
-        sentences.append(f"{finding} in the {tried} tried.")
-    sentences += _recovery_sentences(samples, noun, names)
-    figures = [run for row in rows for run in row.runs]
-    if any(row.is_harmful(_WAIT) for row in rows):
-        sentences.append(f"Longest wait: {range_of(_WAIT, figures)}.")
-    if any(inactive_s):
-        sentences.append(f"The cluster had no active controller for {range_of(_INACTIVE, figures)}.")
-    return " ".join(sentences)
+    if not has_clients and any(run.figures.amount(_INACTIVE) for run in runs):
+        return ""
+    seeds = {run.seed for run in runs}
+    tried = "only seed" if len(seeds) == 1 else count(len(seeds), "seed")
+    has_no_acks = all(run.figures.values.get(Figure("acked")) == 0 for run in runs)
+    finding = "No record was acknowledged" if has_no_acks else "No acknowledged record was lost"
+    return f"{finding} in the {tried} tried."
+
+
+def _time_sentences(table: Table) -> Iterator[str]:
+    runs = [run for row in table.rows for run in row.runs]
+    if _harmed(table, _WAIT):
+        yield f"Longest wait: {range_of(_WAIT, runs)}."
+    if any(table.values(_INACTIVE)):
+        yield f"The cluster had no active controller for {range_of(_INACTIVE, runs)}."
 
 
 def worst_harm_text(run: MeasuredRun) -> str:
@@ -54,14 +100,12 @@ def worst_harm_text(run: MeasuredRun) -> str:
     return f"{total.title}: {total.text(run.figures.harm(total), is_lower_bound=total in run.figures.lower_bounds)}"
 
 
-def _recovery_sentences(samples: Sequence[Sequence[MeasuredRun]], noun: str, names: Sequence[str]) -> Iterator[str]:
-    unrecovered = [index for index, runs in enumerate(samples) if any(run.figures.is_cut_short for run in runs)]
+def _recovery_sentences(table: Table, runs_by_row: _RunsByRow) -> Iterator[str]:
+    unrecovered = [index for index, runs in enumerate(runs_by_row) if any(run.figures.is_cut_short for run in runs)]
     if not unrecovered:
         return
-    subject = f"{len(unrecovered)} of {count(len(samples), noun)}"
-    if _can_name(names) and len(unrecovered) < len(samples):
-        subject = listed([names[index] for index in unrecovered])
-    runs = [run for index in unrecovered for run in samples[index]]
+    subject = rows_name(table, unrecovered) or _counted(table, len(unrecovered))
+    runs = [run for index in unrecovered for run in runs_by_row[index]]
     share = _share_text([run.figures.is_cut_short for run in runs])
     if all(run.has_outlasted_timeouts for run in runs if run.figures.is_cut_short):
         yield f"{subject} did not recover by {'itself' if len(unrecovered) == 1 else 'themselves'}{share}."
@@ -69,41 +113,40 @@ def _recovery_sentences(samples: Sequence[Sequence[MeasuredRun]], noun: str, nam
         yield f"{subject} had not recovered by the end{share}."
 
 
-def _can_name(names: Sequence[str]) -> bool:
-    return 0 < len(names) <= _NAMED_MAX and max(map(len, names)) <= _NAME_LENGTH_MAX
+def _counted(table: Table, row_count: int) -> str:
+    finished = sum(bool(row.runs) for row in table.rows)
+    return f"{row_count} of {count(finished, 'combination' if table.headings else 'seed')}"
+
+
+def _harmed(table: Table, total: Figure) -> list[int]:
+    return [index for index, row in enumerate(table.rows) if row.is_harmful(total)]
 
 
 def _share_text(had_harm: Sequence[bool]) -> str:
     return "" if all(had_harm) else f" in {sum(had_harm)} of {len(had_harm)} runs"
 
 
-def _harm_sentences(rows: Sequence[Row], noun: str, names: Sequence[str]) -> Iterator[str]:
-    uses_names = _can_name(names)
-    for kind, (predicate, counted) in PREDICATES.items():
-        total = Figure(kind)
-        if harmed := sum(row.is_harmful(total) for row in rows):
-            amounts = [run.harm(total) for row in rows for run in row.runs if total in run.harmful]
-            how_much = f"{total.range_text(amounts)} {noun_for(int(max(amounts)), counted)}"
-            if uses_names:
-                yield from _named_sentences(list(zip(names, rows, strict=True)), total, how_much)
-            else:
-                yield f"{harmed} of {count(len(rows), noun)} {predicate.format(how_much)}."
-            uses_names = False
+def _harm_sentences(table: Table) -> Iterator[str]:
+    """Name the rows that had each harm. For the worst, also name those in which every run measured none of it."""
+    harms = [total for total in table.totals if total.kind in PREDICATES and _harmed(table, total)]
+    for total in harms:
+        predicate, noun = PREDICATES[total.kind]
+        harmed = _harmed(table, total)
+        runs = [run for index in harmed for run in table.rows[index].runs]
+        amounts = [run.harm(total) for run in runs if total in run.harmful]
+        lower_bounds = [run.harm(total) for run in runs if total in run.harmful & run.lower_bounds]
+        how_much = f"{total.range_text(amounts, lower_bounds)} {noun_for(int(max(amounts)), noun)}"
+        subject = rows_name(table, harmed) or _counted(table, len(harmed))
+        yield f"{subject} {predicate.format(how_much)}{_share_text([total in run.harmful for run in runs])}."
+        spared = [index for index, row in enumerate(table.rows) if _shows_none(row, total)]
+        if total == harms[0] and (spared_name := rows_name(table, spared)):
+            yield f"{spared_name} {predicate.format('none')}."
 
 
-def _named_sentences(rows: Sequence[tuple[str, Row]], total: Figure, how_much: str) -> Iterator[str]:
-    """Name the rows that had a harm, and those in which every run measured none of it."""
-    predicate, _ = PREDICATES[total.kind]
-    harmed = [name for name, row in rows if row.is_harmful(total)]
-    had_harm = [total in run.harmful for _, row in rows if row.is_harmful(total) for run in row.runs]
-    yield f"{listed(harmed)} {predicate.format(how_much)}{_share_text(had_harm)}."
-    if spared := [name for name, row in rows if all(_shows_none(run, total) for run in row.runs)]:
-        yield f"{listed(spared)} {predicate.format('none')}."
-
-
-def _shows_none(run: Figures, total: Figure) -> bool:
+def _shows_none(row: Row, total: Figure) -> bool:
     """A run that acknowledged nothing does not show that its setting is safe."""
-    return run.values.get(total) == 0 and run.values.get(Figure("acked")) != 0
+    is_always_zero = {run.values.get(total) for run in row.runs} == {0}
+    return is_always_zero and not row.is_lower_bound(total) and 0 not in row.values(Figure("acked"))
 
 
 def _error_sentences(runs: Sequence[MeasuredRun]) -> Iterator[str]:

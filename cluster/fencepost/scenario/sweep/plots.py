@@ -78,10 +78,13 @@ class Plot:
         return title[0].upper() + title[1:] + (f", {self.figure.definition.unit}" if self.figure.is_time else "")
 
 
-def plots_of(results: SweepResults) -> list[Plot]:
-    """Return a plot for each figure that changes."""
-    table = results.table()
-    return [_plot(results, table, figure) for figure in table.columns if table.differs(figure)]
+def plots_of(results: SweepResults, table: Table | None = None) -> list[Plot]:
+    """Return a plot for each column that changes, unless an earlier one has the same numbers."""
+    table = table or results.table()
+    by_cells: dict[tuple[str, ...], Figure] = {}
+    for figure in filter(table.differs, table.columns):
+        by_cells.setdefault(table.cells(figure), figure)
+    return [_plot(results, table, figure) for figure in by_cells.values()]
 
 
 def _plot(results: SweepResults, table: Table, figure: Figure) -> Plot:

@@ -10,15 +10,15 @@ from typing import Any
 from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.analysis.report.figures.measurement import harm_amounts, in_order
-from fencepost.analysis.report.figures.phrases import PREDICATES
 from fencepost.analysis.report.figures.table import Row, Table, table_of
 from fencepost.analysis.report.remarks import merged_sentences, sentences
 from fencepost.analysis.verdicts import BY_NAME, INCONCLUSIVE, PASS, VerdictWords, worst
 from fencepost.base.plain_text import shown
 from fencepost.scenario.language.document import read_value
+from fencepost.scenario.sweep.columns import with_main_columns
 from fencepost.scenario.sweep.combinations import Combination, SweepPlan
-from fencepost.scenario.sweep.distribution import distribution_text
-from fencepost.scenario.sweep.remarks import settings_of, with_rows
+from fencepost.scenario.sweep.distribution import combinations_text, seeds_text
+from fencepost.scenario.sweep.remarks import with_rows
 from fencepost.scenario.sweep.runs import CRASHED, MeasuredRun
 
 _LATENCIES = (Figure("p50"), Figure("p99"))
@@ -36,6 +36,7 @@ class SweepResults:
     def __init__(self, plan: SweepPlan, backend: str, replay: Callable[[Combination, int], str]) -> None:
         self.plan, self.backend, self._replay = plan, backend, replay
         self.run_count = 0
+        self._table: Table | None = None
         self._runs: dict[Combination, list[MeasuredRun]] = {combination: [] for combination in plan.combinations}
         self._figures: dict[Figure, Figure] = {}
         """Each run arrives with its own copies of the keys, which would be most of its memory."""
@@ -47,6 +48,7 @@ class SweepResults:
         harmful = frozenset(shared[figure] for figure in run.figures.harmful)
         self._runs[run.combination].append(replace(run, figures=replace(run.figures, values=values, harmful=harmful)))
         self.run_count += 1
+        self._table = None
 
     def by_combination(self) -> list[list[MeasuredRun]]:
         """Return the runs of each row of the table, by seed."""
@@ -82,6 +84,12 @@ class SweepResults:
 
     def table(self) -> Table:
         """Return the table with a row for each combination."""
+        if self._table is None:
+            self._table = with_main_columns(self.wide_table(), self.plan)
+        return self._table
+
+    def wide_table(self) -> Table:
+        """Return that table with every figure that differs or is harmful."""
         headings = _short_names([variation.name for variation in self.plan.variations])
         shows_variant = not headings or len({combination.variant for combination in self._runs}) > 1
         rows = []
@@ -89,21 +97,16 @@ class SweepResults:
             variant = [combination.variant or "as written"] if shows_variant else []
             figures = [run.conclusive_figures for run in runs]
             rows.append(Row([*variant, *combination.values], figures, _verdicts(runs)))
-        always = () if headings else (Figure("acked"), *_LATENCIES)
-        table = table_of(["variant", *headings] if shows_variant else headings, rows, always=always)
-        return _with_columns(table, self.plan.figures) if self.plan.figures else table
+        return table_of(["variant", *headings] if shows_variant else headings, rows)
 
     def headline(self) -> str:
         """Return how many combinations or seeds had each harm, and how much. The seeds of each variant get a line."""
-        finished = [runs for runs in self.by_combination() if runs]
         if self.plan.variations:
-            table = self.table()
-            names = [" with ".join(settings_of(table, row)) for row in table.rows if row.runs]
-            return distribution_text(finished, "combination", names)
+            return combinations_text(self.table(), self.by_combination())
         lines = []
-        for runs in finished:
+        for runs in filter(None, self.by_combination()):
             label = f"{shown(runs[0].combination.variant or 'as written')}: " if len(self._runs) > 1 else ""
-            lines.append(label + distribution_text([[run] for run in runs], "seed"))
+            lines.append(label + seeds_text(runs, self.table().columns))
         return "\n".join(lines)
 
     def warnings(self) -> list[str]:
@@ -122,12 +125,22 @@ class SweepResults:
             notes.append(f"to outlast the clients' timeouts, add --set duration={longer_s}s")
         return [*(f"warning: {warning}" for warning in self.warnings()), *(f"note: {note}" for note in notes)]
 
-    def notes(self) -> list[str]:
-        """Return the notes on throughput and steady latencies, if the sweep is about those."""
-        table = self.table()
-        shows_window = any(figure.definition.is_windowed for figure in table.columns)
-        is_without_faults = not self.plan.document.get("steps") and not self.plan.figures
-        return list(with_rows(table, self.by_combination(), _notes)) if shows_window or is_without_faults else []
+    def notes(self, figures: Sequence[Figure] | None = None) -> list[str]:
+        """Return the notes on some figures, by default on the table's columns."""
+        table, notes = self.table(), []
+        figures = table.columns if figures is None else figures
+        starts_s, ends_s = table.values(Figure("window_from")), table.values(Figure("window_until"))
+        if starts_s and ends_s and any(figure.definition.is_windowed for figure in figures):
+            start, end = Figure("window_from").range_text(starts_s), Figure("window_until").range_text(ends_s)
+            notes.append(f"throughput and steady latencies are measured from {start} until {end}")
+        if any(figure.kind in ("records_per_second", "bytes_per_second") for figure in figures):
+            notes += with_rows(table, self.by_combination(), _notes)
+        return notes
+
+    def further_notes(self, figures: Sequence[Figure]) -> list[str]:
+        """Return the notes that some figures need, beyond those on the table's columns."""
+        given = self.notes()
+        return [note for note in self.notes(figures) if note not in given]
 
     def worst_run(self) -> MeasuredRun | None:
         """Return the run with the most of the worst kind of harm, or None if no run had any."""
@@ -177,18 +190,6 @@ class SweepResults:
         if with_loss and self.verdict is PASS:
             sentences.append(f"{with_loss} of them lost or skipped records.")
         return self.verdict.closing_line(" ".join(sentences))
-
-
-def _with_columns(table: Table, totals: Sequence[Figure]) -> Table:
-    """Return the table with the figures that a scenario chose. That choice never hides harm to records or sends."""
-
-    def is_shown(figure: Figure) -> bool:
-        counts_harm = figure.kind in PREDICATES and any(row.is_harmful(figure) for row in table.rows)
-        return counts_harm or Figure(figure.kind) in totals
-
-    figures = in_order({*table.columns, *table.others})
-    others = [figure for figure in figures if not is_shown(figure)]
-    return replace(table, columns=list(filter(is_shown, figures)), others=others)
 
 
 def _notes(run: MeasuredRun) -> list[str]:

@@ -7,8 +7,7 @@ from dataclasses import replace
 from typing import Any
 
 from fencepost.analysis.report.figures.definitions import Figure
-from fencepost.analysis.report.figures.measurement import harm_amounts, in_order, range_of
-from fencepost.analysis.report.figures.table import Table
+from fencepost.analysis.report.figures.measurement import harm_amounts, in_order
 from fencepost.analysis.report.html.overview import TONES
 from fencepost.analysis.report.summary.of_table import table_summary
 from fencepost.base.json_objects import with_all_fields
@@ -18,8 +17,6 @@ from fencepost.scenario.sweep.remarks import with_rows
 from fencepost.scenario.sweep.results import SweepResults
 from fencepost.scenario.sweep.runs import MeasuredRun
 
-_RANGED_KINDS = ("records_per_second", "p50", "steady_p50")
-_RANGES_MAX = 2
 _PROBLEMS_MAX = 4
 
 
@@ -30,17 +27,23 @@ def sweep_summary(results: SweepResults, titles: Collection[str] = ()) -> dict[s
         table = replace(table, columns=chosen)
     runs_by_row = [list(map(_run, sorted(runs, key=_severity, reverse=True))) for runs in results.by_combination()]
     worst = max(results.runs(), key=_severity, default=None)
-    return table_summary(table, runs_by_row) | {
+    shown = {(figure.kind, table.cells(figure)) for figure in table.columns}
+    further = () if chosen else results.wide_table().columns
+    minor = [figure for figure in further if (figure.kind, table.cells(figure)) not in shown]
+    wide_table = replace(table, columns=[*table.columns, *minor])
+    summary = table_summary(wide_table, runs_by_row, main=() if chosen else table.columns)
+    return summary | {
+        "legend": " ".join([summary["legend"], *(f"Note: {note}." for note in results.further_notes(minor))]),
         "name": plan.document.get("name", ""),
         "detail": results.detail,
-        "sentences": [*_headlines(results), *_ranges(table)],
+        "sentences": _headlines(results),
         "closing": results.closing_line(),
         "tone": TONES.get(results.verdict, ""),
         "warnings": list(filter(None, [*results.warnings(), results.moments_hint()])),
         "problems": list(with_rows(table, results.by_combination(), _problems))[:_PROBLEMS_MAX],
         "notes": results.notes(),
         "worst_row": plan.combinations.index(worst.combination) if worst else 0,
-        "plots": list(map(_plot, plots.plots_of(results))),
+        "plots": list(map(_plot, plots.plots_of(results, table))),
         "suggested_duration_s": results.suggested_duration_s,
         "backend": results.backend,
         "rerun_note": "" if results.backend == "sim" else rerun_note(f"on {results.backend}"),
@@ -64,15 +67,6 @@ def _headlines(results: SweepResults) -> list[str]:
     if results.run_count < results.plan.run_count:
         lines[0] = f"After {results.run_count:,} of {results.plan.run_count:,} runs: {lines[0]}"
     return lines
-
-
-def _ranges(table: Table) -> list[str]:
-    """State how throughput and latency differ, because the headline is only about harm."""
-    figures = [figure for figure in table.columns if figure.kind in _RANGED_KINDS and table.differs(figure)]
-    figures.sort(key=lambda figure: _RANGED_KINDS.index(figure.kind))
-    runs = [run for row in table.rows for run in row.runs]
-    texts = [f"{figure.title}: {range_of(figure, runs)}." for figure in figures[:_RANGES_MAX]]
-    return [text[0].upper() + text[1:] for text in texts]
 
 
 def _problems(run: MeasuredRun) -> list[str]:

@@ -39,7 +39,9 @@ def harm_of(plan: Plan, result: RunResult) -> Figures:
             values[Figure("check", check.id)] = int(check.outcome == "violated")
     added = {figure for figure, value in values.items() if value and figure.kind in ("check", "unread")}
     harmful = (figure for figure in figures.harmful | added if figure.subject or figure.definition.subject == "run")
-    return Figures(values, frozenset(harmful), figures.periods, lower_bounds=figures.lower_bounds)
+    # Counts stay comparable, so that more failed sends are a cost even if the producer was still blocked.
+    lower_bounds = frozenset(figure for figure in figures.lower_bounds if figure.is_time)
+    return Figures(values, frozenset(harmful), figures.periods, lower_bounds=lower_bounds)
 
 
 def harm_rank(figure: Figure) -> tuple[int, bool]:

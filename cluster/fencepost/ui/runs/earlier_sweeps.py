@@ -24,6 +24,11 @@ from fencepost.scenario.sweep.variations import Variation
 _OTHER_COLUMNS = ("variant", "seed", "verdict", "problem", "replay", "lower_bounds")
 _ALWAYS_HARM = ("lost", "skipped", "aborted", "reordered", "duplicates", "repeated")
 """The CSV file does not say whether any other figure was harm."""
+_RENAMED_TITLES = {
+    "^downtime of ": "total outage of ",
+    "^worst single downtime$": "worst total outage",
+    " (not finished|did not finish)$": " missed",
+}
 
 
 def restored_sweep(folder: Path) -> dict[str, Any]:
@@ -33,7 +38,10 @@ def restored_sweep(folder: Path) -> dict[str, Any]:
         rows = list(csv.DictReader(file))
     scenario = _texts("<pre><code>", page)[0]
     top, _, figures = page.partition("<table")
-    summary = sweep_summary(_results(rows, scenario), _texts('<th scope="col"[^>]*>', figures.partition("</table>")[0]))
+    titles = _texts('<th scope="col"[^>]*>', figures.partition("</table>")[0])
+    for former, current in _RENAMED_TITLES.items():
+        titles = [re.sub(former, current, title) for title in titles]
+    summary = sweep_summary(_results(rows, scenario), titles)
     stated = {
         "sentences": [*_texts("<h1>", top), *summary["sentences"][1:]],
         "closing": _texts('<p class="sum[^>]*>', top)[0],

@@ -83,8 +83,8 @@ _DEFINITIONS = (
         is_secondary=True,
     ),
     Definition(
-        "missed", "records", "group", "records not finished", "records that {} did not finish",
-        "Committed records that a group did not finish, for any reason.",
+        "missed", "records", "group", "records missed", "records that {} missed",
+        "The committed records in a group's backlog, and those that it skipped or started after.",
         is_secondary=True,
     ),
     Definition(
@@ -96,7 +96,7 @@ _DEFINITIONS = (
         "Records that a group processed more than once.",
     ),
     Definition(
-        "unwritable", "s", "topic", "topic downtime", "downtime of {}",
+        "unwritable", "s", "topic", "total outage of a topic", "total outage of {}",
         "The total time until the final healing in which a partition could not commit, or its producers had an outage.",
     ),
     Definition(
@@ -109,8 +109,8 @@ _DEFINITIONS = (
         is_precise=True,
     ),
     Definition(
-        "downtime", "s", "run", "worst single downtime", "",
-        "The total downtime of the partition or quorum that had the most, or else of such a broker.",
+        "downtime", "s", "run", "worst total outage", "",
+        "The total outage of the partition or quorum that had the most, or else of such a broker.",
         is_secondary=True,
     ),
     Definition(

@@ -28,7 +28,7 @@ class Figures:
     """The figures of one run. A value is None if it is unknown, and missing if there was nothing to measure.
 
     `harmful` has those whose value a healthy run would not have, and `periods` the number of periods in each downtime.
-    A run that crashed has no values. `notes` say how to read the figures of the window.
+    A run that crashed has no values. `notes` say what limited the throughput.
     """
 
     values: Mapping[Figure, float | None] = field(default_factory=dict)
@@ -36,7 +36,7 @@ class Figures:
     periods: Mapping[Figure, int] = field(default_factory=dict)
     notes: tuple[str, ...] = ()
     lower_bounds: frozenset[Figure] = frozenset()
-    """The times that include a wait that was not over when the run ended."""
+    """The figures that depend on a wait that was not over when the run ended."""
 
     @property
     def is_cut_short(self) -> bool:
@@ -93,12 +93,15 @@ def figures_of(result: RunResult, trace: Sequence[Traced] | None = None) -> Figu
     notes: tuple[str, ...] = ()
     if steady is not None and steady.values:
         values.update(steady.values)
-        notes = (f"throughput and steady latencies are measured {steady.window_text}", *steady.limits)
+        notes = steady.limits
     harmful = frozenset(reading.figure for reading in readings if reading.is_harmful)
     periods = {reading.figure: reading.periods for reading in readings if reading.periods}
     cut_short = set(_cut_short(result))
     totals = {Figure(figure.kind) for figure in cut_short}
-    return Figures(values, harmful, periods, notes, frozenset(filter(values.get, cut_short | totals)))
+    measured = (cut_short | totals) & values.keys()
+    # A count of zero is marked too: sends that the final healing rescued could still have timed out.
+    lower_bounds = frozenset(figure for figure in measured if values[figure] or figure.is_count)
+    return Figures(values, harmful, periods, notes, lower_bounds)
 
 
 def _cut_short(result: RunResult) -> Iterator[Figure]:
@@ -109,6 +112,9 @@ def _cut_short(result: RunResult) -> Iterator[Figure]:
             yield Figure("wait", delay.name, delay.kind)
         if delay.is_lower_bound and delay.kind == "producer":
             yield from (Figure("p50"), Figure("p99"))
+            yield from (Figure(kind, delay.name) for kind in ("failed", "unknown"))
+        if delay.is_lower_bound:
+            yield from _steady_latencies(result, delay, stalls[delay.kind, delay.name])
         if any(outage.is_lower_bound for outage in stalls[delay.kind, delay.name]):
             yield Figure("stall", delay.name, delay.kind)
     for topic in result.topics:
@@ -125,12 +131,25 @@ def _cut_short(result: RunResult) -> Iterator[Figure]:
             yield from (Figure("inactive"), Figure("election"))
 
 
+def _steady_latencies(result: RunResult, blocked: Delay, outages: Sequence[Outage]) -> Iterator[Figure]:
+    """Yield the latencies that omit a client's backlog. A window that ended before its last outage omits nothing."""
+    blocked_from_s = min((outage.start_s for outage in outages if outage.is_lower_bound), default=0)
+    if result.load is None or result.load.until_us <= blocked_from_s * US_PER_SECOND:
+        return
+    readers = [blocked]
+    if blocked.kind == "producer":
+        yield from (Figure(kind, blocked.name) for kind in ("steady_p50", "steady_p99"))
+        readers = [delay for delay in result.delays if delay.kind != "producer" and {*delay.topics} & {*blocked.topics}]
+    for reader in readers:
+        yield from (Figure(kind, reader.name, reader.kind) for kind in ("end_to_end_p50", "end_to_end_p99"))
+
+
 def harm_amounts(figures: Figures) -> list[float]:
     """Return how much a run has of each kind of harm, the worst kind first. A worse run has a greater list.
 
     A wait that had not ended counts as longer than any that had.
     """
-    unbounded = figures.harmful & figures.lower_bounds
+    unbounded = {figure for figure in figures.harmful & figures.lower_bounds if figure.is_time}
     return [amount for total in TOTALS.values() for amount in (total in unbounded, figures.harm(total))]
 
 

@@ -8,7 +8,7 @@ PREDICATES = {
     "reordered": ("stored {} out of order", "record"),
     "failed": ("had {}", "failed send"),
     "unknown": ("had {} with an unknown outcome", "send"),
-    "missed": ("left {} unfinished", "record"),
+    "missed": ("missed {}", "record"),
     "duplicates": ("stored {}", "duplicate"),
     "repeated": ("repeated {}", "record"),
     "acked": ("acknowledged {}", "record"),

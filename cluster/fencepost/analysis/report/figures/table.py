@@ -80,6 +80,10 @@ class Table:
         """Return the known values of a figure in all runs."""
         return [value for row in self.rows for value in row.values(figure)]
 
+    def cells(self, figure: Figure) -> tuple[str, ...]:
+        """Return the text of a figure in each row."""
+        return tuple(row.cell(figure) for row in self.rows)
+
     def differs(self, figure: Figure) -> bool:
         """Whether a figure differs between any two runs."""
         return figure.differs(self.values(figure))

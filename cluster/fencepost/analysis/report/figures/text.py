@@ -22,8 +22,8 @@ _LABELS_WIDTH_MIN, _LABELS_WIDTH_MAX = 20, 56
 
 _TIMES_OF_AN_OUTAGE = {
     "offline": "Offline: a partition had no reachable leader.",
-    "unwritable": "Downtime: writes made no progress, including while producers looked for the leader.",
-    "stall": "Outage: one client made no progress.",
+    "unwritable": "Total outage: writes made no progress, including while producers looked for the leader.",
+    "stall": "Longest outage: one client made no progress.",
     "wait": "Wait: one record, from its send until it was acknowledged or read.",
     "inactive": "Without a controller: from its failure until the next was active.",
     "election": "Election: the part of that from the first request for votes.",
@@ -45,7 +45,7 @@ class _Column(NamedTuple):
     width: int
 
 
-def table_lines(table: Table, *, with_medians: bool = False) -> list[str]:
+def table_lines(table: Table, *, with_medians: bool = False, widens: bool = False) -> list[str]:
     """Return a line for each row. `with_medians` adds one below each row whose runs differ."""
     verdict_heading = ["verdict"] if any(row.verdict for row in table.rows) else []
     rows = []
@@ -56,7 +56,9 @@ def table_lines(table: Table, *, with_medians: bool = False) -> list[str]:
         if with_medians and spread:
             medians = [row.median_text(figure) if figure in spread else "" for figure in table.columns]
             rows.append(TextRow(["  median"], [""] * len(verdict) + medians))
-    return grid_lines(table.headings, [*verdict_heading, *(figure.title for figure in table.columns)], rows)
+    return grid_lines(
+        table.headings, [*verdict_heading, *(figure.title for figure in table.columns)], rows, widens=widens
+    )
 
 
 def time_legend(table: Table, *, follows_lanes: bool = False) -> list[str]:
@@ -97,10 +99,19 @@ def side_by_side(table: Table, details: Sequence[Sequence[str]] = ()) -> list[st
     return aligned(lines)
 
 
-def grid_lines(headings: Sequence[str], titles: Sequence[str], rows: Sequence[TextRow]) -> list[str]:
-    """Return labelled rows of cells. The columns that do not fit continue below, with the labels repeated."""
+def grid_lines(
+    headings: Sequence[str], titles: Sequence[str], rows: Sequence[TextRow], *, widens: bool = False
+) -> list[str]:
+    """Return labelled rows of cells. The columns that do not fit continue below, with the labels repeated.
+
+    `widens` keeps the titles on one line if the table then fits.
+    """
     heading, *labels = aligned([headings, *(row.labels for row in rows)])
     columns = [_column(title, [row.cells[index] for row in rows]) for index, title in enumerate(titles)]
+    if widens:
+        lines = aligned([[heading, *titles], *([label, *row.cells] for label, row in zip(labels, rows, strict=True))])
+        if max(map(columns_of, lines)) <= WIDTH:
+            return lines
     room = WIDTH - sum(column.width + _GAP for column in columns)
     label_width_max = max(room, _LABELS_WIDTH_MAX if heading else _LABELS_WIDTH_MIN)
     fitting = [width for width in map(columns_of, [heading, *labels]) if width <= label_width_max]
@@ -110,7 +121,7 @@ def grid_lines(headings: Sequence[str], titles: Sequence[str], rows: Sequence[Te
         if index and sum(other.width + _GAP for other in blocks[-1]) + column.width > WIDTH:
             blocks.append([first])
         blocks[-1].append(column)
-    lines: list[str] = []
+    lines = []
     for block in blocks:
         lines += ["", *_block_lines(block, rows, has_remarks=block is blocks[0])]
     return lines[1:]

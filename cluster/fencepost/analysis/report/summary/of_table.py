@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 from fencepost.analysis.report.figures.definitions import AT_LEAST_LEGEND, Figure
@@ -20,9 +21,11 @@ _HARM_COUNTS = PREDICATES.keys() - {"acked"}
 _PREFERRED_KINDS = (("records_per_second",), ("p50", "steady_p50"), ("wait",))
 
 
-def table_summary(table: Table, runs_by_row: Sequence[Sequence[Mapping[str, Any]]]) -> dict[str, Any]:
+def table_summary(
+    table: Table, runs_by_row: Sequence[Sequence[Mapping[str, Any]]], main: Collection[Figure] = ()
+) -> dict[str, Any]:
     """Return the columns and rows. Each run has the `source` that opens it, as in `ui.runs.sources`."""
-    main = _main_columns(table)
+    main = main or _main_columns(table)
     greatest = {figure: max(table.values(figure), default=0) for figure in table.columns}
 
     def column(figure: Figure) -> dict[str, Any]:
@@ -41,7 +44,7 @@ def table_summary(table: Table, runs_by_row: Sequence[Sequence[Mapping[str, Any]
         "columns": list(map(column, table.columns)),
         "rows": rows,
         "legend": " ".join(time_legend(table)),
-        "short_legend": AT_LEAST_LEGEND if table.has_lower_bound else "",
+        "short_legend": AT_LEAST_LEGEND if replace(table, columns=list(main)).has_lower_bound else "",
     }
 
 

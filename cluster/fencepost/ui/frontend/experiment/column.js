@@ -95,9 +95,9 @@ function settingsForm(draft, form) {
   const checks = groupsOf("expect").length;
   const seeds = field(draft, (typed) => ({ seeds: typed }), {
     id: "seeds",
-    name: "random timings",
+    name: "seeds",
     value: String(form.seeds),
-    help: "How often to repeat each combination, each time with another seed.",
+    help: "How often to repeat each combination. Each seed makes other random choices.",
     style: "alone",
   });
   const useStated = () => {
@@ -130,7 +130,7 @@ function settingsForm(draft, form) {
       {},
       h("h3", {}, "Run"),
       groupsOf("").map((group) => settingRows(draft, group)),
-      labelled("random timings", seeds),
+      labelled("seeds", seeds),
     ),
     // A check may refer to a fault that was just removed.
     checks > 0 &&
@@ -145,7 +145,7 @@ function runButton(draft) {
   if (sweep.cancel) return button("Cancel", ({ detail }) => detail < 2 && sweep.cancel?.(), "outline", props);
   if (!draft?.form) return null;
   const { combinations, seeds, problems } = draft.form;
-  const size = [combinations > 1 && count(combinations, "combination"), seeds > 1 && count(seeds, "timing")];
+  const size = [combinations > 1 && count(combinations, "combination"), seeds > 1 && count(seeds, "seed")];
   const label = `Run ${size.filter(Boolean).join(" × ")}`.trim();
   const isBlocked = problems.length > 0 && !draft.pendingCount && !draft.typed.size && draft.typedText === null;
   return button(label, () => draft.run(), "primary", { ...props, "aria-disabled": String(isBlocked) });

@@ -54,7 +54,7 @@ function drawLog(d, { player }, row, { x: left, y, width, height }, members) {
   const size = clamp(fitting, Math.max(30, textWidth(String(hw), 12) + 8), 64);
   const newest = Math.max(start, ...locked.map(([offset]) => offset + 1));
   const axis = d.axis(name, [start, newest, hw], left, width, size);
-  const title = `${name} · ${isKnown ? `${number(lag)} not finished` : "progress unknown"}`;
+  const title = `${name} · ${isKnown ? `${number(lag)} in the backlog` : "progress unknown"}`;
   d.text(left, y - 8, title, "bold");
   d.anchors.set(name, { x: left + textWidth(title, 15), y: y - 13, side: "right" });
   for (const offset of axis.offsets(0, hw)) {
@@ -82,7 +82,7 @@ function drawLog(d, { player }, row, { x: left, y, width, height }, members) {
 /** @param {string} group @param {Row[]} rows @param {Member[]} members @returns {Headline} */
 function headlineOf(group, rows, members) {
   const lag = sum(rows.map((row) => row.lag));
-  const unfinished = `${rows.every((row) => row.isKnown) ? "" : "At least "}${count(lag)} ${are(lag)} not finished.`;
+  const unfinished = `${rows.every((row) => row.isKnown) ? "" : "At least "}${count(lag)} ${are(lag)} in the backlog.`;
   const locks = rows.flatMap((row) => row.locked.map(([, lock]) => lock));
   const absent = members.find(({ problem, id }) => problem && locks.some((lock) => lock.member_id === id));
   if (absent)

@@ -1,0 +1,63 @@
+"""Chooses the columns of a sweep: harm if it has faults, or else throughput and latency, and what the user stated."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from fencepost.analysis.report.figures.definitions import LOST, Figure
+from fencepost.analysis.report.figures.measurement import NOTABLE_WAIT_S, Figures, in_order
+from fencepost.analysis.report.figures.phrases import PREDICATES
+from fencepost.analysis.report.figures.table import Table
+from fencepost.scenario.sweep.combinations import SweepPlan
+from fencepost.scenario.sweep.effects import effective_settings
+
+_WAIT, _INACTIVE = Figure("wait"), Figure("inactive")
+_BACKLOG, _MISSED, _UNREAD = Figure("pending"), Figure("missed"), Figure("unread")
+_OUTAGES = tuple(map(Figure, ("unwritable", "stall", "downtime")))
+_STEADY = tuple(map(Figure, ("records_per_second", "steady_p50", "steady_p99", "end_to_end_p50")))
+_OF_WHOLE_RUN = tuple(map(Figure, ("acked", "p50", "p99")))
+
+
+def with_main_columns(table: Table, plan: SweepPlan) -> Table:
+    """Move the other columns to `others`. A scenario's choice of figures never hides harm to records or sends."""
+    figures = in_order({*table.columns, *table.others})
+    harmful = {Figure(figure.kind) for row in table.rows for run in row.runs for figure in run.harmful}
+    if _BACKLOG in harmful and not any(table.values(_UNREAD)):
+        harmful.discard(_MISSED)  # they are the same records
+    totals = {total for total in harmful if total.kind in PREDICATES or total == _BACKLOG}
+    if not plan.figures:
+        totals.update(_usual_totals(table, plan, harmful))
+    columns = {figure for figure in figures if Figure(figure.kind) in plan.figures}
+    for checked in plan.checked_figures:
+        named = [figure for figure in figures if figure.subject and figure._replace(role="") == checked]
+        columns.update(named or filter(table.values, [Figure(checked.kind)]))
+    for total in totals.difference(plan.figures):
+        if not any(figure.kind == total.kind and table.cells(figure) == table.cells(total) for figure in columns):
+            columns.add(total)
+        # A reader that waits equally long in every row would hide what a setting does to a producer.
+        explained = effective_settings(table, total)
+        parts = [figure for figure in figures if figure.kind == total.kind and figure.subject]
+        columns.update([part for part in parts if effective_settings(table, part) - explained][:1])
+    return replace(table, columns=in_order(columns), others=[figure for figure in figures if figure not in columns])
+
+
+def _usual_totals(table: Table, plan: SweepPlan, harmful: set[Figure]) -> Iterator[Figure]:
+    if plan.has_faults:
+        yield LOST
+        yield from filter(table.values, [_WAIT])
+    if plan.asks_for_throughput or not plan.has_faults:
+        yield from list(filter(table.values, _STEADY)) or filter(table.values, _OF_WHOLE_RUN)
+    yield from harmful & {_WAIT, Figure("blocked"), Figure("unsent")}
+    if any(table.values(_INACTIVE)):
+        yield _INACTIVE
+    if effective_settings(table, _UNREAD):
+        yield _UNREAD
+    runs = [run for row in table.rows for run in row.runs]
+    yield from [outage for outage in _OUTAGES if any(_outlasts_waits(outage, run) for run in runs)][:1]
+
+
+def _outlasts_waits(outage: Figure, run: Figures) -> bool:
+    """Whether the waits understate an outage, as they do if it recurs, or if sends fail instead of waiting."""
+    shown_s = max(run.amount(_WAIT), run.amount(_INACTIVE) if outage.kind == "downtime" else 0)
+    return outage.exceeds(run.harm(outage), shown_s + NOTABLE_WAIT_S)
