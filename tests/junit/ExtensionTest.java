@@ -22,6 +22,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
+import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
@@ -61,6 +63,16 @@ class ExtensionTest {
         assertTrue(message.contains("History of lossy-0@0 (thé)"), message);
         cluster.report(directory.resolve("new/report.html"));
         assertTrue(Files.readString(directory.resolve("new/report.html")).contains("lossy"));
+    }
+
+    @Test
+    void checkPrintsAConfigThatTheApplicationSetWithoutEffect() throws Exception {
+        try (Admin admin = Admin.create(Map.<String, Object>of("bootstrap.servers", cluster.bootstrapServers()))) {
+            NewTopic topic = new NewTopic("jittery", 1, (short) 3).configs(Map.of("segment.jitter.ms", "7"));
+            admin.createTopics(List.of(topic)).all().get();
+        }
+        cluster.await("all-partitions-led == true", Duration.ofSeconds(30));
+        cluster.check("all-partitions-led == true"); // test_junit_extension.py reads the output
     }
 
     @Test

@@ -126,6 +126,7 @@ class Cluster(FaultVerbs[Fault]):
         self._unchecked: list[str] = []  # faults that no check has covered
         self._has_timed_faults = False
         self._reported_failovers: set[str] = set()
+        self._reported_remarks: set[str] = set()
         self._replicas = min(_REPLICATION_FACTOR, brokers)
         words = ["--name", self.name, "-n", str(brokers), "--profile", profile, "--port", str(port)]
         words += [] if controllers is None else ["--controllers", str(controllers)]
@@ -138,7 +139,7 @@ class Cluster(FaultVerbs[Fault]):
             words += ["--config", f"{key}={value}"]
         release = config_release({VERSION_CONFIG: str(kafka_version), **configs})
         for text in ignored_configs(DEFINITIONS, configs, release):
-            warn(text, PartialPass, stacklevel=2)
+            self._warn(text)
         words += ["--kafka-version", str(kafka_version)] if kafka_version else []
         words += ["--security", security] if security else []
         words += ["--schema-registry"] if schema_registry else []
@@ -226,7 +227,7 @@ class Cluster(FaultVerbs[Fault]):
             self._unchecked.append(fault.id)
         states_settings = verb in ("config", "create-topic") or "version" in options
         for text in row.get("warnings", ()) if states_settings else ():
-            warn(text, PartialPass, stacklevel=2)
+            self._warn(text)
         return fault
 
     def _inject(self, verb: str, argument: Any, options: dict[str, Any]) -> Fault:
@@ -280,7 +281,7 @@ class Cluster(FaultVerbs[Fault]):
         factor = self._replicas if replication_factor is None else replication_factor
         topic = {"name": name, "partitions": partitions, "replication_factor": factor, "configs": configs}
         for text in send_command(self.name, "topic-create", topic=topic).get("warnings", ()):
-            warn(text, PartialPass, stacklevel=2)
+            self._warn(text)
 
     def check(self, *statements: str, timeout: str = "30s", **keywords: Unpack[CheckKeys]) -> Mapping[str, Any]:
         """Assert invariants or conditions, such as `check("no-lost-acks")`, on what the brokers have observed.
@@ -293,6 +294,7 @@ class Cluster(FaultVerbs[Fault]):
         result: Mapping[str, Any] = self._send("check", checks=checks, timeout_s=timeout_s)
         self._unchecked = []
         self.warn_of_failovers()
+        self._warn_of_remarks(result)
         return require_pass(result, result["text"])
 
     def verify(self, *, timeout: str = "30s", **goal: Unpack[GoalKeys]) -> Mapping[str, Any]:
@@ -306,6 +308,7 @@ class Cluster(FaultVerbs[Fault]):
         result: Mapping[str, Any] = self._send("verify", goal=goal, timeout_s=timeout_s)
         self._unchecked = []
         self.warn_of_failovers()
+        self._warn_of_remarks(result)
         return require_pass(result, result["text"])
 
     def processed(
@@ -332,6 +335,17 @@ class Cluster(FaultVerbs[Fault]):
         """Send a command that must follow all that watched clients have done."""
         flush_histories(self.name)
         return send_command(self.name, command, **arguments)
+
+    def _warn(self, remark: str, stacklevel: int = 3) -> None:
+        self._reported_remarks.add(remark.removesuffix("."))
+        warn(remark, PartialPass, stacklevel)
+
+    def _warn_of_remarks(self, result: Mapping[str, Any]) -> None:
+        """Warn once about each remark of a pass. A caveat is left to its check, which warns every time."""
+        for remark in result["remarks"] if result["verdict"] == "as-expected" else ():
+            is_new = remark["text"].removesuffix(".") not in self._reported_remarks
+            if remark["limits_the_pass"] and remark["kind"] != "caveat" and is_new:
+                self._warn(remark["text"], stacklevel=4)
 
     def warn_of_misses(self) -> None:
         """Warn about faults since the last check that had no effect. Called at the end of a test or `with` block."""

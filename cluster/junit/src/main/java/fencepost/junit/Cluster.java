@@ -1,5 +1,6 @@
 package fencepost.junit;
 
+import com.grack.nanojson.JsonArray;
 import com.grack.nanojson.JsonObject;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -8,6 +9,8 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
 import org.apache.kafka.clients.consumer.Consumer;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
@@ -23,6 +26,7 @@ public final class Cluster extends FaultMethods {
     private final String schemaRegistryUrl;
     private final Api api;
     private final Histories histories;
+    private final Set<String> printedRemarks = ConcurrentHashMap.newKeySet();
     private volatile boolean needsRecovery;
 
     /** Stops the consumers that do not belong to a test. Only Spring's contexts set it, because Spring may be absent. */
@@ -95,9 +99,12 @@ public final class Cluster extends FaultMethods {
         requirePass(post("verify", Map.of("goal", goal.keys, "timeout", Api.text(timeout))));
     }
 
-    private static void requirePass(JsonObject result) {
+    private void requirePass(JsonObject result) {
         switch (result.getString("verdict")) {
-            case "as-expected" -> result.getArray("checks").forEach(check -> printCaveat((JsonObject) check));
+            case "as-expected" -> {
+                result.getArray("checks").forEach(check -> printCaveat((JsonObject) check));
+                result.getArray("remarks", new JsonArray()).forEach(remark -> printOnce((JsonObject) remark));
+            }
             case "different" -> throw new CheckFailed(result.getString("text"));
             default -> throw new Inconclusive(result.getString("text"));
         }
@@ -105,7 +112,15 @@ public final class Cluster extends FaultMethods {
 
     private static void printCaveat(JsonObject check) {
         if (check.getString("outcome").equals("holds") && !check.getString("caveat", "").isEmpty()) {
-            System.err.println("[WARNING] Fencepost: " + check.getString("id") + " passed. " + check.getString("caveat"));
+            warn(check.getString("id") + " passed. " + check.getString("caveat"));
+        }
+    }
+
+    /** Every later check repeats a remark about the cluster. A caveat is printed with its check. */
+    private void printOnce(JsonObject remark) {
+        boolean isWarning = remark.getBoolean("limits_the_pass") && !remark.getString("kind").equals("caveat");
+        if (isWarning && printedRemarks.add(remark.getString("text"))) {
+            warn(remark.getString("text"));
         }
     }
 
@@ -159,7 +174,10 @@ public final class Cluster extends FaultMethods {
         needsRecovery = true;
         JsonObject fault = post("faults", request);
         if (fault.has("warnings")) {
-            fault.getArray("warnings").forEach(Cluster::warn);
+            for (Object text : fault.getArray("warnings")) {
+                printedRemarks.add(text.toString().replaceFirst("\\.$", ""));
+                warn(text);
+            }
         }
         return new Fault(api, fault);
     }

@@ -1,0 +1,136 @@
+"""Takes every kind of remark through every output, and states the kinds that each one omits.
+
+JUnit prints those that have `limits_the_pass` in the JSON; `tests/junit` runs that.
+"""
+
+import asyncio
+import json
+import warnings
+from contextlib import suppress
+from typing import get_args
+
+import pytest
+from aiokafka import AIOKafkaProducer
+from aiokafka.errors import KafkaError
+
+import fencepost
+from fencepost.analysis.report import terminal_text
+from fencepost.analysis.report.junit import junit_xml
+from fencepost.analysis.report.remarks import Kind, Remark
+from fencepost.analysis.report.summary.of_run import run_summary
+from fencepost.analysis.report.summary.of_table import comparison_summary
+from fencepost.scenario import make_plan, read_document, run_in_simulation
+from fencepost.scenario.api.results import Sweep
+from fencepost.scenario.explore.trial import try_document, warnings_of
+from fencepost.scenario.sweep.combinations import Combination, SweepPlan
+from fencepost.scenario.sweep.results import SweepResults
+from fencepost.scenario.sweep.runs import MeasuredRun
+from fencepost.scenario.sweep.summary import sweep_summary
+from fencepost.testing.html_report import render_report
+
+pytestmark = pytest.mark.thorough
+
+DOCUMENT = read_document("""
+lab: v2
+name: remarks
+duration: 4s
+cluster: {brokers: 1, controllers: 1, profile: fast, topics: {orders: {replicas: [[b1]]}}}
+clients: {shop: {produce: orders, rate: 4/s}}
+steps: [{at: 500ms, pause: b1, for: 2s}]
+expect: [{id: served, finally: "latency(shop, max) < 1m"}]
+""")
+NOT_IN_TESTS = {"untried", "unfired", "missed", "overlap", "preset", "difference"}
+
+
+def add_every_kind(patch):
+    remarks = [Remark(kind, f"remark_{kind}") for kind in get_args(Kind) if kind != "caveat"]
+    patch.setattr("fencepost.scenario.run.evaluation.kafka_notes", lambda *_, **__: remarks)
+    patch.setattr("fencepost.scenario.run.evaluation.latency_caveat", lambda *_: "remark_caveat")
+
+
+def omitted(output):
+    return {kind for kind in get_args(Kind) if f"remark_{kind}" not in str(output)}
+
+
+def partial_passes(call):
+    with warnings.catch_warnings(record=True, action="always") as caught:
+        call()
+    return [str(warning.message) for warning in caught if warning.category is fencepost.PartialPass]
+
+
+@pytest.fixture(scope="module")
+def run():
+    with pytest.MonkeyPatch.context() as patch:
+        add_every_kind(patch)
+        return run_in_simulation(make_plan(DOCUMENT), 1, "", is_hashing=False)
+
+
+def sweep_of(run):
+    combination = Combination(None, (), ())
+    results = SweepResults(SweepPlan(DOCUMENT, (), [combination], range(1)), "sim", lambda *_: "")
+    results.add(MeasuredRun.of(combination, run))
+    return results
+
+
+OUTPUTS = {
+    "terminal": lambda run: terminal_text(run.result),
+    "report": lambda run: render_report(DOCUMENT, run),
+    "browser": lambda run: [run_summary(run.result)[name] for name in ("warnings", "checks")],
+    "browser-variants": lambda run: comparison_summary([run_summary(run.result)["compared"]], [{}])["warnings"],
+    "older-json-fields": lambda run: [run.result.to_json()[name] for name in ("unfired", "warnings", "checks")],
+    "junit.xml": lambda run: junit_xml([run.result]),
+    "sweep": lambda run: repr(Sweep(sweep_of(run))),
+    "browser-sweep": lambda run: sweep_summary(sweep_of(run))["warnings"],
+}
+
+
+@pytest.mark.parametrize("output", OUTPUTS)
+def test_output_omits_only_untried_settings(run, output):
+    assert omitted(OUTPUTS[output](run)) == {"untried"}
+
+
+def test_json_has_every_kind_and_marks_those_for_junit(run):
+    remarks = json.loads(json.dumps(run.result.to_json()))["remarks"]
+    assert not omitted(remarks)
+    assert omitted([remark for remark in remarks if remark["limits_the_pass"]]) == NOT_IN_TESTS
+
+
+def test_explore_omits_remarks_on_steps_and_figures(run, monkeypatch):
+    monkeypatch.setattr("fencepost.scenario.explore.trial.run_in_simulation", lambda *_, **__: run)
+    trials = [try_document(DOCUMENT, seed, "") for seed in (1, 2)]
+    of_steps = {"untried", "unfired", "missed", "duration", "repeats", "overlap"}
+    assert omitted(warnings_of(trials)) == of_steps | {"probes", "throughput"}
+    assert warnings_of(trials) == warnings_of(trials[:1])
+    assert not warnings_of(trials, printed=trials[1:])
+
+
+def test_cluster_warns_once_of_what_limits_a_pass(run, monkeypatch):
+    monkeypatch.setattr("fencepost.testing.cluster.send_command", lambda *_, **__: run.result.to_json() | {"text": ""})
+    cluster = fencepost.Cluster()
+    assert omitted(partial_passes(cluster.check)) == NOT_IN_TESTS
+    assert partial_passes(cluster.check) == ["served passed. remark_caveat"]
+
+
+@pytest.mark.parametrize("is_at_once", [True, False])
+def test_simulated_test_warns_of_what_limits_a_pass(is_at_once, monkeypatch):
+    add_every_kind(monkeypatch)
+
+    @fencepost.simulated(brokers=1, controllers=1, topics={"orders": 1}, seeds=1)
+    async def test(sim):
+        options = {"client_id": "shop", "request_timeout_ms": 1000}
+        async with AIOKafkaProducer(bootstrap_servers=sim.bootstrap, **options) as producer:
+            await producer.send_and_wait("orders", b"tea")
+            await sim.isolate("app", for_="8s")
+            with suppress(KafkaError):
+                await producer.send_and_wait("orders", b"milk")
+            await asyncio.sleep(9)
+            await producer.send_and_wait("orders", b"sugar")
+        for condition in ("failed(shop) == 0", "latency(shop, max) < 1m"):
+            if is_at_once:
+                sim.check(condition)
+            else:
+                sim.check(finally_=condition)
+
+    texts = partial_passes(lambda: test(fencepost_seed=1))
+    assert omitted(texts) == NOT_IN_TESTS
+    assert sum("timed out" in text for text in texts) == 1
