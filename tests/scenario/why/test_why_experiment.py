@@ -145,11 +145,11 @@ def test_names_stay_text_in_the_report():
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("runs_max", [1, 3, 6])
+@pytest.mark.parametrize("runs_max", [1, 3, 8])
 def test_budget_is_kept_and_no_conclusion_is_drawn_from_part_of_the_seeds(runs_max):
     _, findings = finished(ONE_OF_TWO, runs_max=runs_max)
     assert (findings.runs, findings.is_finished) == (runs_max, False)
-    assert [row.label for row in findings.changes] == (["without step cut"] if runs_max == 6 else [])
+    assert [row.label for row in findings.changes] == (["without step cut"] if runs_max == 8 else [])
     assert "No single change" not in findings_text(findings)
 
 
@@ -158,7 +158,7 @@ def test_interrupt_keeps_the_finished_trials():
     experiment = experiment_on(ONE_OF_TWO)
 
     def interrupt():
-        if experiment.run_count == 7:
+        if experiment.run_count == 9:
             raise KeyboardInterrupt
 
     with pytest.raises(KeyboardInterrupt):

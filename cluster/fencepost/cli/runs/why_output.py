@@ -18,9 +18,10 @@ from fencepost.cli.runs.progress_bar import clear_progress, draw_progress
 from fencepost.cli.runs.saved_runs import SavedRuns
 from fencepost.scenario import Plan
 from fencepost.scenario.explore.process_pool import usable_cores
-from fencepost.scenario.why.experiment import RUNS_MAX, SEEDS, Experiment
+from fencepost.scenario.why.experiment import RUNS_MAX, Experiment
 from fencepost.scenario.why.findings import Findings, MergedRow, Row, Section, findings_of
 from fencepost.scenario.why.html import findings_html
+from fencepost.scenario.why.ranking import Advice, by_advice
 from fencepost.scenario.why.variants import variants_text
 
 _LOG_EVERY = 25
@@ -41,12 +42,13 @@ class WhyRequest:
 
     def explain(self, plan: Plan, result: RunResult, saved: SavedRuns | None) -> None:
         """Run the experiment and report it. After Ctrl-C, report the finished trials."""
-        experiment = Experiment(plan, result, seeds=self.seeds or SEEDS, runs_max=self.budget or RUNS_MAX)
+        experiment = Experiment(plan, result, seeds=self.seeds, runs_max=self.budget or RUNS_MAX)
         if experiment.studied:
             changes, runs = count(len(experiment.tested), "change"), count(experiment.runs_max, "run")
             typer.echo(f"Testing {changes} in at most {runs} (--budget). Ctrl-C shows what is known.", err=True)
+        announced: set[str] = set()
         try:
-            experiment.run(self.jobs or usable_cores(), lambda: _show_progress(experiment), self.scheduler)
+            experiment.run(self.jobs or usable_cores(), lambda: _show_progress(experiment, announced), self.scheduler)
         finally:
             clear_progress()
             self._report(experiment, saved)
@@ -66,7 +68,14 @@ class WhyRequest:
             typer.echo(f"{self.variants_file} was not written, because no change helped.", err=True)
 
 
-def _show_progress(experiment: Experiment) -> None:
+def _show_progress(experiment: Experiment, announced: set[str]) -> None:
+    """Name each standard remedy once it is confirmed. One that trades the harm for another waits for the table."""
+    sections = by_advice(experiment)
+    for tested in (*sections.get(Advice.CURE, ()), *sections.get(Advice.RELIEF, ())):
+        if tested.change.origin == "standard" and tested.change.label not in announced:
+            announced.add(tested.change.label)
+            clear_progress()
+            typer.echo(f"Confirmed: less harm {tested.change.label}.", err=True)
     decided, total = sum(map(experiment.is_decided, experiment.tested)), len(experiment.tested)
     unit = f"changes tested, {count(experiment.run_count, 'run')}"
     draw_progress(decided, max(1, total), unit)
@@ -110,6 +119,6 @@ def _section_rows(section: Section) -> Iterator[TextRow]:
 def _unhelpful(changes: Sequence[Row], seeds: int) -> Section:
     rows = []
     for change in changes:
-        stopped = [f"stopped after {count(change.seeds, 'seed')}"] if change.seeds < seeds else []
+        stopped = [f"stopped after {count(change.seeds, 'seed')}"] if 0 < change.seeds < seeds else []
         rows.append(MergedRow((change.label,), change.cells, (*stopped, *change.remarks)))
     return Section("Changes that did not help", tuple(rows))

@@ -2,12 +2,15 @@
 
 A change is dropped at the first seed after which it cannot have reduced a harm, so most changes cost one run.
 A seed has the same timer phases and step times with every change.
+
+If a cheaper form of the scenario has the same harms, each change is first screened on that, with all seeds. One that
+passes is confirmed on the scenario as written. Two seeds suffice for that, unless they differ from the screening.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import islice
 
 from fencepost.analysis.report import RunResult
@@ -32,11 +35,15 @@ from fencepost.scenario.why.comparison import Baseline
 from fencepost.scenario.why.guarantees import Weakening, delays_discovery, weakened
 from fencepost.scenario.why.harm import harm_of, studied
 from fencepost.scenario.why.remedies import remedies
+from fencepost.scenario.why.screening import Screening, screenings
 from fencepost.scenario.why.tuning import tuned_settings
 from fencepost.scenario.why.values import values_text
 
 SEEDS = 5
 RUNS_MAX = 200
+
+_CONFIRMING_SEEDS = 2
+"""That of the run to explain, and one with other timer phases."""
 
 _SEEDS_FACTOR_MAX = 4
 """A harm that only some seeds have gets up to this many times as many seeds."""
@@ -76,6 +83,9 @@ class Tested:
     runs: list[Observed] = field(default_factory=list)
     delays_discovery: bool = False
     """Whether clients find added partitions later, so that the harm of that can come after the run."""
+    screened: list[Figures] = field(default_factory=list)
+    """The figures of its cheaper runs, which are never shown."""
+    is_screened_out: bool = False
 
     @property
     def harms(self) -> list[Figures]:
@@ -111,10 +121,16 @@ def _observe_numbered(number: int, document: Document, seed: int) -> tuple[int, 
     return number, observe(document, seed)
 
 
+def _harms_in(runs: Sequence[Figures]) -> set[Figure]:
+    """Checks are left out, because a cheaper run can violate one merely by having fewer records."""
+    return {figure for run in runs for figure in run.harmful if figure.kind != "check"}
+
+
 class Experiment:
     """The state of one experiment. It is consistent after every run, so it can be reported after an interrupt."""
 
-    def __init__(self, plan: Plan, result: RunResult, *, seeds: int = SEEDS, runs_max: int = RUNS_MAX) -> None:
+    def __init__(self, plan: Plan, result: RunResult, *, seeds: int | None = None, runs_max: int = RUNS_MAX) -> None:
+        """A stated number of `seeds` also applies to the runs that confirm a screened change."""
         resolved = resolved_document(plan, result.seed)
         self.document = {key: value for key, value in resolved.items() if key not in _NOT_REPEATED}
         self.seed = result.seed
@@ -128,7 +144,12 @@ class Experiment:
         self._plan = make_plan(self.document)
         self._as_written = [harm_of(plan, result)]
         self._violated = {check.id for check in result.checks if check.outcome == "violated"}
-        self.baseline = Baseline(self._as_written, seeds)
+        self._result = result
+        self._confirming_seeds = seeds or _CONFIRMING_SEEDS
+        self.seeds = seeds or SEEDS
+        self.baseline = Baseline(self._as_written, self.seeds)
+        self.screening: Screening | None = None
+        self._screened_baseline = Baseline([], self.seeds)
         self.studied: tuple[Figure, ...] = studied(self._as_written[0], result.failed_checks)
         self.tested: list[Tested] = []
         self.invalid: list[Change] = []
@@ -171,7 +192,22 @@ class Experiment:
 
     def is_decided(self, tested: Tested) -> bool:
         """Whether a change needs no more runs."""
-        return bool(tested.runs) and (len(tested.runs) == len(self._as_written) or not self.may_help(tested))
+        if not tested.runs:
+            return tested.is_screened_out
+        has_every_seed = len(tested.runs) == len(self._as_written)
+        return not self.may_help(tested) or (has_every_seed and not self._differs_from_screening(tested))
+
+    def _differs_from_screening(self, tested: Tested) -> bool:
+        """Whether the seeds that were only screened could change what is said about a change."""
+        if len(tested.runs) >= self.seeds or self.screening is None:
+            return False
+        reduces_same_harms = all(
+            self.baseline.is_reduced(figure, tested.harms)
+            == self._screened_baseline.is_reduced(figure, tested.screened)
+            for figure in self.studied
+        )
+        shows_every_harm = _harms_in(tested.harms) >= _harms_in(tested.screened)
+        return not (reduces_same_harms and shows_every_harm)
 
     def run(self, jobs: int, on_run: Callable[[], None] = lambda: None, scheduler: str = "") -> None:
         """Run the trials on `jobs` processes, or with a Dask `scheduler`. `on_run` is called after each."""
@@ -185,14 +221,34 @@ class Experiment:
         self.is_finished = True
 
     def _run_all(self, pool: Pool) -> None:
-        self._repeat_as_written(pool)
+        self._choose_screening(pool)
+        self._repeat_as_written(pool, self._as_written, self.baseline.required)
         if not self.repeatable:
             return
         steps = [tested for tested in self.tested if tested.change.kind == "step"]
-        others = [tested for tested in self.tested if tested.change.kind != "step"]
+        self._test(pool, [tested for tested in self.tested if tested.change.origin == "standard"])
         self._test(pool, steps)
         self._find_sufficient_steps(pool, steps)
-        self._test(pool, others)
+        self._test(pool, self.tested)
+
+    def _choose_screening(self, pool: Pool) -> None:
+        """Use the first cheaper form that has the harms of the run, if they also recur on every seed."""
+        original = self._as_written[0]
+        for screening in screenings(self._plan, self._result, self.studied):
+            runs = self._unchanged_runs(pool, range(1), screening)
+            has_same_amounts = not any(
+                figure.differs([original.amount(figure), runs[0].amount(figure)]) for figure in self.studied
+            )
+            has_same_harms = _harms_in(runs) == _harms_in([original]) and runs[0].lower_bounds == original.lower_bounds
+            if has_same_amounts and has_same_harms:
+                break
+        else:
+            return
+        runs += self._unchanged_runs(pool, range(1, self.seeds), screening)
+        self._as_written += self._unchanged_runs(pool, range(1, self._confirming_seeds))
+        if all(self.baseline.recurs(figure, run) for figure in self.studied for run in (*runs, *self._as_written)):
+            self.screening, self._screened_baseline = screening, Baseline(runs, self.seeds)
+            self.baseline = Baseline(self._as_written, self._confirming_seeds)
 
     def _changes(self) -> Iterator[Change]:
         plan = self._plan
@@ -223,35 +279,62 @@ class Experiment:
         self.tested += added
         return added
 
-    def _trial(self, index: int, change: Change | None = None) -> tuple[Document, int]:
+    def _trial(self, index: int, change: Change | None, screening: Screening | None = None) -> tuple[Document, int]:
         """Return the scenario and the seed of a run. Index 0 has the seed of the run to explain."""
         seed = self.seed + index
         document = patched(self.document, exact_times_patch(self._plan, seed))
         if index:  # also if a violation is expected, because a cure must not depend on one phase
             document["timer-phases"] = self.stated_phases or "varied"
-        return document if change is None else change.applied_to(document), seed
+        if change is not None:
+            document = change.applied_to(document)
+        return document if screening is None else screening.applied_to(document), seed
 
-    def _repeat_as_written(self, pool: Pool) -> None:
-        """Add seeds until the worst harm has recurred often enough."""
-        runs, required = self._as_written, self.baseline.required
+    def _unchanged_runs(self, pool: Pool, indexes: range, screening: Screening | None = None) -> list[Figures]:
+        observed = dict(self._observe(pool, [self._trial(index, None, screening) for index in indexes]))
+        return [observed[number].harm for number in sorted(observed)]
+
+    def _repeat_as_written(self, pool: Pool, runs: list[Figures], required: int) -> None:
+        """Add seeds to `runs` until the worst harm has recurred often enough, and make them the baseline."""
+        baseline = Baseline(runs, required)
         while missing := min(
-            required - self.baseline.recurrences(self.studied[0]), _SEEDS_FACTOR_MAX * required - len(runs)
+            required - baseline.recurrences(self.studied[0]), _SEEDS_FACTOR_MAX * required - len(runs)
         ):
-            calls = [self._trial(len(runs) + offset) for offset in range(missing)]
-            observed = dict(self._observe(pool, calls))
-            runs += [observed[number].harm for number in sorted(observed)]
+            runs += self._unchanged_runs(pool, range(len(runs), len(runs) + missing))
+        self._as_written, self.baseline = runs, baseline
 
     def _test(self, pool: Pool, changes: Sequence[Tested]) -> None:
-        for start in range(0, len(changes), _BATCH):
-            while undecided := [tested for tested in changes[start : start + _BATCH] if not self.is_decided(tested)]:
+        while batch := [tested for tested in changes if not self.is_decided(tested)][:_BATCH]:
+            if self.screening is not None:
+                self._screen(pool, batch)
+            while undecided := [tested for tested in batch if not self.is_decided(tested)]:
+                if any(len(tested.runs) == len(self._as_written) for tested in undecided):
+                    # It differs from its screening. The copy keeps the findings consistent until all seeds have run.
+                    self._repeat_as_written(pool, list(self._as_written), self.seeds)
                 calls = [self._trial(len(tested.runs), tested.change) for tested in undecided]
                 for number, observed in self._observe(pool, calls):
                     undecided[number].runs.append(observed)
 
+    def _screen(self, pool: Pool, changes: Sequence[Tested]) -> None:
+        while remaining := [
+            tested for tested in changes if len(tested.screened) < self.seeds and not tested.is_screened_out
+        ]:
+            calls = [self._trial(len(tested.screened), tested.change, self.screening) for tested in remaining]
+            for number, observed in self._observe(pool, calls):
+                tested = remaining[number]
+                tested.screened.append(observed.harm)
+                # A run that crashed, or ended during a shorter wait, does not rule a change out.
+                at_best = [replace(run, lower_bounds=frozenset()) for run in tested.screened if run.values]
+                may_help = any(self._screened_baseline.is_reduced(figure, at_best) for figure in self.studied)
+                tested.is_screened_out = bool(at_best) and not may_help
+
     def _find_sufficient_steps(self, pool: Pool, singles: Sequence[Tested]) -> None:
         """If the worst harm remains without any one step, find each smallest set of steps that causes it."""
+        if not self.repeatable:
+            return
         figure, steps = self.repeatable[0], omissions.acting_steps(self._plan)
-        is_needed = any(not any(self.baseline.recurs(figure, run) for run in tested.harms) for tested in singles)
+        is_needed = any(
+            not any(self.baseline.recurs(figure, run) for run in tested.harms or tested.screened) for tested in singles
+        )
         if len(steps) < 2 or is_needed:
             return
         known: dict[tuple[str, ...], bool] = {tuple(steps): True}

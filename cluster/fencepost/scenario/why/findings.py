@@ -106,7 +106,9 @@ def findings_of(experiment: Experiment) -> Findings:
         return Findings(_no_harm(runs[0]), None, runs_max=experiment.runs_max)
     decided = [tested for tested in experiment.tested if experiment.is_decided(tested)]
     changes = helpful(experiment)
-    others = [tested for tested in decided if not experiment.may_help(tested) and not tested.runs[-1].error]
+    others = [
+        tested for tested in decided if not experiment.may_help(tested) and not any(run.error for run in tested.runs)
+    ]
     columns = _columns(experiment, changes)
     cells = tuple(_cell(figure, runs) for figure in columns)
     shown_runs = [*runs, *(run for tested in changes for run in tested.harms)]
@@ -233,6 +235,8 @@ def _row(experiment: Experiment, tested: Tested, columns: Sequence[Figure]) -> R
         remarks.append(f"cost: {count(len(added) - _NEW_HARMS_MAX, 'more figure')}, which --json lists")
     if experiment.prevents_recovery(tested):
         remarks.append("cost: a client or the cluster never recovered")
+    if tested.is_screened_out:
+        remarks.append("only screened")
     if tested.delays_discovery:
         remarks.append("the client finds the added partitions later, possibly after the end of the run")
     if change.dependents:
@@ -297,6 +301,12 @@ def _limits(experiment: Experiment, unhelpful: int, has_rows: bool) -> Iterator[
     yield from _phase_limits(experiment)
     if unhelpful:
         yield f"{count(unhelpful, 'other change' if has_rows else 'change')} did not help{_within_run(experiment)}."
+    if experiment.screening is not None:
+        screened_out = sum(tested.is_screened_out for tested in experiment.tested)
+        yield (
+            f"Changes were first screened on up to {experiment.seeds} seeds, in {experiment.screening.text} that had "
+            f"the same harm. That ruled out {screened_out}. All figures are from full runs."
+        )
     for tested in experiment.tested:
         if tested.runs and (error := tested.runs[-1].error):
             yield f"The run {tested.change.label} did not finish: {error.splitlines()[0]}"

@@ -1,0 +1,97 @@
+"""Proposes cheaper forms of a scenario, on which an experiment can rule out the changes that do not help."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from math import ceil
+
+from fencepost.analysis.report import RunResult
+from fencepost.analysis.report.figures.definitions import Figure
+from fencepost.base.units import US_PER_SECOND
+from fencepost.scenario.language.document import Document
+from fencepost.scenario.language.planning.plan import Plan
+from fencepost.scenario.why.changes import Change, Path, patch_of, paths_of, runnable
+
+_LOW_RATE = 10
+"""Records per second that still measure a wait to a tenth of a second."""
+_LOW_RATE_PER_PARTITION = 3
+_SETTLING_S = 5
+_SAVING_MIN = 2
+"""A rate or a duration must fall by this factor to repay the additional runs."""
+
+_LOAD_KEYS = frozenset(
+    {"capacity", "recovery-rate", "rack-latency", "links", "latency", "iteration-time"}  # of the cluster
+    | {"work", "size", "poison", "reconfigure"}  # of clients
+    | {"limit", "throttle", "quota", "slow", "disk-slow"}  # of steps
+)
+_LOAD_CONFIG_ENDINGS = (".bytes", ".size", ".memory", ".rate", ".records", ".messages", ".locks")
+
+
+@dataclass(frozen=True, slots=True)
+class Screening:
+    """Lower `rates` for some producers, a shorter duration, or both."""
+
+    rates: Mapping[str, int]
+    duration_s: int | None
+
+    @property
+    def text(self) -> str:
+        """Such as `runs of 25 s at a lower rate`."""
+        length = f" of {self.duration_s} s" if self.duration_s else ""
+        return f"runs{length}{' at a lower rate' if self.rates else ''}"
+
+    def applied_to(self, document: Document) -> Document:
+        """Return the cheaper scenario, or the same one if that would be invalid."""
+        edits: dict[Path, str] = {
+            ("clients", name, "rate"): f"{rate}/s" for name, rate in self.rates.items() if name in document["clients"]
+        }
+        if self.duration_s:
+            edits["duration",] = f"{self.duration_s}s"
+        change = runnable(Change("setting", self.text, patch_of(edits)), document)
+        return document if change is None else change.applied_to(document)
+
+
+def screenings(plan: Plan, result: RunResult, harms: Sequence[Figure]) -> Iterator[Screening]:
+    """Yield the candidates, the cheapest first. Only a run can show whether one has the same harms."""
+    studies_check = any(harm.kind == "check" for harm in harms)  # it may state any count or time
+    if studies_check or _can_depend_on_load(plan):
+        return
+    duration_s = _shorter_duration_s(plan, result)
+    if all(harm.is_time for harm in harms) and (rates := _lower_rates(plan)):
+        yield Screening(rates, duration_s)
+    if duration_s:
+        yield Screening({}, duration_s)
+
+
+def _can_depend_on_load(plan: Plan) -> bool:
+    """Whether the scenario states anything that limits how many records or bytes get through."""
+    document = plan.document
+    sections = [document.get("cluster", {}), *document.get("clients", {}).values(), *document.get("steps", ())]
+    keys = {str(key) for section in sections for path in paths_of(section) for key in path}
+    states_limit = any(key in _LOAD_KEYS or key.endswith(_LOAD_CONFIG_ENDINGS) for key in keys)
+    brokers = plan.scenario.cluster.brokers
+    has_small_disk = isinstance(brokers, list) and any(broker.capacity for broker in brokers)
+    return states_limit or has_small_disk or plan.scenario.measures_throughput
+
+
+def _lower_rates(plan: Plan) -> dict[str, int]:
+    partitions = {topic.name: topic.partitions for topic in plan.cluster.topics}
+    rates = {}
+    for name, client in plan.clients.items():
+        rate = max(_LOW_RATE, _LOW_RATE_PER_PARTITION * partitions.get(client.topic, 1))
+        if client.produce and not client.count and _SAVING_MIN * rate <= client.rate:
+            rates[name] = rate
+    return rates
+
+
+def _shorter_duration_s(plan: Plan, result: RunResult) -> int | None:
+    """Return a time soon after the last step and the last harm. A fault that is never undone counts by its start."""
+    written_s = plan.scenario.duration / US_PER_SECOND
+    steps_s = (time_s for step in result.timeline.steps for period in step.periods for time_s in period)
+    times_s = [time_s for time_s in steps_s if time_s < written_s]
+    times_s += [client.starts / US_PER_SECOND for client in plan.clients.values()]
+    times_s += [outage.end_s for outage in result.outages if outage.kind != "broker"]
+    times_s += [delay.longest_end_s for delay in result.delays if delay.unusual_s]
+    duration_s = ceil(max(times_s, default=0) + plan.scenario.step_jitter / US_PER_SECOND) + _SETTLING_S
+    return duration_s if _SAVING_MIN * duration_s <= written_s else None
