@@ -50,6 +50,13 @@ def _is_interrupt(error: BaseException) -> bool:
     return isinstance(error.__cause__, KeyboardInterrupt)
 
 
+def _is_out_of_memory(error: BaseException | None) -> bool:
+    """A simulated node's error is the cause of the run's, and its tasks wrap it in groups."""
+    if isinstance(error, BaseExceptionGroup):
+        return any(map(_is_out_of_memory, error.exceptions))
+    return isinstance(error, MemoryError) or (error is not None and _is_out_of_memory(error.__cause__))
+
+
 def _exit_interrupted() -> NoReturn:
     """Exit after an interrupt. Cleanup is done, and finalizing an unfinished simulation would print warnings."""
     for stream in (sys.stdout, sys.stderr):
@@ -129,6 +136,9 @@ def exit_code_of(command: Callable[[], object]) -> int:
             raise
         if type(error).__name__ == "BrokenProcessPool":  # by name, because importing it would slow every command
             print_error(_WORKER_KILLED)
+            return _COULD_NOT_START
+        if _is_out_of_memory(error):
+            print_error("fencepost: Out of memory.\nRaise the limit on memory, or use fewer records.")
             return _COULD_NOT_START
         import traceback
 

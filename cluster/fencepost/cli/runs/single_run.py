@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import gc
 from collections.abc import Callable, Iterable
+from contextlib import nullcontext
 from pathlib import Path
 from typing import Any
 
 from fencepost.analysis.report import RunResult
 from fencepost.analysis.report.narration import Narrator
 from fencepost.analysis.verdicts import BY_EXIT_CODE, worst
+from fencepost.cli.runs.memory_cap import exit_at_memory_cap
+from fencepost.cli.runs.run_estimate import RunEstimate
 from fencepost.cli.runs.saved_runs import SavedRuns
 from fencepost.cli.runs.screen import ProgressLine
 from fencepost.scenario import Plan, Run, World, run_in
@@ -33,30 +36,34 @@ def run_and_save(
 
     With `narrates`, faults and elections are printed on standard error as they happen.
     """
-    progress = ProgressLine(plan.scenario.duration, narrator_of(plan).lines if narrates else None)
+    narrate = narrator_of(plan).lines if narrates else None
+    if backend == "sim" and (estimate := RunEstimate(plan)).is_pending:
+        narrate = estimate.lines
+    progress = ProgressLine(plan.scenario.duration, narrate)
     recorder = None
     if kept is not None:
         from fencepost.scenario.run.run_folder import ReportRecorder
 
         recorder = ReportRecorder(plan, seed)
         options |= {"on_model": recorder.on_model, "on_message": recorder.on_message}
-    try:
-        done = run_in(backend, plan, seed, command, progress.listener if shows_progress else None, **options)
-    finally:
-        if shows_progress:
-            progress.clear()
-    try:
-        show(done.result)
-    finally:  # save the run even if the output pipe is closed
-        if kept is not None and recorder is not None:
-            replay = recorder.finish(done)
-            gc.collect()  # the report can reuse the memory of the cluster and the checks, which have cycles
-            kept.add(plan, done, recorder.messages, replay=replay)
-        if records_file is not None:
-            from fencepost.analysis.report.csv_rows import save_csv
-            from fencepost.scenario.run.records import RECORD_COLUMNS, records_of
+    with exit_at_memory_cap() if backend == "sim" else nullcontext():  # real nodes must be stopped in order
+        try:
+            done = run_in(backend, plan, seed, command, progress.listener if shows_progress else None, **options)
+        finally:
+            if shows_progress:
+                progress.clear()
+        try:
+            show(done.result)
+        finally:  # save the run even if the output pipe is closed
+            if kept is not None and recorder is not None:
+                replay = recorder.finish(done)
+                gc.collect()  # the report can reuse the memory of the cluster and the checks, which have cycles
+                kept.add(plan, done, recorder.messages, replay=replay)
+            if records_file is not None:
+                from fencepost.analysis.report.csv_rows import save_csv
+                from fencepost.scenario.run.records import RECORD_COLUMNS, records_of
 
-            save_csv(records_of(done), records_file, RECORD_COLUMNS)
+                save_csv(records_of(done), records_file, RECORD_COLUMNS)
     return done
 
 

@@ -1,0 +1,57 @@
+"""A large simulation says early what it will cost, and ends with an error under a cap on memory."""
+
+import subprocess
+import sys
+from itertools import count
+
+import pytest
+
+from fencepost.base.trace.events import RecordSent, Traced
+from fencepost.cli import exit_code_of
+from fencepost.cli.runs import run_estimate
+from fencepost.scenario import make_plan, read_document
+
+SCENARIO = """
+lab: v2
+name: large
+duration: 60s
+cluster: {controllers: 1, topics: {orders: {replication-factor: 3}}}
+clients:
+  shop: {produce: orders, %s}
+"""
+
+
+def estimate_lines(monkeypatch, keys, record_s):
+    monkeypatch.setattr(run_estimate, "process_time", count(0, record_s).__next__)
+    estimate = run_estimate.RunEstimate(make_plan(read_document(SCENARIO % keys)))
+    sent = Traced(time_us=0, node="shop", event=RecordSent("orders", 0, "shop-0"))
+    return [line for _ in range(25_000) for line in estimate.lines(sent)]
+
+
+def test_large_run_gets_one_estimate_from_its_own_speed(monkeypatch):
+    estimate, advice = estimate_lines(monkeypatch, "rate: 50000/s", 0.0001)
+    assert "3,000,000 records take about 10 minutes" in estimate and "GB" in estimate
+    assert "fewer and larger records" in advice
+
+
+@pytest.mark.parametrize(
+    "keys", ["rate: 50/s", "rate: 5000/s", "rate: 50000/s, count: 9", "rate: 50000/s, starts: 59s"]
+)
+def test_short_run_gets_no_estimate(monkeypatch, keys):
+    assert not estimate_lines(monkeypatch, keys, 0.0001)
+
+
+def test_failed_allocation_is_not_reported_as_a_bug(capsys):
+    assert exit_code_of(lambda: bytes(2**62)) == 4
+    assert "Out of memory" in capsys.readouterr().err
+
+
+@pytest.mark.thorough
+@pytest.mark.live
+@pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
+def test_run_under_a_cap_ends_with_an_error_and_no_verdict(tmp_path):
+    (tmp_path / "large.yaml").write_text(SCENARIO % "rate: 500/s, size: 100KB")
+    command = ["sh", "-c", 'ulimit -d 307200 && exec "$0" -m fencepost run large.yaml --no-report', sys.executable]
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert (done.returncode, done.stdout) == (4, "")
+    assert "memory" in done.stderr and "Traceback" not in done.stderr
