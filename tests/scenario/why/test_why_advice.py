@@ -94,7 +94,7 @@ def advice(monkeypatch, harm, results, stuck="", *, plan=PLAN, cut_short=()):
         return Figures({LOST: 0, **values}, harmful, lower_bounds=harmful.intersection(cut_short))
 
     monkeypatch.setattr("fencepost.scenario.why.experiment.harm_of", lambda *_: figures({harm: 20}))
-    experiment = Experiment(plan, SimpleNamespace(seed=1, checks=[], failed_checks=[], fault_durations=()), seeds=1)
+    experiment = Experiment(plan, SimpleNamespace(seed=1, checks=[], failed_checks=[], remarks=()), seeds=1)
     for tested in experiment.tested:
         outcomes = {"clients-recover": "violated" if tested.change.label == stuck else "holds"}
         tested.runs.append(Observed(figures(results.get(tested.change.label, {harm: 20})), outcomes))
@@ -151,9 +151,7 @@ def test_sends_that_still_wait_at_the_end_are_no_cure_for_failed_ones(monkeypatc
 def test_long_wait_that_is_no_harm_suggests_a_check(monkeypatch, wait_s, has_hint):
     figures = Figures({LOST: 0, WAIT: wait_s, Figure("wait"): wait_s})
     monkeypatch.setattr("fencepost.scenario.why.experiment.harm_of", lambda *_: figures)
-    findings = findings_of(
-        Experiment(PLAN, SimpleNamespace(seed=1, checks=[], failed_checks=[], fault_durations=()), seeds=1)
-    )
+    findings = findings_of(Experiment(PLAN, SimpleNamespace(seed=1, checks=[], failed_checks=[], remarks=()), seeds=1))
     assert ("delay(group:billing) < 1s" in str(findings)) == has_hint
 
 

@@ -14,9 +14,9 @@ from dataclasses import dataclass, field, replace
 from itertools import islice
 
 from fencepost.analysis.report import RunResult
-from fencepost.analysis.report.fault_duration import FaultDuration
 from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.analysis.report.figures.measurement import Figures, has_lower_bound
+from fencepost.analysis.report.remarks import NOT_IN_WHY, Remark, merged_sentences, sentences
 from fencepost.lab import LabError
 from fencepost.runtime.sim import SimulationError
 from fencepost.scenario.errors import ScenarioError
@@ -63,8 +63,7 @@ class Observed:
     harm: Figures
     outcomes: Mapping[str, str] = field(default_factory=dict)
     error: str = ""
-    fault_durations: tuple[FaultDuration, ...] = ()
-    caveats: Mapping[str, str] = field(default_factory=dict)
+    remarks: tuple[Remark, ...] = ()
 
     @property
     def has_idle_steps(self) -> bool:
@@ -114,7 +113,7 @@ def observe(document: Document, seed: int) -> Observed:
     except (SimulationError, LabError, ScenarioError) as error:
         return Observed(Figures(), error=f"seed {seed}: {type(error).__name__}: {error}")
     outcomes = {check.id: check.outcome for check in result.checks}
-    return Observed(harm_of(plan, result), outcomes, fault_durations=result.fault_durations, caveats=result.caveats)
+    return Observed(harm_of(plan, result), outcomes, remarks=result.remarks)
 
 
 def _observe_numbered(number: int, document: Document, seed: int) -> tuple[int, Observed]:
@@ -137,7 +136,7 @@ class Experiment:
         self.stated_phases = plan.scenario.timer_phases
         self.has_drawn_phases = plan.varies_phases(result.seed)
         """Whether the seed drew the timers' phases of the run to explain."""
-        self.fault_durations = result.fault_durations
+        self._remarked = {remark.key for remark in result.remarks}
         self.runs_max = runs_max
         self.run_count = 0
         self.is_finished = False
@@ -179,16 +178,17 @@ class Experiment:
         checks = [check for check in _RECOVERY_CHECKS if check not in self._violated]
         return any(run.outcomes.get(check) == "violated" for run in tested.runs for check in checks)
 
-    def caveats(self, tested: Tested) -> dict[str, str]:
-        """Return what a change leaves open about each check that it seems to repair."""
-        found: dict[str, str] = {}
-        for run in tested.runs:
-            for check in sorted(self._violated):
-                if run.outcomes.get(check) == "unknown":
-                    found[check] = "It is then inconclusive."
-                elif check in run.caveats:
-                    found.setdefault(check, run.caveats[check])
-        return found
+    def new_remarks(self, tested: Tested) -> list[str]:
+        """Return the remarks that the run as written lacks. Caveats are those of the checks that seem repaired."""
+        undecided = [
+            Remark("caveat", "It is then inconclusive.", check)
+            for check in sorted(self._violated)
+            if any(run.outcomes.get(check) == "unknown" for run in tested.runs)
+        ]
+        stated = self._remarked | {remark.key for remark in undecided}
+        new = (remark for run in tested.runs for remark in run.remarks if remark.key not in stated)
+        relevant = (remark for remark in new if remark.kind != "caveat" or remark.subject in self._violated)
+        return [*merged_sentences(relevant, NOT_IN_WHY).values(), *sentences(undecided)]
 
     def is_decided(self, tested: Tested) -> bool:
         """Whether a change needs no more runs."""

@@ -243,9 +243,7 @@ def _row(experiment: Experiment, tested: Tested, columns: Sequence[Figure]) -> R
         remarks.append(f"also omits what depends on it: {names_text(change.dependents)}")
     if any(run.has_idle_steps for run in tested.runs):
         remarks.append("another step then did not fire, or hit nothing")
-    durations = dict.fromkeys(duration for run in tested.runs for duration in run.fault_durations)
-    remarks += [one.sentence for one in durations if not one.is_tried and one not in experiment.fault_durations]
-    remarks += [f"check {check}: {caveat}" for check, caveat in experiment.caveats(tested).items()]
+    remarks += experiment.new_remarks(tested)
     return Row(change.label, change.kind, change.patch, len(runs), figures, new_harms, tuple(remarks), cells)
 
 
