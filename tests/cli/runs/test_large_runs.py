@@ -1,5 +1,6 @@
 """A large simulation says early what it will cost, and ends with an error under a cap on memory."""
 
+import asyncio
 import subprocess
 import sys
 from itertools import count
@@ -9,6 +10,7 @@ import pytest
 from fencepost.base.trace.events import RecordSent, Traced
 from fencepost.cli import exit_code_of
 from fencepost.cli.runs import run_estimate
+from fencepost.runtime.sim import run_simulation
 from fencepost.scenario import make_plan, read_document
 
 SCENARIO = """
@@ -41,8 +43,16 @@ def test_short_run_gets_no_estimate(monkeypatch, keys):
     assert not estimate_lines(monkeypatch, keys, 0.0001)
 
 
-def test_failed_allocation_is_not_reported_as_a_bug(capsys):
-    assert exit_code_of(lambda: bytes(2**62)) == 4
+def test_failed_allocation_in_a_client_ends_the_run_and_is_not_reported_as_a_bug(capsys):
+    async def client(_process):
+        asyncio.get_running_loop().call_soon(bytes, 2**62)
+        await asyncio.sleep(1)
+
+    async def main(simulation):
+        simulation.run_process("shop", client, is_critical=False)
+        await asyncio.sleep(2)
+
+    assert exit_code_of(lambda: run_simulation(main, 1)) == 4
     assert "Out of memory" in capsys.readouterr().err
 
 

@@ -1,7 +1,7 @@
 """Ends a simulation with an error just before it reaches a cap on memory. Linux only.
 
 At the cap, a container's process is killed without a message. Under `ulimit`, any allocation can fail, even one in
-native code or in a simulated client that handles the error and continues.
+native code or in the handler of that error.
 """
 
 from __future__ import annotations

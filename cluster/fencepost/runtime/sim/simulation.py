@@ -157,7 +157,8 @@ class Simulation:
         self.errors.append(f"{place}: {context.get('message')}: {error!r}")
         if process is not None and isinstance(error, Exception) and _is_caused_by_disk_fault(process, error):
             return
-        if isinstance(error, Exception) and process is not None and process.is_critical:
+        is_node_bug = isinstance(error, Exception) and process is not None and process.is_critical
+        if is_node_bug or isinstance(error, MemoryError):  # a client that ran out of memory would falsify the result
             failure = SimProcessFailed(f"{place}: {context.get('message')}: {error!r}")
             failure.__cause__ = error
             self.loop.fail(failure)
