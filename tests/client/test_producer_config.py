@@ -2,7 +2,7 @@
 
 import pytest
 
-from fencepost.client.producer import ProducerConfig
+from fencepost.client.producer.config import ProducerConfig
 
 IN_FLIGHT = "max.in.flight.requests.per.connection"
 

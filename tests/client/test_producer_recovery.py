@@ -6,7 +6,8 @@ import pytest
 
 import fencepost
 from fencepost.client.errors import ClientError
-from fencepost.client.producer import Producer, ProducerConfig
+from fencepost.client.producer.config import ProducerConfig
+from fencepost.client.producer.producer import Producer
 from fencepost.lab.client.kafka_client import split_address
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 

@@ -31,7 +31,8 @@ from fencepost.client.consumer.consumer import Consumer
 from fencepost.client.consumer.share_consumer import ShareConsumer
 from fencepost.client.consumer.share_session import AcknowledgeType
 from fencepost.client.errors import BrokerError, ClientError
-from fencepost.client.producer import Producer, ProducerConfig
+from fencepost.client.producer.config import ProducerConfig
+from fencepost.client.producer.producer import Producer
 from fencepost.lab.client.kafka_client import split_address
 
 FIRST = TopicPartition("orders", 0)

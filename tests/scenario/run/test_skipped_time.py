@@ -1,4 +1,4 @@
-"""The step `skip-time`. With FENCEPOST_SKIPPED_S=7200, it is compared with two simulated hours, which takes minutes."""
+"""The step `skip-time`. With SKIPPED_S=7200, it is compared with two simulated hours, which takes minutes."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from fencepost.scenario import ScenarioError, make_plan, read_document, run_in_s
 from fencepost.scenario.language.planning.target_support import unsupported_features
 from fencepost.scenario.run.runner import Run
 
-SKIPPED_S = int(os.environ.get("FENCEPOST_SKIPPED_S", "120"))
+SKIPPED_S = int(os.environ.get("SKIPPED_S", "120"))
 MANUAL = (Path(__file__).parents[3] / "docs/scenarios.md").read_text()
 (RECIPE,) = re.findall(r"## Skipping days.*?```yaml\n(.*?)```", MANUAL, flags=re.DOTALL)
 ABSENT_CONSUMER = """

@@ -210,7 +210,8 @@ def _perform(kind: FaultKind, cluster: str, fault: dict[str, Any]) -> Any:
     try:
         return send_command(cluster, "break", fault=fault)
     except LabError as error:
-        if kind.takes == "operation" and error.exit_code == USAGE:  # the supervisor's example is a scenario step
+        # The supervisor's example is a scenario step. No example helps if only the simulator has the step.
+        if kind.takes == "operation" and error.exit_code == USAGE and "local" in kind.on:
             raise LabError(error.cause, f"Example: {example_command(kind)}{name_flag(cluster)}", USAGE) from None
         raise
 

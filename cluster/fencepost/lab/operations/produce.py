@@ -7,7 +7,7 @@ import asyncio
 from fencepost.base.errors import ErrorCode
 from fencepost.base.trace.events import RecordAcknowledged, RecordFailed, RecordSent, RecordUnknown
 from fencepost.client.errors import BrokerError, ClientError
-from fencepost.client.producer import Producer
+from fencepost.client.producer.producer import Producer
 from fencepost.lab.client.security import ClientSecurity
 from fencepost.lab.operations.models import Produce
 from fencepost.lab.targets.interface import Target

@@ -11,7 +11,8 @@ from fencepost.base.errors import ErrorCode
 from fencepost.client.errors import Disconnect, Kafka
 from fencepost.client.metadata import BrokerEndpoint
 from fencepost.client.network import NetworkClient, Request
-from fencepost.client.producer import Producer, ProducerConfig
+from fencepost.client.producer.config import ProducerConfig
+from fencepost.client.producer.producer import Producer
 from fencepost.client.security import Security
 from fencepost.client.timing import now_ms
 from fencepost.lab.client.kafka_client import NoResponse, split_address

@@ -34,7 +34,7 @@ from fencepost.base.trace.transactions import TransactionEnded, TransactionState
 from fencepost.base.units import US_PER_SECOND
 from fencepost.client.consumer.records import ConsumerRecord
 from fencepost.client.errors import ClientError
-from fencepost.client.producer import Producer
+from fencepost.client.producer.producer import Producer
 from fencepost.lab import LabError, StoredReplica, Target
 from fencepost.lab.operations.routing import wait_for_forwarded_requests
 from fencepost.lab.targets.interface import Attached

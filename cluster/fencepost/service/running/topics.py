@@ -11,8 +11,9 @@ from fencepost.base.ids import TopicPartition
 from fencepost.base.own_clients import INPUT_WRITER, OUTPUT_READER
 from fencepost.client.consumer.records import ConsumerRecord
 from fencepost.client.errors import ClientError
-from fencepost.client.producer import Producer, RecordMetadata
+from fencepost.client.producer.batch import RecordMetadata
 from fencepost.client.producer.partitioner import key_hash
+from fencepost.client.producer.producer import Producer
 from fencepost.lab import Target
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.targets.producers import new_producer

@@ -11,7 +11,7 @@ from typing import Any
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
 from fencepost.client.errors import BrokerError, ClientError, Kafka, Timeout
-from fencepost.client.producer import RecordMetadata
+from fencepost.client.producer.batch import RecordMetadata
 from fencepost.lab import Target
 from fencepost.lab.targets.producers import new_producer
 from fencepost.scenario.language.keys.clients import Client
