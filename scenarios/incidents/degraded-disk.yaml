@@ -7,6 +7,7 @@ incident:
     ISR.
   metric: IsrShrinksPerSec
   fix: Shut the broker down until its disk is repaired. The other two replicas satisfy min.insync.replicas.
+  picture: {at: 12s, view: partition, focus: orders-0}
   source: https://tools.yiteai.com/ko/books/kafka/ch32
 duration: 30s
 cluster:

@@ -7,6 +7,7 @@ incident:
     restarted it for not responding, and each restart began the recovery again.
   metric: UnderReplicatedPartitions
   fix: Do not restart a broker that is recovering its logs. Strimzi now reads the broker's state, and waits.
+  picture: {at: 58s, view: partition, focus: orders-0, text: b3 is recovering its log for the third time.}
   source: https://github.com/strimzi/strimzi-kafka-operator/issues/5263
 duration: 75s
 cluster:

@@ -7,6 +7,7 @@ incident:
     assignments against broker.rack.
   metric: OfflinePartitionsCount
   fix: Place the replicas of each partition in separate zones.
+  picture: {at: 18s, view: cluster}
   source: https://github.com/pinterest/DoctorK/issues/115
 duration: 26s
 cluster:

@@ -5,6 +5,7 @@ incident:
   cause: One busy topic has no size limit and fills the disk that all topics share.
   metric: Size of each log
   fix: Set retention.bytes on the topic. It applies per partition, and deletes only whole segments.
+  picture: {at: 9s, view: metrics, focus: Size, text: The logs have almost filled the disk of 5 MB.}
   source: https://github.com/getsentry/self-hosted/issues/3691
 duration: 20s
 cluster:

@@ -234,6 +234,13 @@ class Explanation:
         needs_controller = any(reason.needs_controller for _, reason in period.reasons)
         return [*missing, "controllers"] if needs_controller and self._lacked_controller(period) else missing
 
+    def _missing_at_healing(self, period: Period) -> list[str]:
+        """Like `_missing_nodes`, for only the state in which the final healing found the outage."""
+        heal_us = self.tracker.phases.get("heal", self.now_us)
+        reasons = tuple((time_us, reason) for time_us, reason in period.reasons if time_us < heal_us)
+        last_state = Period(period.began_us, period.ended_us, reasons=reasons[-1:])
+        return self._missing_nodes(last_state) if self.tracker.is_cut_short(period) else []
+
     def _lacked_controller(self, period: Period) -> bool:
         """Whether the quorum had no active controller for at least a second of a period."""
         inactive = self.tracker.cluster.controllers.periods(self.now_us)
@@ -313,10 +320,13 @@ class Explanation:
         if any(error.is_about_coordinator for error in errors):
             keys += coordinator
         waited_for: list[str] = []
+        still_missing: list[str] = []
         for key in keys:
             for _, partition_outage in self.problems_of(key):
                 if partition_outage.overlap_us(period) >= HANDOVER_US:
                     waited_for += (str(key), *self._missing_nodes(partition_outage))
+                    still_missing += (str(key), *self._missing_at_healing(partition_outage))
+        no_longer_awaited = tuple(node for node in waited_for if node not in still_missing)
         outage = self._outage(kind, name, waits, keys, [*related, *errors, *self._overloads.waits(names, period)])
         if outage.is_lower_bound:
             targets = {target for step in self.active_steps(period) for target in step.targets}
@@ -328,6 +338,7 @@ class Explanation:
             outage,
             harm=f"had an outage of {_length_text(outage)} in {_partitions_text(waits)}",
             waited_for=tuple(dict.fromkeys(waited_for)),
+            no_longer_awaited=no_longer_awaited,
         )
 
     def _paused_senders(self, topics: set[str]) -> Iterator[str]:

@@ -36,7 +36,7 @@ def _measures(figure: Figure, check: CheckResult) -> bool:
 
 
 def _failed(result: RunResult) -> list[CheckResult]:
-    violated = [check for check in result.checks if check.outcome == "violated" and check.expected != "any"]
+    violated = [check for check in result.checks if check.is_failure and check.expected != "any"]
     if result.verdict != "as-expected":
         return [check for check in violated if not check.is_as_expected]
     # A variant also expects a condition to fail if it removes the symptom that the condition describes.

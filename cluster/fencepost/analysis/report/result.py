@@ -12,6 +12,7 @@ from fencepost.analysis.outcomes.counts import GroupRecords, ShareGroupRecords, 
 from fencepost.analysis.report.fault_duration import FaultDuration
 from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.analysis.report.figures.steady_state import OfferedLoad, SteadyState
+from fencepost.analysis.report.incident import IncidentStory
 from fencepost.analysis.report.remarks import NOT_BESIDE_CHECKS, Remark, sentences
 from fencepost.analysis.report.timeline import Timeline
 from fencepost.analysis.report.unacknowledged import UnacknowledgedRecords
@@ -72,6 +73,14 @@ class CheckResult:
     """The first group whose state or generation its condition reads."""
     observed: str = ""
     """The values that violated a condition over time, such as `lag(r1) was 71`."""
+    detects_incident: bool = False
+    """It holds while an incident's metric shows the problem, so a fix is expected to violate it."""
+
+    @property
+    def is_failure(self) -> bool:
+        """Whether it was violated, other than by curing an incident."""
+        is_cure = self.detects_incident and self.is_as_expected
+        return self.outcome == "violated" and not is_cure
 
     def is_about(self, figure: Figure) -> bool:
         """Whether the check limits a figure. A total includes every subject."""
@@ -258,11 +267,12 @@ class RunResult:
     """If the run cut a wait short, and ended before the timeouts did: a `duration` that outlasts them."""
     has_outlasted_timeouts: bool = False
     """Whether it cut a wait short, and was that long already."""
+    incident: IncidentStory | None = None
 
     @property
     def failed_checks(self) -> list[CheckResult]:
         """The violated checks that should have held, or else those that the scenario expects to be violated."""
-        violated = [check for check in self.checks if check.outcome == "violated" and check.expected != "any"]
+        violated = [check for check in self.checks if check.is_failure and check.expected != "any"]
         unexpected = [check for check in violated if not check.is_as_expected]
         # Expecting `sometimes` to fail says that a symptom is absent, as in a variant with a fix.
         return unexpected or [check for check in violated if check.kind != "sometimes"]

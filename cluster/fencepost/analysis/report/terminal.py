@@ -271,7 +271,7 @@ def unchecked_loss(result: RunResult) -> str:
 
 
 def _fails_on_purpose(result: RunResult) -> bool:
-    return any(check.outcome == check.expected == "violated" for check in result.checks)
+    return any(check.is_failure and check.expected == "violated" for check in result.checks)
 
 
 def checks_text(result: RunResult) -> str:
@@ -281,7 +281,7 @@ def checks_text(result: RunResult) -> str:
         if names := [check.id for check in unexpected if check.outcome == outcome]:
             return f"{noun_for(len(names), 'check')} {listed(names)} {predicate}"
     held = sum(check.outcome == "holds" for check in result.checks)
-    failed = [check.id for check in result.checks if check.outcome == check.expected == "violated"]
+    failed = [check.id for check in result.checks if check.is_failure and check.expected == "violated"]
     holding = f"{count(held, 'check')} {'holds' if held == 1 else 'hold'}"
     return f"{noun_for(len(failed), 'check')} {listed(failed)} failed as expected, and {holding}" if failed else holding
 
@@ -355,6 +355,8 @@ def check_text(check: CheckResult, *, verbose: bool = False) -> CheckText:
         mark, outcome = "·", f"→ {check.outcome}; any verdict is accepted"
     elif not check.is_as_expected:
         outcome = f"→ {check.outcome}, expected {check.expected}"
+    elif check.outcome == "violated" and not check.is_failure:
+        mark, outcome = "·", "→ no longer true, as expected"
     elif check.outcome != "holds":
         outcome = "→ unknown" if check.unseen else f"→ {check.outcome}, as expected"
     line = f"{mark} {check.id}" if check.id == check.statement else f"{mark} {check.id}: {check.kind} {check.statement}"

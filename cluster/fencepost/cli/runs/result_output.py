@@ -32,6 +32,10 @@ class ResultOutput:
 
     def finish(self, saved: SavedRuns | None) -> None:
         """Print what the runs show together. After an interrupt or an error, some are missing."""
+        story = next((result.incident for result in self.results if result.incident), None)
+        if story and not self.as_json:
+            text = shown(story.text(offers_fix=not self.compares_variants))
+            print(f"{text}\n" if self.runs > 1 else f"\n{text}", flush=True)
         if self.compares_variants and not self.as_json and len(self.results) == self.runs:
             print(shown(variants_text(self.results)), flush=True)
 

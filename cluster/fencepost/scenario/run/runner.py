@@ -43,6 +43,7 @@ from fencepost.scenario.run.evaluation import SAMPLE_US, Evaluation
 from fencepost.scenario.run.external_programs import programs_of
 from fencepost.scenario.run.fault_durations import FaultDurations, unreached_settings, unreached_starts
 from fencepost.scenario.run.guarantees import setting_of
+from fencepost.scenario.run.incidents import with_incident
 from fencepost.scenario.run.lab import Lab
 from fencepost.scenario.run.lower_bounds import longest_timeout_s, reader_timeout_s
 from fencepost.scenario.run.read_back import RECOVERY_US_MAX, ReadBack
@@ -416,7 +417,7 @@ class _Runner:
             *unreached_settings(self._plan.steps, moments),
         ]
         stated = {check.id: check for check in self._evaluation.checks}
-        return replace(
+        result = replace(
             result,
             checks=tuple(
                 with_figures(check, stated.get(check.id), moments, phases["faults"]) for check in result.checks
@@ -444,3 +445,4 @@ class _Runner:
             replay=self._replay,
             virtual_s=round(self._target.now_us() / US_PER_SECOND, 3),
         )
+        return with_incident(result, self._plan)

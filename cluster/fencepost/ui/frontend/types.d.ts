@@ -190,6 +190,8 @@ type Scene = {
   lessonDetails?: string[];
   /** The Partition view draws no other client of its kind. */
   onlyClient?: string;
+  /** The Metrics view draws only the chart of its focus. */
+  isExcerpt?: boolean;
   /** Turns off the animation of draw/motion.js. */
   isStill?: boolean;
   /** What the lesson guide points at. */

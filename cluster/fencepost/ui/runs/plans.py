@@ -52,7 +52,7 @@ def planned(source: Source) -> Plan:
                 raise ScenarioError([f"{text!r} is not a step; write one like {{at: 5s, kill: b1}}"])
             number = 1 + sum(str(one["id"]).startswith("what-if-") for one in steps)
             steps.append({"id": f"what-if-{number}", **step})
-        plan = replace(make_plan({**document, "steps": steps}), variant=plan.variant)
+        plan = replace(make_plan({**document, "steps": steps}), variant=plan.variant, is_overridden=True)
     require_contained(plan)
     return plan
 

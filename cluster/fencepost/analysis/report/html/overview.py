@@ -8,6 +8,7 @@ from typing import NamedTuple
 from fencepost.analysis.outages.outage import OutageEvent
 from fencepost.analysis.report import harm
 from fencepost.analysis.report.html.lane_chart import LaneChart, lane_chart, overlaid_chart
+from fencepost.analysis.report.incident import IncidentStory
 from fencepost.analysis.report.observations import in_order, ranked_events
 from fencepost.analysis.report.result import RunResult
 from fencepost.analysis.report.terminal import checks_text, closing_line, headline, unchecked_loss, why_command
@@ -33,6 +34,7 @@ class Overview(NamedTuple):
     events: Sequence[OutageEvent]
     why_command: str
     suggested_check: str
+    incident: IncidentStory | None
 
 
 class ComparisonView(NamedTuple):
@@ -47,7 +49,7 @@ class ComparisonView(NamedTuple):
 def overview(result: RunResult) -> Overview:
     """Return the first screen of a run, from the values that the terminal shows."""
     verdict = BY_NAME[result.verdict]
-    is_bad = harm.has_loss(result) or any(check.outcome == "violated" for check in result.checks)
+    is_bad = harm.has_loss(result) or any(check.is_failure for check in result.checks)
     reason = ". ".join(filter(None, (checks_text(result), unchecked_loss(result))))
     return Overview(
         sentences=headline(result),
@@ -60,6 +62,7 @@ def overview(result: RunResult) -> Overview:
         events=in_order(ranked_events(result)[:_EVENTS_MAX]),
         why_command=why_command(result),
         suggested_check=_suggested_check(result),
+        incident=result.incident,
     )
 
 

@@ -65,6 +65,8 @@ def _recovery_sentence(result: RunResult) -> str:
         return "Service was not back to normal when the run ended."
     if helped := [outage for outage in outages if outage.ended != "itself"]:
         return f"{helped[-1].subject} {helped[-1].harm}, {helped[-1].until}."
+    if failing := [outage for outage in result.outages if outage.kind == "broker" and outage.is_lower_bound]:
+        return f"{failing[0].subject} was still not serving when the run ended."
     if not outages:
         return "No topic or running client had an outage."
     end = duration_text(outages[-1].end_s)

@@ -386,6 +386,16 @@ class Lesson(Strict):
         return self
 
 
+class IncidentPicture(Strict):
+    """The view that shows an incident's cause. Without one, the result shows the worst harm."""
+
+    at: DurationUs
+    view: View
+    focus: str = ""
+    text: str = ""
+    """Replaces the view's headline."""
+
+
 class Incident(Strict):
     """A production incident that the scenario reproduces. The variant `fix` applies the remedy."""
 
@@ -393,4 +403,5 @@ class Incident(Strict):
     cause: str
     metric: str
     fix: str
+    picture: IncidentPicture | None = None
     source: TextList = Field(default_factory=list)

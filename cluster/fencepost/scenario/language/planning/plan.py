@@ -118,6 +118,8 @@ class Plan:
     """The user's consent to run the scenario's programs. Without it they are rejected."""
     warnings: tuple[str, ...] = ()
     """What the caller changed although the user had stated it. The result repeats these."""
+    is_overridden: bool = False
+    """Whether the user changed the scenario from outside its file, as with `--set`."""
 
     def varies_phases(self, seed: int) -> bool:
         """Whether a simulation with this seed draws the phases of periodic timers.

@@ -64,7 +64,7 @@ def _made_plan(
 ) -> Plan:
     for override in overrides:
         document = with_setting(document, override)
-    return _Planner(document, check_schema(document), variant, verdicts).plan()
+    return replace(_Planner(document, check_schema(document), variant, verdicts).plan(), is_overridden=bool(overrides))
 
 
 def make_all_plans(document: Document, overrides: tuple[str, ...] = ()) -> tuple[Plan, ...]:

@@ -13,6 +13,8 @@ def resolved_document(plan: Plan, seed: int) -> Document:
     document.pop("variants", None)
     document.pop("sweep", None)
     document.pop("imported", None)
+    if plan.is_overridden:
+        document.pop("incident", None)
     expected = {check.id: check.expected for check in plan.checks}
     document["expect"] = [{**check, "verdict": expected[check["id"]]} for check in document.get("expect") or ()]
     document["seed"] = seed

@@ -5,7 +5,7 @@ import { clamp } from "../model/arrays.js";
 import { firstLost, recordHistory } from "../model/history.js";
 import { names, partitionNames, topicOf } from "../model/state.js";
 
-/** The harm `began`, and is plainest `at` a later time. @typedef {{view: string, focus: string, began: number, at: number, lost?: Place}} WorstMoment */
+/** The harm `began`, and is plainest `at` a later time. @typedef {{view: string, focus: string, began: number, at: number, lost?: Place, caption?: string}} WorstMoment */
 
 const LEAD = 0.5 * SECOND;
 
@@ -64,6 +64,14 @@ function ofHarm(player, { kind, group, partition, value, topics, start_s: startS
 /** Null until the run has ended, and if it had no harm. @param {Player} player */
 export const worstMoment = (player) =>
   player.end && player.summary?.harm ? ofHarm(player, player.summary.harm) : null;
+
+/** The picture that an incident's file names for its cause. @param {Player} player @returns {WorstMoment | null} */
+export function causeMoment({ end, summary, zero, length }) {
+  if (!end || !summary?.incident?.picture) return null;
+  const [view, focus, atUs, caption] = summary.incident.picture;
+  const at = Math.min(zero + atUs, length);
+  return { view, focus, began: at, at, caption };
+}
 
 /** Just before the harm, or else before the first fault. @param {Player} player */
 export function watchTime(player) {

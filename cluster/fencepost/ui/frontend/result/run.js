@@ -10,7 +10,7 @@ import { canFollow } from "../sequence/links.js";
 import { VIEWS } from "../views/index.js";
 import { drawReplicas } from "../views/replica-rows.js";
 import { lanes } from "./lanes.js";
-import { worstMoment } from "./moment.js";
+import { causeMoment, worstMoment } from "./moment.js";
 
 /** The height that a view may fill, including the room that it leaves for its events. */
 const VIEW_HEIGHT = 320;
@@ -35,15 +35,25 @@ export const FIRST_OBSTACLES = 2;
 
 /** @param {Session} session @param {Player} player @param {number} width */
 export function momentPicture(session, player, width) {
-  const moment = worstMoment(player);
+  const cause = causeMoment(player);
+  const moment = cause ?? worstMoment(player);
   const view = VIEWS.find(({ name }) => name === moment?.view);
-  const harm = player.summary?.harm;
-  if (!harm || !moment || !view) return null;
+  const harm = cause ? null : player.summary?.harm;
+  if (!moment || !view) return null;
   player.seek(moment.at);
   const focus = moment.focus || (view.subjects(player, false)[0] ?? "");
   if (view.empty && !focus) return null;
+  if (cause?.focus && !view.subjects(player, true).includes(focus))
+    return h("p.warning", {}, `○ incident/picture/focus: the ${view.title} view has no ${focus}.`);
   const scene = { session, player, get: player.get, focus, width, height: VIEW_HEIGHT, narrow: width < NARROW };
-  const look = { marker: null, rate: 1, isStill: true, lessonDetails: DETAILS, onlyClient: harm.client };
+  const look = {
+    marker: null,
+    rate: 1,
+    isStill: true,
+    lessonDetails: DETAILS,
+    isExcerpt: true,
+    onlyClient: harm?.client,
+  };
   let d = new Drawing(width);
   let { height, headline } = view.render(d, { ...scene, ...look });
   if (moment.lost) {
@@ -51,16 +61,36 @@ export function momentPicture(session, player, width) {
     height = drawReplicas(d, partitionOf(player.get, focus));
   }
   const isWorking = view.name === "partition" && partitionOf(player.get, focus).condition >= FIRST_WORKING_CONDITION;
-  const caption = isWorking && (moment.lost || !headline.tone) ? harm.summary : headline.text;
+  const caption = harm && isWorking && (moment.lost || !headline.tone) ? harm.summary : headline.text;
+  const occasion = harm ? `${OCCASIONS[harm.kind] ?? "The worst moment"}, at` : "At";
   const picture = { id: "moment", role: "img", "aria-label": `${view.title} view. ${headline.detail}` };
   return [
     h(
       "h2",
       { id: "moment-title" },
-      `${OCCASIONS[harm.kind] ?? "The worst moment"}, at ${seconds(player.time - player.zero, 1)} s: ${caption}`,
+      `${occasion} ${seconds(player.time - player.zero, 1)} s: ${moment.caption || caption}`,
     ),
     h("div", picture, h("div", { inert: true }, d.svg(height))),
   ];
+}
+
+/** @param {Session} session @param {Player} player */
+function fixOffer(session, { summary, head }) {
+  const { fix_command: command, fix_scenario: scenario } = summary?.incident ?? {};
+  if (!command) return null;
+  const hasOwnFix = !session.source.run && "fix" in (head.changes ?? {});
+  if (!session.isChangeable || !(hasOwnFix || scenario)) return h("code", {}, command);
+  const source = hasOwnFix ? session.source : { scenario, seed: String(head.seed) };
+  return button("Compare with the fix", () => session.compare({ ...source, variant: "fix" }), "primary");
+}
+
+/** What an incident's file says about this run. @param {Session} session @param {Player} player */
+export function incidentStory(session, player) {
+  const paragraphs = player.summary?.incident?.paragraphs;
+  if (!paragraphs) return null;
+  const rows = paragraphs.map(([label, text]) => [h("dt.bold", {}, label), h("dd", {}, text)]);
+  const isAlone = !session.other && !session.comparison;
+  return h("div.row", { id: "incident" }, h("dl", {}, rows), isAlone && fixOffer(session, player));
 }
 
 /** @param {Session} session @param {Player} player @param {Child} links */

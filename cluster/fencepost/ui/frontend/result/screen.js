@@ -3,7 +3,7 @@
 import { header, noticeOf, runLinks } from "../app/run-screen.js";
 import { h } from "../draw/dom.js";
 import { longerRunButton, withExperiment } from "../experiment/column.js";
-import { checkLine, FIRST_OBSTACLES, momentPicture, runButtons, runDetails } from "./run.js";
+import { checkLine, FIRST_OBSTACLES, incidentStory, momentPicture, runButtons, runDetails } from "./run.js";
 import { comparisonTable, rowName, sweepPlots } from "./table.js";
 import { whatIfComparison } from "./what-if.js";
 
@@ -49,7 +49,8 @@ function singleRun(session, width) {
   if (!summary) return heading(pendingHeadline(session));
   return [
     headingOf(summary),
-    h("div", { id: "recovery" }, summary.recovery, longerRunButton(session, summary)),
+    h("div", { id: "recovery" }, summary.recovery, !summary.incident && longerRunButton(session, summary)),
+    incidentStory(session, player),
     verdict(summary),
     h("div", {}, runFindings(session, player, width)),
     runDetails(session, summary),
@@ -92,6 +93,7 @@ function selectedRun(session, comparison, width) {
     problem && isUnexplained && h("p.loss", {}, `In the sweep: ${problem}`),
     comparison.rerun_note && h("p.warning", {}, `○ ${comparison.rerun_note}`),
     summary && verdict({ ...summary, closing: "" }, comparison.warnings),
+    incidentStory(session, player),
     runFindings(session, player, width),
   );
 }

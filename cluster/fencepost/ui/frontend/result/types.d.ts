@@ -64,6 +64,12 @@ type RunSummary = Findings & {
   events: ObservedEvent[];
   suggested_check: string;
   harm: Harm | null;
+  incident?: {
+    paragraphs: [label: string, text: string][];
+    fix_command: string;
+    fix_scenario: string;
+    picture: [view: string, focus: string, atUs: number, caption: string] | null;
+  } | null;
   compared: Json;
 };
 

@@ -52,7 +52,7 @@ export const metricsView = {
   subject: "metric",
   subjects: (player) => (metricsOf(player).length ? [OVERVIEW, ...metricsOf(player).map((metric) => metric.name)] : []),
   empty: { text: "There are no metrics yet.", detail: "" },
-  render(d, { player, session, focus, height }) {
+  render(d, { player, session, focus, height, isExcerpt }) {
     const metrics = metricsOf(player);
     const chosen = metrics.find((metric) => metric.name === focus);
     const isLesson = Boolean(session.source.predict);
@@ -63,11 +63,11 @@ export const metricsView = {
     const others = metrics.filter((metric) => metric !== chosen && metric.scope === chosen?.scope);
     const charted = [...others.filter(changes), ...others.filter((metric) => !changes(metric))].slice(
       0,
-      session.other || isLesson ? (chosen ? 0 : session.other ? 3 : 6) : CHARTS_MAX,
+      session.other || isLesson || isExcerpt ? (chosen ? 0 : session.other ? 3 : 6) : CHARTS_MAX,
     );
     const columns = clamp(Math.floor(d.width / 330), 1, 3);
     const pitch = (d.width + 24) / columns;
-    const top = !chosen ? 0 : charted.length ? clamp(height * 0.55, 150, 240) : Math.max(150, height - 50);
+    const top = !chosen ? 0 : charted.length || isExcerpt ? clamp(height * 0.55, 150, 240) : Math.max(150, height - 50);
     /** @param {Metric} metric @param {Box} box */
     const chart = (metric, box) => {
       const series = seriesOf(player, metric);
