@@ -208,7 +208,8 @@ def _actions(outages: Sequence[Outage]) -> str:
 def _unresumed_clients(outages: Sequence[Outage]) -> str:
     start = f"{_actions(outages)} had not resumed when the run ended"
     partitions = {name for outage in outages for name in outage.partitions}
-    missing = {name for outage in outages for name in outage.waited_for} - partitions
+    awaited = {name for outage in outages for name in outage.waited_for if name not in outage.no_longer_awaited}
+    missing = awaited - partitions
     if missing and partitions:
         return f"{start}, and were waiting for {_some_of(missing)} in {_some_of(partitions)}."
     return f"{start}, and were waiting for {_some_of(missing | partitions)}." if missing or partitions else f"{start}."
