@@ -13,7 +13,7 @@ class IncidentStory:
 
     paragraphs: tuple[tuple[str, str], ...]
     fix_command: str = ""
-    """Runs the incident beside its fix. Empty if this run has the fix, or if there is none."""
+    """Runs the incident beside its fix. Empty if this run has the fix, or if there is no such command."""
     fix_scenario: str = ""
     """The bundled incident that the run repeats. A saved run has no variants of its own."""
     picture: tuple[str, str, int, str] | None = None

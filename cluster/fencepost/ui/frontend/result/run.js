@@ -77,9 +77,8 @@ export function momentPicture(session, player, width) {
 /** @param {Session} session @param {Player} player */
 function fixOffer(session, { summary, head }) {
   const { fix_command: command, fix_scenario: scenario } = summary?.incident ?? {};
-  if (!command) return null;
   const hasOwnFix = !session.source.run && "fix" in (head.changes ?? {});
-  if (!session.isChangeable || !(hasOwnFix || scenario)) return h("code", {}, command);
+  if (!session.isChangeable || !(hasOwnFix || scenario)) return command && h("code", {}, command);
   const source = hasOwnFix ? session.source : { scenario, seed: String(head.seed) };
   return button("Compare with the fix", () => session.compare({ ...source, variant: "fix" }), "primary");
 }
