@@ -198,6 +198,7 @@ class Profile:
     """Whether some inputs had no output for as long as the input was silent."""
 
     read_topics: tuple[str, ...] = ()
+    written_topics: tuple[str, ...] = ()
     committing_groups: dict[str, int] = field(default_factory=dict)
     """By partition of the input and of `via`, how many groups committed there while the service ran."""
 

@@ -362,6 +362,15 @@ def test_summary_names_the_setting_that_would_check_more(keys, has_dependencies,
     assert report.blind_spot in report.to_html()
 
 
+@pytest.mark.parametrize(("capabilities", "is_named"), [((), True), (("output",), False)])
+def test_summary_names_written_topics_if_no_schedule_can_fail_a_write(capabilities, is_named):
+    result = ServiceResult(profile=Profile(capabilities=capabilities, written_topics=("retry",)))
+    report = SuiteReport(
+        "app", Verify(input="in", results=["ids"]), [], [], [ScheduleOutcome("baseline", "", result)], 1
+    )
+    assert ("failed writes to retry." in report.blind_spot) == is_named
+
+
 @pytest.mark.parametrize(("compare", "is_named"), [("auto", True), ("ids", False)])
 def test_summary_says_that_a_running_total_is_not_checked(compare, is_named):
     outcomes = [ScheduleOutcome("baseline", "", ServiceResult(profile=Profile(has_unchecked_total=True)))]

@@ -10,15 +10,20 @@ from tests.service.service_traces import (
     loss_cause,
     submitted,
     tracker_of,
+    unanswered,
 )
 
-from fencepost.base.trace.clients import RecordsFetched, RequestFailed
+from fencepost.base.trace.clients import OffsetListed, ProduceCompleted, RecordsFetched, RequestFailed
 from fencepost.base.trace.faults import ClientFaulted
 from fencepost.base.trace.groups import OffsetCommitted
 from fencepost.base.trace.programs import BatchReceived, ProgramExited
+from fencepost.scenario.language.programs.program import Verify
+from fencepost.service.recording.recording import Ending, Recording
 from fencepost.service.recording.records import ServiceRecord
+from fencepost.service.recording.saved_activity import SavedActivity
 from fencepost.service.recording.sightings import SentBatch
-from fencepost.service.verdict.causes import explain_crash
+from fencepost.service.verdict.causes import ACKNOWLEDGE_LATER, explain_crash
+from fencepost.service.verdict.findings import Comparison
 
 DOWN, HELD, UP = (ClientFaulted("db", state) for state in ("killed", "paused", "started"))
 CRASH = ProgramExited("service-1", 1, False)
@@ -69,6 +74,52 @@ def test_input_that_reached_an_intermediate_topic_was_lost_by_its_consumer():
         OffsetCommitted("g", 1, "other", 0, 1, 0, "app"),
     )
     assert cause_of(tracker, [appended(0, topic="other"), fetch, commit, *RESTART], HTTP) == "commit-before-write"
+
+
+def test_duplicate_row_is_explained_by_a_retry_in_an_intermediate_topic():
+    verify = Verify(**HTTP, via=["out"], results=["ids"])
+    tracker = submitted(tracker_of([]), {0})
+    tracker.inputs[0].relayed = [ServiceRecord(None, b"", (), "out", 0, offset) for offset in range(2)]
+    for line in range(2):
+        tracker.add_output(ServiceRecord(None, b"100", offset=line), [0], 99)
+    recording = Recording(
+        first_id=100, cycle=1, inputs=tracker.inputs, required=1, outputs=[], ending=Ending(0, 99, 99)
+    )
+    recording = recording.with_activity(activity_of([*unanswered(0), appended(1)]), verify)
+    (finding,) = Comparison(verify, tracker, SavedActivity(recording.activity)).findings([])
+    assert (finding.severity, finding.cause.code) == ("warn", "retry")
+
+
+def first_input_loss(tracker, events, keys):
+    """Explain the loss of input 0, whose ID is in every write."""
+    activity = activity_of(events)
+    activity.sightings.batches = [SentBatch(1, "b2", BatchReceived("app", "out", 0, 0, -1), [(0,)])]
+    (finding,) = Comparison(Verify(**keys, output=["out"]), tracker, activity).findings(tracker.inputs[:1])
+    return finding.cause
+
+
+def rejected(error):
+    return ProduceCompleted("app", "out", 0, -1, 1, -1, -1, error=error)
+
+
+def test_service_without_an_input_topic_gets_no_advice_about_commits():
+    cause = first_input_loss(submitted(tracker_of([1, 2]), {0, 1, 2}), [rejected("TOPIC_AUTHORIZATION_FAILED")], HTTP)
+    assert (cause.code, cause.fix) == ("delivery-error", ACKNOWLEDGE_LATER)
+
+
+@pytest.mark.parametrize(
+    ("error", "later_output_us", "code"),
+    [
+        ("TOPIC_AUTHORIZATION_FAILED", 3, "delivery-error"),
+        ("TOPIC_AUTHORIZATION_FAILED", 99, "offset-reset"),
+        ("NOT_ENOUGH_REPLICAS", 3, "offset-reset"),
+    ],
+)
+def test_reset_is_not_blamed_for_a_write_that_the_service_had_given_up(error, later_output_us, code):
+    tracker = tracker_of([])
+    tracker.add_output(ServiceRecord(None, b"1", (), "out", 0, 0), [1], later_output_us)
+    reset = [OffsetListed("app", "in", 0, -1, 5), RecordsFetched("app", "in", 0, 5, 5, 1, 0, 6, 6)]
+    assert first_input_loss(tracker, [FETCH, rejected(error), *RESTART, *reset], {"input": "in"}).code == code
 
 
 def test_row_that_disappeared_is_not_attributed_to_a_commit():

@@ -121,5 +121,6 @@ class Recording:
             for number in sorted(numbers):
                 siblings[number].append(output)
         copies = () if verify.has_input else find_copies(verify, self.outputs, activity, records.id_text)
-        stored = [*self.outputs, *(record for entry in self.inputs for record in entry.relayed)]
-        return replace(self, activity=extract_activity(activity, stored, siblings.values(), copies))
+        relayed = [entry.relayed for entry in self.inputs]
+        stored = [*self.outputs, *(record for records in relayed for record in records)]
+        return replace(self, activity=extract_activity(activity, stored, [*siblings.values(), *relayed], copies))

@@ -66,6 +66,7 @@ def measure_profile(seen: Assessment, activity: LiveActivity, deployment: Deploy
                 | {listed.topic for listed in activity.events(OffsetListed)}
             )
         ),
+        written_topics=tuple(sorted({batch.event.topic for batch in activity.batches})),
         committing_groups=activity.committing_groups([*verify.input_topics, *verify.via]),
         other_servers=() if deployment.program.compose else tuple(deployment.other_servers()),
     )

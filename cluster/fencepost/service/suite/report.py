@@ -212,6 +212,10 @@ class SuiteReport:
             gaps.append("records that the service drops before it sends them. Give it input with --feed.")
         elif self.verify.results is not None and not self.has_dependencies:
             gaps.append("a slow or failing data store. If it is a server, name it with --dependency.")
+        profile = self.outcomes[0].result.profile
+        if profile.written_topics and "output" not in profile.capabilities:
+            topics = ", ".join(profile.written_topics)
+            gaps.append(f"failed writes to {topics}. Name a topic with --output or, if the service reads it, --via.")
         is_proposed = self.verify.compare == "auto" and not self.verify.contract.is_complete
         if is_proposed and any(each.result.profile.has_unchecked_total for each in self.outcomes):
             gaps.append("a number that grows in the output. If it is a count or a sum, state it in `totals`.")

@@ -63,6 +63,10 @@ _COORDINATOR_ERRORS = (
 )
 _ROUTINE_ERRORS = ("MEMBER_ID_REQUIRED", "UNSUPPORTED_VERSION", "CONCURRENT_TRANSACTIONS")
 CHECK_SENDS = "check the result of every send, and retry or exit without committing. Review the delivery timeout."
+ACKNOWLEDGE_LATER = (
+    "acknowledge a record to its sender, or mark it as sent in an outbox, only after Kafka confirms it. "
+    "An outbox must retry without a limit, also at start-up."
+)
 
 
 def client_name(client_id: str) -> str:
@@ -130,8 +134,7 @@ def explain_unsent(error: str, *proof: InputFact) -> Cause:
     """Explain records that were pending in a process that ended, and that its successor did not send."""
     pending = f"writes that had been rejected with {error} were pending" if error else "it had accepted these inputs"
     text = f"{pending} when the service's process ended, and the next process did not send them."
-    fix = "acknowledge a record to its sender, or mark it as sent in an outbox, only after Kafka confirms it."
-    return because("not-resent", text, f"{fix} An outbox must retry without a limit, also at start-up.", *proof)
+    return because("not-resent", text, ACKNOWLEDGE_LATER, *proof)
 
 
 def explain_seek(seek: Sought, poll: Polled | None) -> Cause:

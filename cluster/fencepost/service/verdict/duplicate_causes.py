@@ -30,9 +30,11 @@ def explain_duplicate(timelines: Timelines, timeline: Timeline) -> Cause:
     topics = [output.topic for output in timelines.tracker.outputs_of(timeline.entry, timeline.topic)]
     kept = [write for write in timeline.select(facts.WriteStored) if write.outcome == "kept"]
     copies = [write for write in kept if write.partition.topic in topics]
-    cause = _explain_by_retry_or_reprocessing(timelines, timeline, copies) or _explain_by_dependency_outage(
-        timeline, copies
-    )
+    cause = _explain_by_retry_or_reprocessing(timelines, timeline, copies)
+    for via in timelines.verify.via:  # an earlier part of the service may have made the copies
+        relayed = [write for write in kept if write.partition.topic == via]
+        cause = cause or _explain_by_retry_or_reprocessing(timelines, timeline, relayed)
+    cause = cause or _explain_by_dependency_outage(timeline, copies)
     if cause is None:
         return causes.UNKNOWN
     if topics[0] in timelines.verify.sinks:

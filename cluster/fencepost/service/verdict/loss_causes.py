@@ -113,6 +113,13 @@ def _unlisted_topic(timelines: Timelines, timeline: Timeline) -> str:
     return next((topic for topic in topics if topic not in read), "")
 
 
+def _is_final_failure(write: facts.WriteFact) -> bool:
+    """Whether a write failed in a way that no producer retries."""
+    if isinstance(write, facts.WriteRejected):
+        return write.event.acks == 0 or write.event.error not in _RETRIABLE_ERRORS
+    return isinstance(write, facts.WriteDropped)
+
+
 class _Loss:
     """The last attempt of the service to process an input: from its last fetch until it was passed over.
 
@@ -197,7 +204,11 @@ class _Loss:
             self._interrupted,
             *([self._not_processed] if kind == "lost" else []),  # a wrong value may have been processed
         )
-        return next((cause for rule in rules if (cause := rule())), causes.UNKNOWN)
+        cause = next((cause for rule in rules if (cause := rule())), causes.UNKNOWN)
+        has_no_offset_to_commit = self._stage is None and self._timelines.verify.feed is not None
+        if cause.code == "delivery-error" and has_no_offset_to_commit:
+            return replace(cause, fix=causes.ACKNOWLEDGE_LATER)
+        return cause
 
     def _find_topics_on_way(self) -> set[str]:
         """Return the topics that the missing output had yet to reach. Another destination is not on its way.
@@ -274,6 +285,9 @@ class _Loss:
         # `_stage` has the reads of the topic in which the input was lost. It is None if the input came without a topic.
         if self._stage is None or (reset := self._stage.reset) is None:
             return None
+        has_moved_on = self._timeline.passed_us < reset.time_us
+        if has_moved_on and any(map(_is_final_failure, self._failed_writes)):
+            return None  # it was already lost, and would have been committed
         text = f"the service looked up the latest offset of {reset.partition.topic} and started there,"
         fix = reset_remedy(self._activity)
         if self._had_committed_offset(reset):
@@ -586,7 +600,7 @@ class _Loss:
         The process then had no pending write to lose, whenever it ended.
         """
         return any(
-            write.event.error not in _RETRIABLE_ERRORS and self._last_fetch_us <= write.last_us <= commit.time_us
+            _is_final_failure(write) and self._last_fetch_us <= write.last_us <= commit.time_us
             for write in self._rejected_writes
         )
 
