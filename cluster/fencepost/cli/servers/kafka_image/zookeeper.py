@@ -140,7 +140,7 @@ class ZooKeeper:
             absent = ", ".join(str(member.address) for member in members if member not in running)
             if time.monotonic() - start_s > (_JOIN_S if absent else _SETTLE_S):
                 raise _cannot_rejoin(absent if roster else "ZooKeeper")
-            if absent and absent != reported:
+            if absent and has_settled and absent != reported:  # a short wait is part of every first start
                 say(f"Waiting for the brokers that have the cluster's metadata: {absent}. {_ABSENT_REMEDY}")
                 reported = absent
             time.sleep(_POLL_S)
