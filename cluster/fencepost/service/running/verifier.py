@@ -46,6 +46,7 @@ _AGGREGATED_INPUTS, _AGGREGATED_INPUTS_MIN, _AGGREGATED_S = 600, 120, 60.0
 _READ_BACK_S = 180.0
 _RESTARTS_AWAITED = 2
 _FAULT_DELAY_US = 2 * US_PER_SECOND
+_REMATCH_US = 2 * US_PER_SECOND
 _BUSY_WEIGHT = 0.2
 _OVERTAKING_MAX = 100
 """A slow service may finish a batch from one partition before it turns to the next."""
@@ -98,6 +99,7 @@ class Verifier:
         self._has_waited_fully = False
         self._has_provoked = False
         self._timer = _IdleTimer()
+        self._matched_us = 0
         self._stall: ServiceFinding | None = None
         self._silence: Silence | None = None
         self._hangs: list[ServiceFinding] = []
@@ -393,7 +395,7 @@ class Verifier:
     async def _await_outputs(self, healed_us: int) -> bool:
         """Wait until each destination has every input, has moved past it, or has had its full time."""
         seen = self._seen
-        while not seen.has_only_values and (missing := self._without_output()):
+        while not seen.has_only_values and (missing := self._still_without_output()):
             # The time starts again when the service consumes one of them, as after a slow rejoin.
             lacking = sum(len(self._tracker.incomplete(entry)) for entry in missing)
             idle_s = await self._tick((lacking, sum(map(seen.is_consumed, missing))))
@@ -414,7 +416,15 @@ class Verifier:
     def _without_output(self) -> list[TrackedInput]:
         """Return the inputs to wait for. That another output mentions one does not end the wait."""
         self._seen.matcher.choose(self._target.now_us())
+        self._matched_us = self._target.now_us()
         return self._seen.without_output()
+
+    def _still_without_output(self) -> list[TrackedInput]:
+        """The same for a long wait, which matching all outputs again in every tick would prolong."""
+        is_match_recent = self._target.now_us() < self._matched_us + _REMATCH_US
+        if is_match_recent and (missing := self._seen.without_output()):
+            return missing
+        return self._without_output()
 
     async def _await_normal_output(self, healed_us: int) -> bool:
         """Wait until the service does more than dead-letter or drop its new input. Return False on a timeout."""
