@@ -22,6 +22,7 @@ _QUICK = (
     "sigkill-committing",
     "dependency-down",
     "sigkill-dependency",
+    "sink-errors",
 )
 _QUICK_WITH_STORE = (*_QUICK, "sigkill-after-commit", "sigkill-working")
 """Brokers cannot block the writes to a data store or a sink, so `sigkill-writing` does not test those."""
