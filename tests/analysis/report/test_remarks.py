@@ -7,6 +7,7 @@ import asyncio
 import json
 import warnings
 from contextlib import suppress
+from dataclasses import replace
 from typing import get_args
 
 import pytest
@@ -26,6 +27,8 @@ from fencepost.scenario.sweep.combinations import Combination, SweepPlan
 from fencepost.scenario.sweep.results import SweepResults
 from fencepost.scenario.sweep.runs import MeasuredRun
 from fencepost.scenario.sweep.summary import sweep_summary
+from fencepost.scenario.why import experiment as why
+from fencepost.scenario.why.findings import findings_of
 from fencepost.testing.html_report import render_report
 
 pytestmark = pytest.mark.thorough
@@ -102,6 +105,14 @@ def test_explore_omits_remarks_on_steps_and_figures(run, monkeypatch):
     assert omitted(warnings_of(trials)) == of_steps | {"probes", "throughput"}
     assert warnings_of(trials) == warnings_of(trials[:1])
     assert not warnings_of(trials, printed=trials[1:])
+
+
+def test_why_shows_the_remarks_that_a_change_adds(run, monkeypatch):
+    monkeypatch.setattr(why, "run_in_simulation", lambda *_, **__: run)
+    failed = replace(run.result.checks[0], outcome="violated")
+    experiment = why.Experiment(make_plan(DOCUMENT), replace(run.result, checks=(failed,), run_remarks=()), seeds=1)
+    experiment.tested[0].runs.append(why.observe(DOCUMENT, 1))
+    assert omitted(findings_of(experiment).to_json()) == {"untried", "probes", "throughput"}
 
 
 def test_cluster_warns_once_of_what_limits_a_pass(run, monkeypatch):
