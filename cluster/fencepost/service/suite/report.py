@@ -275,7 +275,9 @@ class SuiteReport:
             for each in self.outcomes
         ]
         name = shown(self.service)
-        return junit_document(name, [Suite(name, cases, round(self.wall_s, 1))])
+        return junit_document(
+            name, [Suite(name, cases, round(self.wall_s, 1), warnings=[self.omissions] if self.omissions else ())]
+        )
 
     def to_html(self) -> str:
         """Return a self-contained page that shows failures first."""
