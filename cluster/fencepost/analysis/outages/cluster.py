@@ -92,10 +92,12 @@ class Track:
         return [*self._closed, Period(began_us, now_us, is_open=True, reasons=self._reasons)]
 
 
-def _unexplained(waits: list[Period], known: list[Period]) -> list[Period]:
+def _unexplained(waits: list[Period], outages: list[Period]) -> list[Period]:
     """Leave out each wait that one known period covers, apart from a short remainder."""
     remainder_us = OUTAGE_US / 2  # half of the shortest time that counts as an outage
-    return [wait for wait in waits if all(wait.overlap_us(outage) < wait.length_us - remainder_us for outage in known)]
+    return [
+        wait for wait in waits if all(wait.overlap_us(outage) < wait.length_us - remainder_us for outage in outages)
+    ]
 
 
 class ClusterOutages:
@@ -159,9 +161,9 @@ class ClusterOutages:
         These are the periods that the cluster's state explains, such as a missing leader or a small ISR, and those in
         which the leader's high watermark was stuck for another reason, such as a blocked link.
         """
-        known = self._unwritable[key].periods(now_us)
+        periods = self._unwritable[key].periods(now_us)
         waits = [*self._past_commit_waits.get(key, ()), *self._commit_wait_as_outage(key, now_us, is_open=True)]
-        return union(known + _unexplained(waits, known))
+        return union(periods + _unexplained(waits, periods))
 
     def possibly_unwritable(self, key: TopicPartition, now_us: int) -> list[Period]:
         """Return the periods in which writes arrived and none was accepted, if any, joined with `unwritable`.
@@ -170,9 +172,9 @@ class ClusterOutages:
         """
         if key not in self._rejecting and key not in self._unserved:
             return []
-        known = self.unwritable(key, now_us)
+        certain = self.unwritable(key, now_us)
         rejecting = self._rejecting[key].periods(now_us) if key in self._rejecting else []
-        return union(known + rejecting + _unexplained(self._unserved.get(key, []), known))
+        return union(certain + rejecting + _unexplained(self._unserved.get(key, []), certain))
 
     def refresh(self) -> None:
         """Determine which nodes are absent or cut off now, and evaluate every partition, broker and the controllers."""
@@ -395,7 +397,9 @@ class ClusterOutages:
         if state.controller is not None:
             self.active_controllers.setdefault(state.highest_controller_epoch, (now_us, state.controller))
         looping = {name for step in state.active_steps.values() if step.action == "crash-loop" for name in step.targets}
-        self._fenced = {state.name(number) for number, known in state.broker_states.items() if known.state == "fenced"}
+        self._fenced = {
+            state.name(number) for number, broker in state.broker_states.items() if broker.state == "fenced"
+        }
         for name in state.brokers:
             node = state.nodes.get(name)
             if node is None or not (node.has_started or node.ready or node.is_restarting):

@@ -13,15 +13,15 @@ def until_deletion(periods: Iterable[Period]) -> list[Period]:
     A period has a list of reasons, each with its start. One whose last reason is that deletion is cut off there, or is
     dropped if it has no other reason.
     """
-    found = []
+    clipped = []
     for period in periods:
         if not _ends_in_deletion(period):
-            found.append(period)
+            clipped.append(period)
             continue
         *earlier, (deleted_us, deletion) = period.reasons
         if earlier:
-            found.append(Period(period.began_us, deleted_us, reasons=tuple(earlier), recovery=deletion.text))
-    return found
+            clipped.append(Period(period.began_us, deleted_us, reasons=tuple(earlier), recovery=deletion.text))
+    return clipped
 
 
 def _ends_in_deletion(period: Period) -> bool:

@@ -274,7 +274,9 @@ def latency_ms(producers: Sequence[ProducerWaits], fraction: float, now_us: int,
         unsent_us += producer.unsent.waits.lengths_in(window, expected_us)
         calls_us = [send.called_us for send in producer.client.pending.values()]
         for ages_us, starts_us in (pending_us, calls_us), (unsent_us, producer.unsent.waiting_since_us(now_us)):
-            ages_us.extend(until_us - one for one in starts_us if window.includes(one, until_us, expected_us))
+            ages_us.extend(
+                until_us - start_us for start_us in starts_us if window.includes(start_us, until_us, expected_us)
+            )
     if not ended_us and max(pending_us + unsent_us, default=0) < OUTAGE_US:
         return None
     ended_us.sort()

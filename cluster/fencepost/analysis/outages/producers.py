@@ -113,7 +113,10 @@ class ProducerWaits:
         return {
             key.topic
             for key, writes in self.partitions.items()
-            if any(window.includes(one.called_us, one.ended_us, self.expected_delay_us) for one in writes.failures)
+            if any(
+                window.includes(failure.called_us, failure.ended_us, self.expected_delay_us)
+                for failure in writes.failures
+            )
         }
 
     @property

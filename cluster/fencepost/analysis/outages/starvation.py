@@ -35,7 +35,11 @@ def waits_for_unwritten(
             sends = [(called_us, called_us) for called_us in calls_us]
             if outage.partition in keys:
                 failures = producer.partitions[outage.partition].failures_in(outage)
-                sends += [(one.called_us, one.ended_us - 1) for one in failures if _was_awaited(one.send, reader)]
+                sends += [
+                    (failure.called_us, failure.ended_us - 1)
+                    for failure in failures
+                    if _was_awaited(failure.send, reader)
+                ]
             for began_us, ended_us in _until_progress(sends, reader, keys, min(outage.ended_us, end_us)):
                 is_open = ended_us == end_us and outage.is_open
                 yield from (Period(began_us, ended_us, is_open=is_open, partition=key) for key in keys)

@@ -42,8 +42,11 @@ def downtimes(explanation: Explanation, end_us: int) -> Iterator[tuple[str, Down
     reads: defaultdict[str, list[_OfPartition]] = defaultdict(list)
     for key, track in tracker.cluster.unreadable.items():
         if key.topic not in COORDINATOR_TOPICS:
-            for found, periods in ((writes, tracker.cluster.unwritable(key, now_us)), (reads, track.periods(now_us))):
-                found[key.topic] += [(period, key) for period in until_deletion(periods)]
+            for downtime, periods in (
+                (writes, tracker.cluster.unwritable(key, now_us)),
+                (reads, track.periods(now_us)),
+            ):
+                downtime[key.topic] += [(period, key) for period in until_deletion(periods)]
     for _, outage in tracker.unserved_writes(now_us):
         assert outage.partition is not None
         writes[outage.partition.topic].append((outage, outage.partition))

@@ -213,10 +213,10 @@ class OutageTracker:
         This includes those that are not reported as outages: a broker's downtime while a fault keeps it down, and a
         consumer's wait for its own start or for a transaction to end.
         """
-        found = {("broker", name): track.periods(now_us) for name, track in self.cluster.brokers.items()}
+        by_subject = {("broker", name): track.periods(now_us) for name, track in self.cluster.brokers.items()}
         for reader in self.reads.readers():
-            found.setdefault((reader.kind, reader.name), []).extend(self._all_stalls(reader, now_us))
-        return found
+            by_subject.setdefault((reader.kind, reader.name), []).extend(self._all_stalls(reader, now_us))
+        return by_subject
 
     def blocked(self, key: TopicPartition, now_us: int) -> list[Period]:
         """Return when an open transaction held back committed records of a partition.
@@ -285,7 +285,9 @@ class OutageTracker:
         for wait in (*unwritten, *waits_for_lost(reader, self.backlog, end_us)):
             waits[wait.partition].append(wait)
         current = {wait.partition: [wait] for wait in self._current_waits(reader, end_us)}
-        return [one for key in reader.positions for one in reader.stalls(key, now_us, current.get(key, ()), waits[key])]
+        return [
+            stall for key in reader.positions for stall in reader.stalls(key, now_us, current.get(key, ()), waits[key])
+        ]
 
     def _current_waits(self, reader: Reader, end_us: int) -> Iterator[Period]:
         """Yield a period for each partition in which records still wait for a group or consumer.

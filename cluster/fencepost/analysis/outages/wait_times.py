@@ -181,7 +181,9 @@ class PartitionWaits(WaitTimes):
     def longest_stall_us(self) -> int:
         """Return the length of the longest finished stall, even if it is too short for an outage."""
         longest_us = measured_until_us = 0
-        for began_us, ended_us in sorted([*((one.began_us, one.ended_us) for one in self.other_waits), *self.rows()]):
+        for began_us, ended_us in sorted(
+            [*((wait.began_us, wait.ended_us) for wait in self.other_waits), *self.rows()]
+        ):
             if ended_us - began_us > longest_us and ended_us > measured_until_us:
                 # An older wait has covered the time up to the last service before its end.
                 served = bisect_right(self.served_us, measured_until_us)

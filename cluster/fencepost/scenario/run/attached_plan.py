@@ -37,7 +37,10 @@ def adapted_plan(plan: Plan, actual: ClusterSpec) -> Plan:
     controllers = [name for name in actual.controllers if actual.combined or name not in brokers]
     document["cluster"] = {
         **document.get("cluster", {}),
-        "brokers": [{"id": one.name, "rack": one.rack} if one.rack else {"id": one.name} for one in actual.brokers],
+        "brokers": [
+            {"id": broker.name, "rack": broker.rack} if broker.rack else {"id": broker.name}
+            for broker in actual.brokers
+        ],
         "controllers": [{"id": name} for name in controllers],
         "combined": actual.combined,
     }

@@ -52,15 +52,15 @@ def check_invariants(invariants: InvariantSet, start_us: int, until_us: float = 
     names = white_box_of(invariants.setting)
     seen = [invariants.by_name[name] for name in names if name in invariants.by_name]
     violations = [
-        (one, each)
-        for one in seen
-        for each in one.violations
-        if invariants.evidence.since_us <= each.time_us < until_us
+        (invariant, violation)
+        for invariant in seen
+        for violation in invariant.violations
+        if invariants.evidence.since_us <= violation.time_us < until_us
     ]
     bugs = [
-        f"{one.name}: {each.message} [{(each.time_us - start_us) / US_PER_SECOND:.3f}s]"
-        for one, each in violations
-        if losses.violation(one.permitted_as, each.partition, each.offset, each.time_us) is None
+        f"{invariant.name}: {violation.message} [{(violation.time_us - start_us) / US_PER_SECOND:.3f}s]"
+        for invariant, violation in violations
+        if losses.violation(invariant.permitted_as, violation.partition, violation.offset, violation.time_us) is None
     ]
     is_complete = len(seen) == len(names)
     detail = "apart from permitted losses" if violations else ""
@@ -90,36 +90,36 @@ def anomalies_of(summaries: Iterable[AnomalySummary], trace: Sequence[Traced]) -
     """Convert summaries to the anomalies of a result, and look up the events that their facts refer to."""
 
     def proven(fact: Fact) -> ProvenFact:
-        events = tuple(one.to_json() for one in fact.when.find(trace))
+        events = tuple(traced.to_json() for traced in fact.when.find(trace))
         return ProvenFact(type(fact).__name__, fact.text, round(fact.when.at_s, 6), events)
 
     return tuple(
         Anomaly(
-            name=one.anomaly,
-            count=one.count,
-            permitted=one.permitted,
-            sentence=one.sentence,
-            reason=one.reason,
-            source=one.source,
-            first=one.first,
-            event=one.event,
-            cause=one.cause,
-            proof=tuple(map(proven, one.proof)),
-            partition=one.first_finding.key,
-            offset=one.first_finding.offset,
-            value=str(one.first_finding.value),
-            group=one.first_finding.consumer_group,
+            name=summary.anomaly,
+            count=summary.count,
+            permitted=summary.permitted,
+            sentence=summary.sentence,
+            reason=summary.reason,
+            source=summary.source,
+            first=summary.first,
+            event=summary.event,
+            cause=summary.cause,
+            proof=tuple(map(proven, summary.proof)),
+            partition=summary.first_finding.key,
+            offset=summary.first_finding.offset,
+            value=str(summary.first_finding.value),
+            group=summary.first_finding.consumer_group,
         )
-        for one in summaries
+        for summary in summaries
     )
 
 
 def story_of(invariants: InvariantSet, start_us: int) -> Story:
     """Return the history of the first record that was lost, else duplicated, else reordered. Bugs come first."""
-    candidates = [one for one in invariants.summaries if one.anomaly in _WITH_STORY]
+    candidates = [summary for summary in invariants.summaries if summary.anomaly in _WITH_STORY]
     if not candidates:
         return Story(None)
-    finding = min(candidates, key=lambda one: (one.permitted, _WITH_STORY.index(one.anomaly))).first_finding
+    finding = min(candidates, key=lambda summary: (summary.permitted, _WITH_STORY.index(summary.anomaly))).first_finding
     offsets = [offset for offset in (finding.offset, finding.again_at) if offset >= 0]
     batch = finding.batch
     observed = None
@@ -130,7 +130,7 @@ def story_of(invariants: InvariantSet, start_us: int) -> Story:
     if finding.partition.topic in invariants.model.state.incarnations.deleted:
         incarnation = finding.incarnation if batch is None else batch.log.incarnation
     batches = {offset: invariants.ledger.writes.at(finding.partition, offset, incarnation) for offset in stored}
-    epochs = {offset: one.leader.epoch for offset, held in batches.items() for one in held if one.survives}
+    epochs = {offset: batch.leader.epoch for offset, held in batches.items() for batch in held if batch.survives}
     value = str(finding.value)
     return build_story(
         invariants.trace,

@@ -127,7 +127,7 @@ def evaluate_trace(
             sampled_us += SAMPLE_US
             observer.sample(sampled_us)
         observer.on_event(traced)
-    earlier = (one.event.step for one in trace[:start] if isinstance(one.event, StepFired))
+    earlier = (traced.event.step for traced in trace[:start] if isinstance(traced.event, StepFired))
     evaluation.optional_steps.update(optional_steps, earlier & observer.moments.refused.keys())
     view = observer.view
     view.now_us = max(view.now_us, now_us)  # an outage continues in a cluster that emits no events
@@ -194,7 +194,7 @@ class Evaluation:
             passing=[name for name in setting.clients if name not in (*clients, READER)],
         )
         built_in = [INVARIANTS[name] for name in (*white_box_of(setting), *_TOTALS.values(), _CLIENTS_RECOVER)]
-        invariants = [one() for one in built_in if keeps_details and self._sees(one)]
+        invariants = [invariant_type() for invariant_type in built_in if keeps_details and self._sees(invariant_type)]
         self.invariants = InvariantSet(invariants, setting, view, keeps_details=keeps_details)
         self.bindings: dict[str, tuple[str, ...]] = {}
         scope = Scope(view, self.bindings, acknowledgements=self.ledger.acknowledgements, clients=self.ledger.clients)
@@ -223,7 +223,7 @@ class Evaluation:
 
     def expect(self, check: PlannedCheck, now_us: int | None = None) -> None:
         """Add a check. An invariant also covers the past. Raises ScenarioError for an ID that is in use."""
-        if any(known.id == check.id for known in self.checks):
+        if any(existing.id == check.id for existing in self.checks):
             raise ScenarioError([f"check {check.id}: the check id {check.id!r} appears twice"])
         self.checks.append(check)
         if check.invariant is not None and check.invariant not in self.invariants.by_name:
@@ -278,7 +278,7 @@ class Evaluation:
                 for check in checks
             ]
         is_recovery_checked = any(check.invariant == _CLIENTS_RECOVER for check in self.checks)
-        lost_from = [one.topic for one in topics if one.lost]
+        lost_from = [counts.topic for counts in topics if counts.lost]
         stalls = {} if is_recovery_checked else {name: explain_stall(name, lost_from) for name in evidence.stalled}
         if not all(stalls.values()):
             checks.append(self._evaluate(evaluator, named_check(_CLIENTS_RECOVER)))
@@ -439,20 +439,22 @@ class Evaluation:
     def _topics(self, evidence: Evidence, explanation: Explanation, end_us: int) -> tuple[TopicResult, ...]:
         durability = self.invariants.by_name[_TOTALS["lost"]]
         acked = Counter(
-            one.event.topic
-            for one in select(evidence.trace, RecordAcknowledged)
-            if type(one.event) is RecordAcknowledged
+            traced.event.topic
+            for traced in select(evidence.trace, RecordAcknowledged)
+            if type(traced.event) is RecordAcknowledged
         )
         for batch in evidence.observed:
             absence = evidence.ledger.transactions.absence(batch, is_final=evidence.read_back)
             if batch.acknowledged_us is not None and absence != "aborted":
                 acked[batch.event.topic] += batch.event.count
-        lost = Counter({one.topic: one.lost for one in evidence.topics})
-        lost_in = sorted({one.partition for one in durability.violations if one.partition is not None})
+        lost = Counter({counts.topic: counts.lost for counts in evidence.topics})
+        lost_in = sorted(
+            {violation.partition for violation in durability.violations if violation.partition is not None}
+        )
         results = []
         for topic, writes, reads in downtimes(explanation, end_us):
             is_known = durability.can_finish(evidence) and all(
-                one.topic not in ("", topic) for one in durability.inconclusive
+                reason.topic not in ("", topic) for reason in durability.inconclusive
             )
             result = TopicResult(
                 topic,

@@ -97,7 +97,7 @@ def _step_problems(step: PlannedStep, topics: list[str], groups: list[str]) -> I
     elif fields.get("group") not in (None, *groups):
         yield f"{place}: on an external cluster, the group {fields['group']} must belong to a client of the scenario"
     partitions = [fields.get(key) for key in ("partition", "preferred", "unclean")]
-    named = [TopicPartition.parse(each).topic for each in partitions if isinstance(each, str)]
+    named = [TopicPartition.parse(partition).topic for partition in partitions if isinstance(partition, str)]
     yield from _undeclared(place, [fields.get("topic"), *named], topics)
 
 

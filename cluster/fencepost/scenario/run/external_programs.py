@@ -84,7 +84,9 @@ def check_allowed(plan: Plan, backend: str) -> None:
             problems.append(f"clients/{name}: this scenario executes {listed}; {remedy}")
         elif backend == "sim":
             problems.append(f"clients/{name}: a program cannot run in the simulator; use --on local")
-        elif program.compose and (backend != "local" or sum(bool(each.compose) for each in plan.programs.values()) > 1):
+        elif program.compose and (
+            backend != "local" or sum(bool(program.compose) for program in plan.programs.values()) > 1
+        ):
             problems.append(f"clients/{name}: Compose needs --on local, and only one program can use it")
     if problems:
         raise ScenarioError(problems)

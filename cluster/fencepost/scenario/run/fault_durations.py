@@ -79,7 +79,7 @@ class FaultDurations:
             return shortest_us <= period.ended_us - period.fired_us <= longest_us
 
         is_occasional = any(periods and all(map(is_as_stated, periods)) for periods in firings)
-        found: defaultdict[tuple[str, bool, bool], list[float]] = defaultdict(list)
+        durations_s: defaultdict[tuple[str, bool, bool], list[float]] = defaultdict(list)
         for period in (period for periods in firings for period in periods if not is_as_stated(period)):
             lasted_us = period.ended_us - period.fired_us
             is_short = lasted_us < shortest_us
@@ -89,8 +89,8 @@ class FaultDurations:
                 cause = RUN_ENDED
             elif is_slow_shutdown:
                 cause = ", including the time to shut down"
-            found[cause, is_short, is_occasional or is_slow_shutdown].append(lasted_us / US_PER_SECOND)
-        for (cause, is_short, is_tried), lasted_s in found.items():
+            durations_s[cause, is_short, is_occasional or is_slow_shutdown].append(lasted_us / US_PER_SECOND)
+        for (cause, is_short, is_tried), lasted_s in durations_s.items():
             stated_s = stated_us / US_PER_SECOND
             yield FaultDuration(step, key, stated_s, cause, is_short, is_occasional, is_tried, tuple(lasted_s))
 

@@ -29,7 +29,10 @@ def cluster_setting(spec: ClusterSpec) -> Setting:
     broker = Configs.of(spec.properties, spec.profile)
     return Setting(
         default_client=ClientSetting(idempotence=False),  # matches the producer of `Lab.produce`
-        topics={one.name: topic_setting(broker.for_topic(one.configs), one.replication_factor) for one in spec.topics},
+        topics={
+            topic.name: topic_setting(broker.for_topic(topic.configs), topic.replication_factor)
+            for topic in spec.topics
+        },
         default_topic=topic_setting(broker),
         eligible_leader_replicas=spec.initial_levels[ELR_FEATURE] > 0,
         legacy=tuple(name for name, switch in SWITCHES.items() if broker.text(switch.config) == switch.value),
@@ -43,23 +46,29 @@ def cluster_setting(spec: ClusterSpec) -> Setting:
 def setting_of(plan: Plan) -> Setting:
     """Return a plan's clients, and for each topic the weakest configuration that its steps can produce."""
     spec = plan.cluster
-    operations = {one.id: one.action.operation for one in plan.steps if isinstance(one.action, OperationAction)}
+    operations = {step.id: step.action.operation for step in plan.steps if isinstance(step.action, OperationAction)}
     clients = {READER: ClientSetting(isolation="read_committed")}
     clients |= {name: _client(_weakest_version(name, plan), plan) for name in plan.clients}
     clients |= {
-        name: ClientSetting(str(one.acks), idempotence=False)
-        for name, one in operations.items()
-        if isinstance(one, Produce)
+        name: ClientSetting(str(operation.acks), idempotence=False)
+        for name, operation in operations.items()
+        if isinstance(operation, Produce)
     }
     if any(topic.records for topic in plan.scenario.cluster.topics.values()):
         clients[PREFILL] = ClientSetting()
-    changes = [one for one in operations.values() if isinstance(one, ConfigChange)]
-    forced = {one.unclean.rpartition("-")[0] for one in operations.values() if isinstance(one, Elect) and one.unclean}
+    changes = [operation for operation in operations.values() if isinstance(operation, ConfigChange)]
+    forced = {
+        operation.unclean.rpartition("-")[0]
+        for operation in operations.values()
+        if isinstance(operation, Elect) and operation.unclean
+    }
     static = Configs.of(spec.properties, spec.profile).values
-    brokers = [Configs({**static, **values}) for values in _versions({}, [one for one in changes if one.broker])]
+    brokers = [
+        Configs({**static, **values}) for values in _versions({}, [change for change in changes if change.broker])
+    ]
     settings: defaultdict[str, list[TopicSetting]] = defaultdict(list)
     for topic in (*spec.topics, *_later_topics(operations.values(), brokers[0])):
-        versions = _versions(topic.configs, [one for one in changes if one.topic == topic.name])
+        versions = _versions(topic.configs, [change for change in changes if change.topic == topic.name])
         settings[topic.name] += [
             topic_setting(broker.for_topic(own), topic.replication_factor) for broker in brokers for own in versions
         ]
@@ -81,33 +90,37 @@ def _later_topics(operations: Iterable[Operation], broker: Configs) -> Iterator[
 def _versions(initial: Mapping[str, str], changes: Iterable[ConfigChange]) -> list[Mapping[str, str]]:
     """Return the initial configs, and those after each change."""
     merged = ({**initial, **change.set_} for change in changes)
-    return [initial, *({name: value for name, value in one.items() if value is not None} for one in merged)]
+    return [initial, *({name: value for name, value in configs.items() if value is not None} for configs in merged)]
 
 
 def _weakest(settings: Sequence[TopicSetting]) -> TopicSetting:
     first = settings[0]
     return TopicSetting(
-        replication_factor=min(one.replication_factor for one in settings),
-        min_insync_replicas=min(one.min_insync_replicas for one in settings),
-        unclean_leader_election=any(one.unclean_leader_election for one in settings),
-        flush_messages=first.flush_messages if len({one.flush_messages for one in settings}) == 1 else None,
-        cleanup_policy=first.cleanup_policy if len({one.cleanup_policy for one in settings}) == 1 else "compact,delete",
-        retention_ms=min((one.retention_ms for one in settings if one.retention_ms is not None), default=None),
-        retention_bytes=min((one.retention_bytes for one in settings if one.retention_bytes is not None), default=None),
-        delete_retention_ms=min(one.delete_retention_ms for one in settings),
+        replication_factor=min(topic.replication_factor for topic in settings),
+        min_insync_replicas=min(topic.min_insync_replicas for topic in settings),
+        unclean_leader_election=any(topic.unclean_leader_election for topic in settings),
+        flush_messages=first.flush_messages if len({topic.flush_messages for topic in settings}) == 1 else None,
+        cleanup_policy=first.cleanup_policy
+        if len({topic.cleanup_policy for topic in settings}) == 1
+        else "compact,delete",
+        retention_ms=min((topic.retention_ms for topic in settings if topic.retention_ms is not None), default=None),
+        retention_bytes=min(
+            (topic.retention_bytes for topic in settings if topic.retention_bytes is not None), default=None
+        ),
+        delete_retention_ms=min(topic.delete_retention_ms for topic in settings),
     )
 
 
 def _weakest_version(name: str, plan: Plan) -> Client:
     client = plan.clients[name]
-    changes = [one.action for one in plan.steps if isinstance(one.action, Reconfiguration)]
+    changes = [step.action for step in plan.steps if isinstance(step.action, Reconfiguration)]
     versions = [client, *(change.applied_to(client) for change in changes if change.client == name)]
-    return min(versions, key=lambda one: (ACKS.index(str(one.acks)), not one.commits_before_work))
+    return min(versions, key=lambda version: (ACKS.index(str(version.acks)), not version.commits_before_work))
 
 
 def _commits_poison(client: Client, plan: Plan) -> bool:
     """Whether a member may exit at a poison record. Closing its client then commits the whole batch."""
-    has_poison = any(one.poison and one.produce in client.read_topics for one in plan.clients.values())
+    has_poison = any(producer.poison and producer.produce in client.read_topics for producer in plan.clients.values())
     return has_poison and client.on_poison == "crash" and client.commits_automatically
 
 

@@ -86,7 +86,7 @@ def kafka_notes(
     """Return a remark for each ignored config, each of `presets` that applies, and each difference that was found."""
     broker: dict[str, str] = {}
     topic: dict[str, str] = {}
-    events = [one.event for one in select(trace, NodeConfigured, BrokerConfigApplied, TopicConfigApplied)]
+    events = [traced.event for traced in select(trace, NodeConfigured, BrokerConfigApplied, TopicConfigApplied)]
     for event in events:
         assert isinstance(event, NodeConfigured | BrokerConfigApplied | TopicConfigApplied)
         values = topic if isinstance(event, TopicConfigApplied) else broker
@@ -107,7 +107,7 @@ def kafka_notes(
     ]
     if list(select(trace, TimeSkipped)):
         notes.append(Remark("difference", f"skip-time only expires data: {BY_VERB['skip-time'].limits}"))
-    fired = [one.event for one in select(trace, StepFired) if one.time_us >= since_us]
+    fired = [fired.event for fired in select(trace, StepFired) if fired.time_us >= since_us]
     run = _Run(trace, controllers, since_us, fired, broker)
     differences = [text for detect in DETECTORS.values() for text in detect(run)]
     if broker.get(SAFEGUARDS) == "true" and run.has_step(_DESTROYING):
@@ -122,7 +122,7 @@ def _config_notes(trace: Sequence[Traced]) -> Iterator[str]:
         return
     releases = sorted(map(config_release, static), key=release_order)
     oldest, newest = releases[0], releases[-1]
-    has_request_costs = any(one.event.handlers for one in select(trace, LoadMeasured))
+    has_request_costs = any(load.event.handlers for load in select(trace, LoadMeasured))
     applied = (HANDLER_COUNT, QUEUE_LIMIT) if has_request_costs else ()
     for kind, table in _CONFIG_EVENTS.items():
         for values in static if kind is NodeConfigured else _distinct_configs(trace, kind):
@@ -139,15 +139,15 @@ def _config_notes(trace: Sequence[Traced]) -> Iterator[str]:
 
 def _elections_of_one_broker(trace: Sequence[Traced]) -> Iterator[str]:
     started = select(trace, NodeStarted)
-    brokers = {one.event.node_id: one.node for one in started if "controller" not in one.event.roles}
-    for one in select(trace, BrokerConfigApplied):
-        if one.event.broker in brokers and _UNCLEAN_ELECTIONS in configs_by_name(one.event.configs):
-            name = brokers[one.event.broker]
+    brokers = {start.event.node_id: start.node for start in started if "controller" not in start.event.roles}
+    for applied in select(trace, BrokerConfigApplied):
+        if applied.event.broker in brokers and _UNCLEAN_ELECTIONS in configs_by_name(applied.event.configs):
+            name = brokers[applied.event.broker]
             yield f"{_UNCLEAN_ELECTIONS} of {name} is ignored: as in Kafka, only controllers read it; set it on a topic"
 
 
 def _distinct_configs(trace: Sequence[Traced], kind: type[_ConfigEvent]) -> list[Mapping[str, str]]:
-    return [configs_by_name(texts) for texts in dict.fromkeys(one.event.configs for one in select(trace, kind))]
+    return [configs_by_name(texts) for texts in dict.fromkeys(traced.event.configs for traced in select(trace, kind))]
 
 
 def _covers_metadata(step: StepFired) -> bool:
@@ -160,7 +160,9 @@ def _raft_push(run: _Run) -> Iterator[str]:
     if run.has_controller_step(("disk-slow",)):
         yield "a slow disk also delays a Kafka controller's Raft messages, which can cost it the leadership"
     later_controllers = list(select(run.trace, ControllerActivated))[1:]
-    if run.has_controller_step(("slow", "throttle")) and any(one.time_us >= run.since_us for one in later_controllers):
+    if run.has_controller_step(("slow", "throttle")) and any(
+        activation.time_us >= run.since_us for activation in later_controllers
+    ):
         yield "on slow links between controllers, Kafka may elect a new one at another time"
     if len(run.controllers) > 1 and any(_silences_controllers(run, step) for step in run.steps):
         yield "after connections between controllers fall silent, Kafka may elect a new one at another time"

@@ -257,7 +257,9 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
                 await self.faults.heal(fault.fault_id)
 
     def _undo_changes(self, what: str) -> None:
-        for fault_id in [one for one in self._temporary_changes if what in ("all", one, base_step(one))]:
+        for fault_id in [
+            change_id for change_id in self._temporary_changes if what in ("all", change_id, base_step(change_id))
+        ]:
             self._temporary_changes.pop(fault_id)()
             self._target.emit(LAB, StepEnded(fault_id, HEALED))
 
@@ -462,14 +464,14 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
 
     async def _resolve(self, action: FaultAction, rng: Random, timeout_us: int) -> ResolvedFault | None:
         """Resolve a fault's selectors, waiting while one of them matches nothing. Returns None on timeout."""
-        found: list[ResolvedFault] = []
+        resolved: list[ResolvedFault] = []
 
         def matches() -> bool:
             with suppress(NothingSelected):
-                found.append(resolve_action(action, self._observer.view, self.faults.everyone, rng, self.bindings))
-            return bool(found)
+                resolved.append(resolve_action(action, self._observer.view, self.faults.everyone, rng, self.bindings))
+            return bool(resolved)
 
-        return found[0] if await self._observer.until_true(matches, _ROLE_CHANGES, timeout_us) else None
+        return resolved[0] if await self._observer.until_true(matches, _ROLE_CHANGES, timeout_us) else None
 
     async def _break(
         self, step: PlannedStep, fault_id: str, action: FaultAction, order: ResolvedFault
@@ -572,7 +574,7 @@ def _requested(step: str, operation: Operation) -> OperationRequested:
     configs = given.pop("set", {})
     owners = [given[key] for key in ("user", "client") if key in given]
     subjects = owners or [
-        str(one) for value in given.values() for one in (value if isinstance(value, list) else [value])
+        str(subject) for value in given.values() for subject in (value if isinstance(value, list) else [value])
     ]
     for name, value in configs.items():
         is_public = "broker" not in given or (name in DEFINITIONS and not DEFINITIONS[name].is_sensitive)

@@ -86,7 +86,9 @@ class ReadBack:
         """Stop waiting for the removed brokers, and let new clients bootstrap from the remaining ones."""
         self._removed = removed
         if removed:
-            current = [one for name, one in self._target.broker_addresses.items() if self._target.is_running(name)]
+            current = [
+                address for name, address in self._target.broker_addresses.items() if self._target.is_running(name)
+            ]
             self._target.bootstrap = ",".join(current) or self._target.bootstrap
 
     def stranded_replicas(self) -> str:
@@ -102,9 +104,11 @@ class ReadBack:
     def _existing(self) -> list[TopicPartition]:
         """Return the partitions that exist now, without internal ones. Steps may have added or deleted some."""
         view = self._observer.view
-        planned = (one for one in self._target.spec.topics if one.name not in view.incarnations.deleted)
+        planned = (topic for topic in self._target.spec.topics if topic.name not in view.incarnations.deleted)
         keys = [TopicPartition(topic.name, number) for topic in planned for number in range(topic.partitions)]
-        keys += [key for key, known in view.partitions.items() if known.metadata and not key.topic.startswith("__")]
+        keys += [
+            key for key, partition in view.partitions.items() if partition.metadata and not key.topic.startswith("__")
+        ]
         return [key for key in dict.fromkeys(keys) if key.topic not in INTERNAL_TOPICS]
 
     def _own(self) -> list[TopicPartition]:
@@ -204,7 +208,9 @@ class ReadBack:
         async def probe() -> None:
             producer = new_producer(self._target, PROBE, {"batch.size": "0"})
             try:
-                failures.extend(filter(None, await asyncio.gather(*(_probe(producer, one) for one in self._own()))))
+                failures.extend(
+                    filter(None, await asyncio.gather(*(_probe(producer, partition) for partition in self._own())))
+                )
             finally:
                 producer.close_now()
 
@@ -270,16 +276,18 @@ class ReadBack:
 
     async def replicas(self) -> Mapping[TopicPartition, Mapping[str, StoredReplica]]:
         """Read the in-sync replicas of every partition that has a leader from their nodes' disks."""
-        found: dict[TopicPartition, dict[str, StoredReplica]] = {}
+        by_partition: dict[TopicPartition, dict[str, StoredReplica]] = {}
         if isinstance(self._target, Attached):
-            return found
+            return by_partition
         for partition in filter(self._is_led, self._checked()):
-            found[partition] = {}
+            by_partition[partition] = {}
             for name in self._observer.view.isr(partition):
                 replica = await self._target.read_replica(name, partition)
                 # Replicas are usually identical to the byte, and one copy in memory is enough.
-                found[partition][name] = next((one for one in found[partition].values() if one == replica), replica)
-        return found
+                by_partition[partition][name] = next(
+                    (stored for stored in by_partition[partition].values() if stored == replica), replica
+                )
+        return by_partition
 
     def high_watermarks(self) -> Mapping[TopicPartition, int]:
         """Each partition's high watermark, as its leader last reported it."""
@@ -308,13 +316,13 @@ async def _probe(producer: Producer, partition: TopicPartition) -> str:
 
 
 def _node_problems(view: ClusterState, partitions: Sequence[TopicPartition], removed: Collection[str]) -> list[str]:
-    found = [f"{name} does not know the newest metadata" for name in view.behind()]
+    problems = [f"{name} does not know the newest metadata" for name in view.behind()]
     if view.active_controller() is None:
-        found.append("there is no active controller")
+        problems.append("there is no active controller")
     # Until its old session expires, a restarted broker is still in the ISR although it has not registered yet.
     serving = dict.fromkeys(name for partition in partitions for name in view.replicas(partition))
-    found += [f"{name} is not ready" for name in serving if name not in removed and not view.nodes[name].ready]
-    return found
+    problems += [f"{name} is not ready" for name in serving if name not in removed and not view.nodes[name].ready]
+    return problems
 
 
 def _watermark(view: ClusterState, partition: TopicPartition) -> int:

@@ -34,7 +34,7 @@ def release_warnings(trace: Sequence[Traced], controllers: Sequence[str]) -> Ite
 
 
 def _values_of(config: str, trace: Sequence[Traced]) -> list[str]:
-    return [configs_by_name(one.event.configs).get(config, "") for one in select(trace, NodeConfigured)]
+    return [configs_by_name(traced.event.configs).get(config, "") for traced in select(trace, NodeConfigured)]
 
 
 def _level_beyond_controller(trace: Sequence[Traced], controllers: Sequence[str]) -> str:
@@ -45,7 +45,7 @@ def _level_beyond_controller(trace: Sequence[Traced], controllers: Sequence[str]
         event = traced.event
         if isinstance(event, FeatureApplied):
             # A node that restarts applies old records again.
-            levels[event.name] = max(levels.get(event.name, event), event, key=lambda one: one.metadata_offset)
+            levels[event.name] = max(levels.get(event.name, event), event, key=lambda change: change.metadata_offset)
         elif isinstance(event, NodeConfigured) and traced.node in controllers:
             configs = Configs(configs_by_name(event.configs))
             versions[traced.node] = configs.text(VERSION_CONFIG) or DEFAULT_VERSION

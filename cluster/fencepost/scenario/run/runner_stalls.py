@@ -63,7 +63,9 @@ def with_runner_stalls(result: RunResult, evaluation: Evaluation, recorded: Sequ
     phases = evaluation.observer.phases
     # Reading the records back keeps the runner busy, but the clients have finished by then.
     until_us = phases["read-back"] if result.is_read_back else inf
-    noticed = [one for one in recorded if phases["faults"] < one.began_us + one.length_us and one.began_us < until_us]
+    noticed = [
+        stall for stall in recorded if phases["faults"] < stall.began_us + stall.length_us and stall.began_us < until_us
+    ]
     stalls = [stall for stall in noticed if stall.length_us >= OUTAGE_US]
     if not stalls and not (noticed and result.verdict == "different"):
         return result

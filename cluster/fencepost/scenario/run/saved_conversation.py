@@ -44,7 +44,7 @@ def _identity(folder: Path) -> tuple[str, int, str | None]:
         result = json.loads(read_text(folder / "result.json"))
         return str(result["target"]), int(result["seed"]), result.get("trace_hash")
     except (LabError, ValueError, KeyError, TypeError) as error:
-        inner = sorted(str(found.parent) for found in folder.glob("*/result.json"))
+        inner = sorted(str(result_file.parent) for result_file in folder.glob("*/result.json"))
         remedy = f"It holds the runs {', '.join(inner)}." if inner else "`fencepost run` saves runs under runs/."
         raise LabError(f"{folder} is not a saved run: it has no valid result.json.", remedy, USAGE) from error
 

@@ -47,12 +47,14 @@ class Stall(Struct, frozen=True):
             if isinstance(event, RequestFailed | LoginFailed) and event.client == name:
                 api = event.api if isinstance(event, RequestFailed) else _LOGIN
                 errors.append(ReceivedError(event.error, api, (traced.time_us - start_us) / US_PER_SECOND))
-        has_consumed = any(one.node == name and one.time_us >= healed_us for one in select(trace, RecordConsumed))
+        has_consumed = any(
+            traced.node == name and traced.time_us >= healed_us for traced in select(trace, RecordConsumed)
+        )
         return cls(name, errors, has_consumed)
 
     def describe(self, symptom: str) -> str:
         """Return the workload's own symptom, with the latest error that it got more than once."""
-        counts = Counter((one.error, one.api) for one in self.errors)
+        counts = Counter((failure.error, failure.api) for failure in self.errors)
         for error, api, at_s in reversed(self.errors):
             is_routine = error == ErrorCode.MEMBER_ID_REQUIRED.name  # every new member gets it
             if (times := counts[error, api]) > 1 and not is_routine:
@@ -66,12 +68,12 @@ def intended_cause(stall: Stall, client: Client, locked_out: Collection[str], lo
     `locked_out` has the users that lost a password or a permission, and `lost_from` the topics that lost records. Each
     cause also needs its symptom, so that it cannot excuse a client that stalled for another reason.
     """
-    is_denied = any(one.api == _LOGIN or one.error in _DENIALS for one in stall.errors)
+    is_denied = any(failure.api == _LOGIN or failure.error in _DENIALS for failure in stall.errors)
     if stall.name in locked_out and is_denied:
         return "a step changed its password or revoked a permission"
     if client.group and batch_exceeds_poll_interval(client) and stall.has_consumed:
         return "its work on a full batch exceeds max.poll.interval.ms"
-    is_out_of_sequence = any(one.error == ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER.name for one in stall.errors)
+    is_out_of_sequence = any(failure.error == ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER.name for failure in stall.errors)
     if client.produce in lost_from and client.library == "aiokafka" and is_out_of_sequence:
         return "the cluster lost acknowledged records, and aiokafka does not reset its sequence numbers"
     return ""

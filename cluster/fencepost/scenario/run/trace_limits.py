@@ -48,7 +48,7 @@ _VISIBLE_FROM_OUTSIDE = (
 
 def seen_from_outside(trace: Iterable[Traced], nodes: Collection[str]) -> list[Traced]:
     """Return the trace that a run on Apache Kafka would have."""
-    return [one for one in trace if one.node not in nodes or isinstance(one.event, _VISIBLE_FROM_OUTSIDE)]
+    return [traced for traced in trace if traced.node not in nodes or isinstance(traced.event, _VISIBLE_FROM_OUTSIDE)]
 
 
 def with_gaps(of_clients: RunResult, of_nodes: RunResult, traced: Evaluation, gaps: Sequence[TraceGap]) -> RunResult:
@@ -83,7 +83,7 @@ def with_gaps(of_clients: RunResult, of_nodes: RunResult, traced: Evaluation, ga
     if results[_RECOVERED].outcome == "violated" and (unended := [gap for gap in gaps if gap.is_open]):
         withdraw(_RECOVERED, unended, is_exempt=False)
 
-    results |= {one.id: one for one in require_one_observable(results[check.id] for check in traced.checks)}
+    results |= {result.id: result for result in require_one_observable(results[check.id] for check in traced.checks)}
     checks = tuple(results.values())
     unchecked = f" Not checked: {', '.join(withdrawn)}." if withdrawn else ""
     also_inexact = "consumers' waits and " if of_clients.lost else ""

@@ -55,13 +55,13 @@ class CheckEvaluator:
         evidence = replace(self.evidence, scope=check.scope)
         checked = invariant.subject.count(evidence, *scope_of(check, self.moments))
         if violations := [violation for violation in invariant.violations if self._in_scope(check, violation)]:
-            count, shown = sum(one.count for one in violations), violations[:VIOLATIONS_SHOWN_MAX]
-            messages = tuple(f"{one.message} [{self._when(one.time_us)}]" for one in shown)
-            sightings = tuple(self._location(one) for one in shown)
+            count, shown = sum(violation.count for violation in violations), violations[:VIOLATIONS_SHOWN_MAX]
+            messages = tuple(f"{violation.message} [{self._when(violation.time_us)}]" for violation in shown)
+            sightings = tuple(self._location(violation) for violation in shown)
             result = _result(
                 check, "violated", f"{count}: first {messages[0]}", messages, count=count, sightings=sightings
             )
-            result = replace(result, pending=all(one.is_pending for one in violations))
+            result = replace(result, pending=all(violation.is_pending for violation in violations))
         elif missing := self._missing(check):
             result = _result(check, "unknown", f"{missing} never happened. Correct the step, or raise `duration`")
         elif undated := self._undated_violation(check, invariant):
@@ -206,7 +206,9 @@ class CheckEvaluator:
         measured = [read(scope) for read in check.expression.outages]
         if (outage := check.expression.uncertain_outage(scope)) and (is_final or not outage.is_open):
             result = replace(_result(check, "unknown", f"no evidence: {outage.uncertainty}"), pending=outage.is_open)
-        return replace(result, caveat=next((one.caveat for one in measured if one.caveat), result.caveat))
+        return replace(
+            result, caveat=next((measurement.caveat for measurement in measured if measurement.caveat), result.caveat)
+        )
 
     def _of_always(self, check: PlannedCheck, watch: Watch) -> CheckResult:
         wrong_us = watch.first_true_us if check.kind == "never" else watch.first_false_us
@@ -245,8 +247,10 @@ class CheckEvaluator:
         if start_us is None:
             return None
         end_us = end_us or self.evidence.time_us
-        possible = (one for one in invariant.violations if invariant.may_have_happened(one, start_us, end_us))
-        return next((one for one in possible if self._concerns(check, one)), None)
+        possible = (
+            violation for violation in invariant.violations if invariant.may_have_happened(violation, start_us, end_us)
+        )
+        return next((violation for violation in possible if self._concerns(check, violation)), None)
 
     def _concerns(self, check: PlannedCheck, violation: Violation) -> bool:
         """Whether a violation belongs to the current test, and to the check's topic, client and group."""
@@ -294,9 +298,13 @@ class _Totals(Mapping[str, int]):
 
 def _unproven(check: PlannedCheck, invariant: Invariant, evidence: Evidence, checked: int) -> CheckResult | None:
     """Return an unknown result if the absence of violations proves nothing."""
-    reasons = [one for one in invariant.inconclusive if check.scope.includes(one.topic, one.clients, one.group)]
+    reasons = [
+        reason for reason in invariant.inconclusive if check.scope.includes(reason.topic, reason.clients, reason.group)
+    ]
     if reasons:
-        return replace(_result(check, "unknown", reasons[0].reason), pending=any(one.is_pending for one in reasons))
+        return replace(
+            _result(check, "unknown", reasons[0].reason), pending=any(reason.is_pending for reason in reasons)
+        )
     gap = next(iter(invariant.subject.gaps(evidence)), "")
     if not checked:
         where = f" for {check.scope}" if check.scope.fields else ""

@@ -296,8 +296,8 @@ def explain_stall(activity: Activity, start_us: int, end_us: int, *, first_broke
         text = f"the service exits again after each restart: {exits[-1].last_line}"
         fix = "handle the error. If an unreadable record causes it, send that to a dead-letter topic."
         return because("crash-loop", text, fix, *RunFacts(activity).exits[-1:])
-    if known := librdkafka_hang(activity):
-        return known
+    if hang := librdkafka_hang(activity):
+        return hang
     if closed := closed_connections(activity, start_us, end_us):
         fix = "if Apache Kafka 4 rejects that request too, upgrade the client library. See also the service's log."
         return Cause("unknown", f"unknown. Meanwhile, {closed}.", fix)

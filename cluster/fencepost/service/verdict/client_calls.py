@@ -48,10 +48,10 @@ class ClientCalls:
 
     def polls(self, partition: TopicPartition, offset: int) -> list[facts.Polled]:
         """Return the polls that returned a record."""
-        found = (poll for poll in self._polls[partition] if offset in poll.event.offsets)
+        with_offset = (poll for poll in self._polls[partition] if offset in poll.event.offsets)
         return [
             facts.Polled(self._run.of(poll), self._consumers[poll.node].event.host, len(poll.event.offsets) - 1)
-            for poll in found
+            for poll in with_offset
         ]
 
     def last_poll(self, partition: TopicPartition) -> facts.LastPolled | None:

@@ -257,37 +257,39 @@ class _Evaluation:
         """Return the findings about records, from the checkers that apply to this kind of service and contract."""
         verify, assessment, tracker, activity = self._verify, self._assessment, self._tracker, self._activity
         healed_us, records = self._ending.healed_us, assessment.records
-        found: list[ServiceFinding] = []
+        findings: list[ServiceFinding] = []
         if not verify.has_input:
             # A write that was rejected after the faults may yet be retried, so it does not count as given up. If the
             # producer has stalled, that holds for every rejected write since time 0.
             may_retry_after_us = 0 if self._ending.stall else healed_us
-            found += producer_findings(verify, tracker.outputs, activity, records.id_text, may_retry_after_us)
+            findings += producer_findings(verify, tracker.outputs, activity, records.id_text, may_retry_after_us)
         elif self._why_no_contract_fits:  # without a contract, no number of outputs is too high
             counted_findings = assessment.comparison.findings(self._missing.lost)
-            found += [finding for finding in counted_findings if finding.kind == "lost"]
+            findings += [finding for finding in counted_findings if finding.kind == "lost"]
         elif self._counts_outputs_per_input:
-            found += assessment.comparison.findings(self._missing.lost, expects_aggregates=assessment.total is not None)
-            found += dead_letters.outputs_beside_dead_letters(assessment)
-            found += id_findings.location_warnings(assessment)
-            found += like_baseline.findings_by_id(assessment, healed_us)
+            findings += assessment.comparison.findings(
+                self._missing.lost, expects_aggregates=assessment.total is not None
+            )
+            findings += dead_letters.outputs_beside_dead_letters(assessment)
+            findings += id_findings.location_warnings(assessment)
+            findings += like_baseline.findings_by_id(assessment, healed_us)
         else:
-            found += assessment.comparison.uncounted_findings()
-        found += missing_field_findings(assessment)
+            findings += assessment.comparison.uncounted_findings()
+        findings += missing_field_findings(assessment)
         # Every schedule begins with a new group, and one warning is enough.
         if verify.is_baseline and not verify.requires_backlog:
-            found += first_start_findings(tracker, activity)
+            findings += first_start_findings(tracker, activity)
         if self._stall is None:
-            found += held_findings(assessment, self._ending)
+            findings += held_findings(assessment, self._ending)
         if self._stall is None and not self._missing.late:
-            found += dead_letters.lost_dead_letter(assessment)
+            findings += dead_letters.lost_dead_letter(assessment)
         # If every run gets the same number of inputs, its final values can be compared with those of the run without
         # faults.
         has_fixed_input = assessment.total is not None
         compares_values = has_fixed_input and self._stall is None
         if compares_values and not like_baseline.why_values_are_incomparable(assessment):
-            found += value_findings(verify, assessment.final_values(), activity)
-        return found
+            findings += value_findings(verify, assessment.final_values(), activity)
+        return findings
 
     def _check_final_state(self) -> tuple[list[ServiceFinding], str]:
         """Return the findings about final values, and why the checks could not decide, or an empty string.
@@ -353,11 +355,13 @@ class _Evaluation:
         stalls = filter(None, [self._stall or earlier])
         return [*stalls, *ending.hangs, *crash_findings(self._verify, self._activity)]
 
-    def _by_severity(self, found: list[ServiceFinding]) -> tuple[ServiceFinding, ...]:
+    def _by_severity(self, findings: list[ServiceFinding]) -> tuple[ServiceFinding, ...]:
         """Sort findings with the failures first. In a strict test, warnings become failures."""
         if self._verify.strict:
-            found = [replace(finding, severity="fail") if finding.severity == "warn" else finding for finding in found]
-        return tuple(sorted(found, key=lambda finding: ("fail", "warn", "allowed").index(finding.severity)))
+            findings = [
+                replace(finding, severity="fail") if finding.severity == "warn" else finding for finding in findings
+            ]
+        return tuple(sorted(findings, key=lambda finding: ("fail", "warn", "allowed").index(finding.severity)))
 
     # --- reasons for an inconclusive result --------------------------------------------------------
 

@@ -137,8 +137,10 @@ class Comparison:
         self, finding: ServiceFinding, entries: Sequence[TrackedInput], topic: str = ANYWHERE
     ) -> ServiceFinding:
         """Add the timelines of the first inputs that a finding concerns."""
-        found = (self.timelines.of(entry, topic) for entry in entries[:TIMELINES_MAX])
-        return replace(finding, histories=tuple(self.timelines.shown(timeline, finding.cause) for timeline in found))
+        timelines = (self.timelines.of(entry, topic) for entry in entries[:TIMELINES_MAX])
+        return replace(
+            finding, histories=tuple(self.timelines.shown(timeline, finding.cause) for timeline in timelines)
+        )
 
     def outcomes(self) -> tuple[DestinationOutcomes, ...]:
         """Return what became of the checked inputs in each destination. Alternatives count as one.

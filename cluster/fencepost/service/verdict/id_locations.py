@@ -134,7 +134,9 @@ class OutputMatcher:
         self.guesses: dict[Route, Misfit] = {}
         """The routes whose outputs were guessed to be batches of several inputs, with the mismatches that remain."""
 
-        self.learned = {Route(each.input_topic, each.destination): each for each in verify.learned.locations}
+        self.learned = {
+            Route(location.input_topic, location.destination): location for location in verify.learned.locations
+        }
         """The baseline's choices."""
 
         self._verify = verify
@@ -161,8 +163,8 @@ class OutputMatcher:
         if self._verify.compare == "values":
             return {}
         if record not in self._fields:
-            found = self._finder.fields(record, is_wrapped=self._may_wrap_input(record.topic))
-            self._fields[record] = self._by_input_topic(found)
+            id_fields = self._finder.fields(record, is_wrapped=self._may_wrap_input(record.topic))
+            self._fields[record] = self._by_input_topic(id_fields)
         return self._fields[record]
 
     def mentioned(self, record: ServiceRecord) -> tuple[int, ...]:
@@ -223,7 +225,7 @@ class OutputMatcher:
                 copied = tuple(number for number in field.copied if inputs[number].record.topic == topic)
                 by_topic[topic].append(field._replace(numbers=numbers, copied=copied))
         # The key of a join has the ID of the first topic's input, also in an output that is only for another input.
-        in_value = {topic: found for topic, found in by_topic.items() if any(map(_is_in_value, found))}
+        in_value = {topic: fields for topic, fields in by_topic.items() if any(map(_is_in_value, fields))}
         return in_value or dict(by_topic)
 
     # --- choosing ----------------------------------------------------------------------------------

@@ -73,15 +73,15 @@ def _check_latest(latest: Latest, inputs: Sequence[ServiceRecord]) -> None:
     deletes: dict[tuple[str | None, ...], list[bool]] = defaultdict(list)
     for record in inputs:
         deletes[field_texts(record, latest.key)].append(is_delete(latest, record))
-    if any(None in key and any(found) for key, found in deletes.items()):
+    if any(None in key and any(delete_flags) for key, delete_flags in deletes.items()):
         cause = "A tombstone or a delete lacks the key of `latest`."
         raise LabError(cause, "A tombstone has only the record's key, so write `key: {key: OUTPUT-FIELD}`.", USAGE)
     has_deletes = bool(latest.delete) or any(map(any, deletes.values()))
     # A lost delete shows only in a key that had a value, and whose last input is a delete.
-    if has_deletes and not any(found[-1] and not all(found) for found in deletes.values()):
+    if has_deletes and not any(delete_flags[-1] and not all(delete_flags) for delete_flags in deletes.values()):
         cause = "No key of the input ends with a delete after a value, so a lost delete would not show."
         raise LabError(cause, _DELETE_HINT, USAGE)
-    if all(found[-1] for key, found in deletes.items() if None not in key):
+    if all(delete_flags[-1] for key, delete_flags in deletes.items() if None not in key):
         raise LabError("Every key of the input ends with a delete, so no value would be checked.", _DELETE_HINT, USAGE)
 
 

@@ -110,7 +110,7 @@ def _gap_at_restart(stored: Sequence[StoredOutput]) -> range | None:
     result is 6 to 8. It is an empty range if nothing is missing. It is None if the IDs cannot show a gap: each must
     contain one number, both sets must be consecutive and not empty, and the later set must be the higher one.
     """
-    serials = [(int(found[1]), output.process) for output in stored if (found := _SERIAL.fullmatch(output.id))]
+    serials = [(int(serial[1]), output.process) for output in stored if (serial := _SERIAL.fullmatch(output.id))]
     earlier = {number for number, process in serials if process == stored[0].process}
     later = {number for number, _ in serials} - earlier
     is_consecutive = all(ids and max(ids) - min(ids) + 1 == len(ids) for ids in (earlier, later))
@@ -137,10 +137,10 @@ def _duplicates(
         repeats.append((cause, copy.description, copy.repeat.kind == "retry"))
     # Where equal content is normal, as with heartbeats, only a retry is certainly the same record.
     content_identifies_record = has_id or all(cause != causes.UNKNOWN for cause, _, _ in repeats)
-    found: dict[Cause, list[str]] = defaultdict(list)
+    by_cause: dict[Cause, list[str]] = defaultdict(list)
     for cause, message, is_retry in repeats:
         if content_identifies_record or (cause != causes.UNKNOWN and is_retry):
-            found[cause].append(message)
-    for cause, messages in found.items():
+            by_cause[cause].append(message)
+    for cause, messages in by_cause.items():
         summary, severity = counted(len(messages), "duplicate"), duplicate_severity(verify, cause)
         yield ServiceFinding("duplicated", severity, len(messages), summary, cause, f"{messages[0]}.")

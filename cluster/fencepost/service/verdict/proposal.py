@@ -248,7 +248,7 @@ def _nearest(
     If exactly one input has output for each value of some field, the service seems to keep one result per key: the
     latest if outputs were replaced or the first input has none, and otherwise the first.
     """
-    usual = {name: _usual(found) for name, found in counts.items()}
+    usual = {name: _usual(output_counts) for name, output_counts in counts.items()}
     lacking = [
         entry
         for entry in entries

@@ -23,15 +23,15 @@ from fencepost.service.verdict.timeline import Timeline, Timelines
 
 def wrong_fields(verify: Verify, tracker: InputTracker) -> dict[tuple[TrackedInput, str], str]:
     """Return the first problem of each input in each destination. A correct copy does not make up for a wrong one."""
-    found: dict[tuple[TrackedInput, str], str] = {}
+    problems: dict[tuple[TrackedInput, str], str] = {}
     for clause in verify.contract.require:
         for entry, output, problem in _problems(verify, tracker, clause):
             if problem:
                 text = (
                     f"has an output in {output.topic or RESULTS} {problem}: {shown(field_text(output, 'value') or '')}"
                 )
-                found.setdefault((entry, output.topic), text)
-    return found
+                problems.setdefault((entry, output.topic), text)
+    return problems
 
 
 def why_fields_are_unchecked(verify: Verify, tracker: InputTracker) -> str:

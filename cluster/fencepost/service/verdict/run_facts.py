@@ -110,7 +110,7 @@ class RunFacts:
         A fault's target is the dependency's name, or that name with a suffix: RESPONSES if its responses are lost, and
         ERRORS if a sink responds with status 503. Each period lasts until the next change of the same target.
         """
-        dependencies, found = self._activity.dependencies, []
+        dependencies, dependency_outages = self._activity.dependencies, []
         changes = [change for change in self._activity.select(ClientFaulted) if change.event.client in dependencies]
         for index, change in enumerate(changes):
             name, state = change.event.client, change.event.state
@@ -125,5 +125,7 @@ class RunFacts:
             else:
                 clause = f"{name} was not responding" if state == "paused" else f"{name} was down"
             end_us = next((later.time_us for later in changes[index + 1 :] if later.event.client == name), NEVER_US)
-            found.append(DependencyFailed(self.of(change), clause, end_us, is_reachable=name.endswith(RESPONSES)))
-        return found
+            dependency_outages.append(
+                DependencyFailed(self.of(change), clause, end_us, is_reachable=name.endswith(RESPONSES))
+            )
+        return dependency_outages

@@ -135,10 +135,10 @@ class _Checker:
         return {
             key: [
                 output
-                for records in sorted(found.values(), key=lambda records: records[-1].order)
+                for records in sorted(by_partition.values(), key=lambda records: records[-1].order)
                 for output in records
             ]
-            for key, found in partitions.items()
+            for key, by_partition in partitions.items()
         }
 
     def why_unchecked(self) -> str:
@@ -150,15 +150,15 @@ class _Checker:
         name = self._topic or RESULTS
         if not self.outputs:
             return f"nothing reached {name}"
-        known = [output for key in self.inputs for output in self.outputs.get(key, ())]
-        if not known:
+        keyed_outputs = [output for key in self.inputs for output in self.outputs.get(key, ())]
+        if not keyed_outputs:
             example = self.quoted(next(iter(self.outputs.values()))[-1])
             parts = [f"key in {', '.join(self._key.values())}"] if self._key else []
             parts += [f"window in {self._window.field}"] if self._window else []
             return f"no output in {name} has an input's {' and '.join(parts)}; one is {example}"
         for field in self._output_fields:
-            if all(field_text(output, field) is None for output in known):
-                return f"no output in {name} has the field {field}; one is {self.quoted(known[-1])}"
+            if all(field_text(output, field) is None for output in keyed_outputs):
+                return f"no output in {name} has the field {field}; one is {self.quoted(keyed_outputs[-1])}"
         if not any(map(self.is_certain, self._checked)):
             return "the service consumed no input"
         return ""
@@ -217,13 +217,15 @@ class _LatestChecker(_Checker):
                 repeated.append(key)
             elif problem := self._problem(key, entries, outputs[-1] if outputs else None):
                 wrong[problem.cause.code, problem.is_lost_update].append(problem)
-        for found in wrong.values():
-            evidence, cause, is_lost_update, _ = found[0]
+        for mismatches in wrong.values():
+            evidence, cause, is_lost_update, _ = mismatches[0]
             is_tolerated = is_lost_update and self._assessment.verify.guarantee == "at-most-once"
             severity: Severity = "warn" if is_tolerated else "fail"
-            summary, show = counted(len(found), "wrong final value"), self._comparison.timelines.shown
-            timelines = tuple(show(value.timeline, value.cause) for value in found[:TIMELINES_MAX] if value.timeline)
-            yield ServiceFinding("value", severity, len(found), summary, cause, evidence, histories=timelines)
+            summary, show = counted(len(mismatches), "wrong final value"), self._comparison.timelines.shown
+            timelines = tuple(
+                show(value.timeline, value.cause) for value in mismatches[:TIMELINES_MAX] if value.timeline
+            )
+            yield ServiceFinding("value", severity, len(mismatches), summary, cause, evidence, histories=timelines)
         if repeated:
             evidence = f"{self.subject(repeated[0])} has {len(self.outputs[repeated[0]])} rows."
             summary = f"{counted(len(repeated), 'key')} with several rows"
@@ -334,15 +336,15 @@ class _TotalChecker(_Checker):
             self.undecided.append(reason)
         else:
             yield from self._dead_letter_warning(right)
-        for direction, found in wrong.items():
-            verify, (evidence, key) = self._assessment.verify, found[0]
+        for direction, mismatches in wrong.items():
+            verify, (evidence, key) = self._assessment.verify, mismatches[0]
             finding = wrong_values(
-                verify, self._assessment.activity, len(found), direction, evidence, topics=[self._topic]
+                verify, self._assessment.activity, len(mismatches), direction, evidence, topics=[self._topic]
             )
             # The cause `state-lost` says that a restart lost the service's state. But if no total was written after its
             # last input was fetched again, the state may be intact, and only its last write lost.
             if finding.cause.code == "state-lost" and all(
-                self._was_not_written_again(wrong_key) for _, wrong_key in found
+                self._was_not_written_again(wrong_key) for _, wrong_key in mismatches
             ):
                 timeline, cause = explain_lost_update(self._comparison.timelines, self.inputs[key][-1], self._topic)
                 finding = replace(finding, cause=cause, histories=(self._comparison.timelines.shown(timeline, cause),))
@@ -455,12 +457,14 @@ class _TotalChecker(_Checker):
         if (window := self._window) is None:
             return self.inputs
         latest_ms: dict[TopicPartition, int] = {}
-        for entry in (entry for found in self.inputs.values() for entry in found if self.is_certain(entry)):
+        for entry in (entry for entries in self.inputs.values() for entry in entries if self.is_certain(entry)):
             if self.can_count(entry):
                 latest_ms[entry.source] = max(entry.record.timestamp, latest_ms.get(entry.source, 0))
         now_ms = min(latest_ms.values(), default=0)  # event time has advanced as far as in the slowest partition
-        closed = {key: found for key, found in self.inputs.items() if closes_at_ms(window, found[0].record) < now_ms}
-        if not any(entry.sent_us > self._last_fault_us() for found in closed.values() for entry in found):
+        closed = {
+            key: entries for key, entries in self.inputs.items() if closes_at_ms(window, entries[0].record) < now_ms
+        }
+        if not any(entry.sent_us > self._last_fault_us() for entries in closed.values() for entry in entries):
             self.undecided.append("no window closed after the faults; raise `event-time`, or shorten the window")
         keys_without_window = {key[:-1] for key in self.inputs}
         output_keys = (key for key in self.outputs if key[-1] is not None)  # other output may be a heartbeat

@@ -149,9 +149,13 @@ class Timelines:
 
     def first_interruption(self, start_us: int, end_us: int) -> facts.InputFact | None:
         """Return the first error, rejoin, abort or failure of a dependency in a period."""
-        found = [fact for fact in (*self.calls.errors, *self._interruptions) if start_us <= fact.time_us <= end_us]
-        found += [outage for outage in self.run.outages if outage.time_us <= end_us and start_us <= outage.end_us]
-        return min(found, key=attrgetter("time_us"), default=None)
+        interruptions = [
+            fact for fact in (*self.calls.errors, *self._interruptions) if start_us <= fact.time_us <= end_us
+        ]
+        interruptions += [
+            outage for outage in self.run.outages if outage.time_us <= end_us and start_us <= outage.end_us
+        ]
+        return min(interruptions, key=attrgetter("time_us"), default=None)
 
     def last_fetch(self, partition: TopicPartition) -> facts.LastFetched | None:
         """Return the service's last fetch of records from a partition, before the wait for it ended."""
@@ -174,18 +178,18 @@ class Timelines:
         """
         entry = timeline.entry
         logged = (line for line in self.activity.sightings.log_lines if line.number == entry.number)
-        found = [*timeline.facts, *(facts.Logged(self.run.at(line.time_us), line) for line in logged)]
+        shown_facts = [*timeline.facts, *(facts.Logged(self.run.at(line.time_us), line) for line in logged)]
         # The failure of the input's own send is also among the errors of its producer.
         own_sends = {(send.time_us, send.client) for send in timeline.select(facts.SendRaised)}
         repeats = [error for error in timeline.select(facts.CallRaised) if (error.time_us, error.client) in own_sends]
-        found = [fact for fact in found if fact not in repeats]
-        lines = [fact.line for fact in sorted(found, key=attrgetter("time_us"))]
+        shown_facts = [fact for fact in shown_facts if fact not in repeats]
+        lines = [fact.line for fact in sorted(shown_facts, key=attrgetter("time_us"))]
         lines = sorted(dict.fromkeys([*lines, *cause.proof]), key=attrgetter("at_s"))
         checks_only_final_values = (
             not self.verify.effective_contract.counts_outputs and self.verify.contract.checks_state
         )
         if not checks_only_final_values:
-            lines.append(self._final_read(timeline, max(fact.time_us for fact in found)).line)
+            lines.append(self._final_read(timeline, max(fact.time_us for fact in shown_facts)).line)
         proof_positions = tuple(map(lines.index, cause.proof))
         return InputTimeline(self.tracker.id_text(entry), tuple(lines), proof_positions)
 
@@ -219,7 +223,8 @@ class Timelines:
             )
             last = max([first, *first_of_each_group], key=attrgetter("time_us"))
             commit, last_commit = (
-                self._committed(partition, each, self._outlived_process(each, fetches, polls)) for each in (first, last)
+                self._committed(partition, commit, self._outlived_process(commit, fetches, polls))
+                for commit in (first, last)
             )
         # A reset skipped the record only if no fetch of it followed, and if it was not already fetched and committed.
         # An earlier process may have fetched it without committing it.
@@ -271,12 +276,12 @@ class Timelines:
         if the same connection had already fetched the record.
         """
         run, group_count = self.run, max(1, len(self.activity.cursors(partition)))
-        found = [
+        fetches = [
             fetch for fetch in self._fetches[partition] if fetch.event.first_offset <= offset <= fetch.event.last_offset
         ]
-        connections = [(fetch.node, fetch.event.connection) for fetch in found]
-        for index, fetch in enumerate(found):
-            is_after_exit = any(found[0].time_us < ended.time_us < fetch.time_us for ended in run.exits)
+        connections = [(fetch.node, fetch.event.connection) for fetch in fetches]
+        for index, fetch in enumerate(fetches):
+            is_after_exit = any(fetches[0].time_us < ended.time_us < fetch.time_us for ended in run.exits)
             is_again = index >= group_count or is_after_exit or connections[index] in connections[:index]
             process, closed_us = (
                 run.process(fetch.time_us, *connections[index]),

@@ -41,7 +41,7 @@ def final_values(outputs: Sequence[ServiceRecord], records: RecordFormat) -> dic
     for line in (records.value_text(output).strip() for output in outputs if not output.topic):
         row = _ROW.fullmatch(line)
         values[f"row {row[1]}" if row else "the result"].append(row[2] if row else line)
-    return {name: ", ".join(sorted(found)) for name, found in values.items()}
+    return {name: ", ".join(sorted(final_values)) for name, final_values in values.items()}
 
 
 def has_updates(outputs: Sequence[ServiceRecord]) -> bool:
@@ -67,8 +67,8 @@ def compare_values(
     if actual == expected:
         return []
     names = sorted(name for name in {**expected, **actual} if expected.get(name) != actual.get(name))
-    found, wanted = (shown(values[names[0]]) if names[0] in values else "no value" for values in (actual, expected))
-    evidence = f"{shown(names[0])} ends with {found}, but with {wanted} in the baseline, which had the same input."
+    observed, wanted = (shown(values[names[0]]) if names[0] in values else "no value" for values in (actual, expected))
+    evidence = f"{shown(names[0])} ends with {observed}, but with {wanted} in the baseline, which had the same input."
     surplus = sum(_total(actual.get(name, "")) - _total(expected.get(name, "")) for name in names)
     return [wrong_values(verify, activity, len(names), surplus, evidence)]
 

@@ -64,12 +64,12 @@ def total_findings(
     A failure is preferred to a warning.
     """
     totals = verify.learned.totals if verify.compares("running-totals") else ()
-    found = [
+    findings = [
         finding
         for total in totals
         for finding in _TotalCheck(verify, tracker, records, total).findings(activity, healed_us)
     ]
-    return sorted(found, key=lambda finding: finding.severity != "fail")[:1]
+    return sorted(findings, key=lambda finding: finding.severity != "fail")[:1]
 
 
 class _TotalCheck:

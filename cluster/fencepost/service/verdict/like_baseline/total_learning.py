@@ -42,7 +42,11 @@ class TotalLearner:
         """
         self._tracker = tracker
         self._cycle = records.cycle
-        last = ((entry, found[-1]) for entry in tracker.inputs if (found := entry.outputs_in(verify.main_output)))
+        last = (
+            (entry, main_outputs[-1])
+            for entry in tracker.inputs
+            if (main_outputs := entry.outputs_in(verify.main_output))
+        )
         self._outputs = dict(sorted(last, key=lambda pair: pair[1].order))
         self._texts = {entry: output_text(records, output) for entry, output in self._outputs.items()}
         self._records = records
@@ -129,7 +133,7 @@ class TotalLearner:
         words = {entry: _WORD.findall(text) for entry, text in self._texts.items()}
         count = min(_WORDS_MAX, *map(len, words.values()))
         for position in range(-count, count):
-            yield {entry: found[position] for entry, found in words.items()}
+            yield {entry: entry_words[position] for entry, entry_words in words.items()}
 
     def _amounts(self, ascending: _Values, groups: Mapping[TrackedInput, Hashable]) -> _Amounts:
         """Return the group and the amount of each input of the cycle, or nothing if they differ between the two cycles.
