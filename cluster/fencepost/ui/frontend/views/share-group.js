@@ -82,7 +82,7 @@ function drawLog(d, { player }, row, { x: left, y, width, height }, members) {
 /** @param {string} group @param {Row[]} rows @param {Member[]} members @returns {Headline} */
 function headlineOf(group, rows, members) {
   const lag = sum(rows.map((row) => row.lag));
-  const unfinished = `${rows.every((row) => row.isKnown) ? "" : "At least "}${count(lag)} ${are(lag)} in the backlog.`;
+  const backlog = `${rows.every((row) => row.isKnown) ? "" : "At least "}${count(lag)} ${are(lag)} in the backlog.`;
   const locks = rows.flatMap((row) => row.locked.map(([, lock]) => lock));
   const absent = members.find(({ problem, id }) => problem && locks.some((lock) => lock.member_id === id));
   if (absent)
@@ -90,11 +90,11 @@ function headlineOf(group, rows, members) {
       text: `${absent.label} ${absent.problem === "killed" ? "was" : "is"} ${absent.problem}, and still has ${count(locks.filter((lock) => lock.member_id === absent.id).length, "lock")}.`,
       detail: "When a lock expires, its record is delivered again. The other members continue with later records.",
     };
-  if (!members.length) return { text: `${group} has no members.`, detail: unfinished };
+  if (!members.length) return { text: `${group} has no members.`, detail: backlog };
   const labels = members.map((member) => member.label);
   return {
     text: `${listed(labels)} ${members.length > 1 ? "share" : "reads"} ${count(rows.length, "partition")}, with ${count(locks.length)} locked.`,
-    detail: `A member locks each record that it gets, and then accepts, releases or rejects it. ${unfinished}`,
+    detail: `A member locks each record that it gets, and then accepts, releases or rejects it. ${backlog}`,
   };
 }
 
