@@ -136,7 +136,8 @@ class Assessment:
     def idle_partitions(self, since_us: int) -> list[TopicPartition]:
         """Return the partitions that got input after a time, of which the service has processed nothing.
 
-        An input counts once it is consumed. If the service commits no offsets in its topic, output is enough.
+        If the service committed while it ran in the baseline, an input counts as processed once it is committed. If it
+        did not, or if it has committed only in other topics, an output or a fetch is enough.
         """
         committed_topics = {partition.topic for partition in self.activity.commits}
         commits_while_running = bool(self.verify.learned.commit_interval)

@@ -173,7 +173,7 @@ def explain_retry(activity: Activity, repeat: Repeat, *proof: InputFact) -> Caus
 
 
 def explain_phantom(activity: Activity, topics: Collection[str]) -> Cause:
-    """Explain output for input that was never committed."""
+    """Explain output for aborted input by a consumer that reads aborted records of `topics`, or else return UNKNOWN."""
     if uses(activity, KAFKA_GO):
         text = "the service uses kafka-go, which as of 0.4.48 returns aborted records even with kafka.ReadCommitted."
         return Cause("read-uncommitted", text, "if its input is written in transactions, read it with another library.")
@@ -237,7 +237,10 @@ def _explain_lost_state(activity: Activity) -> Cause:
 
 
 def _regained_partition(activity: Activity, run: RunFacts) -> tuple[Fetched, Fetched] | None:
-    """Find a process that lost a partition and got it back. Return the other's first fetch, and its own next one."""
+    """Find a process that lost a partition and got it back at a later offset, so that its state may be stale.
+
+    If A fetches from offset 0, B from 5, and A again from 9, the result is the fetches from 5 and from 9.
+    """
     owners: dict[TopicPartition, list[Fetched]] = defaultdict(list)
     for traced in activity.select(RecordsFetched):
         event = traced.event
@@ -325,7 +328,7 @@ def closed_connections(activity: Activity, start_us: int, end_us: int) -> str:
 
 
 def librdkafka_hang(activity: Activity) -> Cause | None:
-    """Recognize two known hangs by the request that the client never sent."""
+    """Return the cause if a stall matches one of two bugs in librdkafka, in which it never sends its next request."""
     if not any("rdkafka" in connected.software for connected in activity.events(ClientConnected)):
         return None
     fix = "restart the service when it makes no progress, and see https://github.com/confluentinc/librdkafka/issues/"

@@ -28,6 +28,7 @@ class ClientCalls:
     """Reads an activity, which must not change meanwhile. In a test, the activity is named after the goal's group."""
 
     def __init__(self, activity: Activity, run: RunFacts) -> None:
+        """Index the calls of the consumers in the activity's group, and of the producers on the same machines."""
         self._activity, self._run = activity, run
         opened = activity.select(histories.ClientOpened)
         self._consumers = {
@@ -73,7 +74,11 @@ class ClientCalls:
         ]
 
     def seek_past(self, partition: TopicPartition, offset: int, stored_us: int) -> facts.Sought | None:
-        """Return the seek that left a record behind: the last one before a consumer continued with later records."""
+        """Return the seek that left a record behind: the last one before a consumer continued with later records.
+
+        It must lead to a higher offset, or to the end after the record was stored at `stored_us`. Otherwise return
+        None.
+        """
         polled_us = max((poll.time_us for poll in self.polls(partition, offset)), default=0)
         later = (poll for poll in self._polls[partition] if poll.time_us >= polled_us)
         continued_us = next((poll.time_us for poll in later if poll.event.offsets[0] > offset), NEVER_US)
@@ -112,10 +117,10 @@ class ClientCalls:
         return closes[-1] if closes and len(closes) == len(candidates) else None
 
     def final_pause(self, partition: TopicPartition) -> facts.Paused | None:
-        """Return the pause of a partition that a running consumer has not ended."""
+        """Return the pause of a partition by a consumer that is still running and has not resumed it, or None."""
         pauses: dict[str, facts.Paused] = {}
         for change in self._select(histories.PausesChanged):
-            if str(partition) in change.event.partitions:
+            if str(partition) in change.event.partitions:  # all that the consumer has paused now
                 pauses.setdefault(change.node, facts.Paused(self._run.of(change), partition))
             else:
                 pauses.pop(change.node, None)
@@ -129,6 +134,7 @@ class ClientCalls:
         return not any(ended.time_us > opened.time_us for ended in exits)
 
     def _errors(self) -> Iterator[facts.CallRaised]:
+        """Yield each error that a client gave the application, from a call or as the outcome of one."""
         for failed in self._select(histories.CallFailed):
             if failed.event.error != _END_OF_ITERATION:
                 yield facts.CallRaised(self._run.of(failed), failed.event.call, failed.event.error)

@@ -58,7 +58,12 @@ def _commits_by_generation(activity: Activity) -> Sequence[Sequence[_Commit]]:
 
 
 def _is_explained(activity: Activity, higher: _Commit, lower: _Commit) -> bool:
-    """Whether a service that finishes its records in order could have made both commits."""
+    """Whether a commit of a lower offset after a higher one has a harmless explanation.
+
+    Suppose that 3 is committed after 5. The consumer may have sought back: it fetched from 3 or below after it had
+    committed 5, and before the next rebalance. Or the commit may be a retry: something failed since offset 2 was
+    fetched.
+    """
     commit = lower.event
     fetches = [
         fetch

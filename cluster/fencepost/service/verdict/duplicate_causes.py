@@ -89,7 +89,11 @@ def _explain_by_retry_or_reprocessing(
 def _omitted_offset(
     timelines: Timelines, original: facts.WriteStored, refetch: facts.Fetched
 ) -> facts.OffsetOmitted | None:
-    """Return the commit of an output's transaction, if it left out the partition that was then fetched again."""
+    """Return the commit of an output's transaction, if it left out the partition that was then fetched again.
+
+    For example, a transaction stores the output for a record of orders-0, but commits only an offset of orders-1. The
+    result is None if the service never commits offsets in transactions, or had committed past the record by `refetch`.
+    """
     activity, producer_id = timelines.activity, original.write.event.producer_id
     offsets = activity.select(TxnOffsetCommitted)  # a service without any keeps its progress in another way
     commit = activity.commit_past(refetch.partition, refetch.offset)
@@ -187,7 +191,10 @@ def explain_second_outcome(timeline: Timeline) -> Cause:
 
 
 def explain_reordering(timelines: Timelines, timeline: Timeline) -> Cause:
-    """Explain an output that was stored after that of a later input."""
+    """Explain an output that was stored after that of a later input.
+
+    The only known cause is that a batch was rejected, and a producer without idempotence then retried it successfully.
+    """
     stored_batches = {batch_key(stored.write.event) for stored in timeline.select(facts.WriteStored)}
     for rejected in timeline.select(facts.WriteRejected):
         # Idempotence does not order a record that the application sends again in a new batch.

@@ -68,6 +68,7 @@ class _Evaluation:
     """
 
     def __init__(self, recording: Recording, verify: Verify, answer: CheckAnswer) -> None:
+        """Match outputs to inputs, choose the contract, and decide what is lost and whether the service stalled."""
         self._recording = recording
         self._verify = verify
         self._check_command_answer = answer
@@ -169,7 +170,8 @@ class _Evaluation:
 
     def _explained(self, stall: ServiceFinding, waiting: Sequence[TrackedInput]) -> ServiceFinding:
         """Add the cause of a stall, and the timelines of the inputs that it left waiting."""
-        was_healed = self._ending.healed_us < self._ending.ended_us  # that gives the remaining faults no `end_us`
+        # A fault without an `end_us` is still active, unless the final healing ended it.
+        was_healed = self._ending.healed_us < self._ending.ended_us
         return explain_waiting(
             self._assessment.comparison.timelines,
             stall,

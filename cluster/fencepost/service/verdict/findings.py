@@ -65,8 +65,9 @@ class Comparison:
     def checked(self) -> list[TrackedInput]:
         """Return the inputs to account for: those that the service was given, and that the run waited for.
 
-        An excused input is left out, with those that it may be joined to.
-        Without `backlog`, so is any input that was sent before the topic's first fetch and skipped by it.
+        An input that a new group skipped by starting at the latest offset may be `excused`. It is left out, with those
+        that it may be joined to (its round). Unless the run writes input before the start on purpose (`backlog`), so is
+        any input that was sent before its topic's first fetch and is below its partition's first fetched offset.
         """
         tracker = self._tracker
         skipped = {peer for entry in self.excused() for peer in tracker.round_of(entry)}

@@ -24,6 +24,12 @@ def first_positions(activity: Activity, topics: Iterable[str]) -> dict[TopicPart
 
 
 def _first_positions_in(activity: Activity, topic: str) -> Iterator[tuple[TopicPartition, int]]:
+    """Yield each partition of a topic in which a new group began at the latest offset, with that offset.
+
+    The service must have looked that offset up before the next fault or process start after it first used the topic. A
+    partition that was first assigned after the topic's first commit counts as added later, and is left out. A cursor is
+    one group's progress in a partition.
+    """
     partitions = [partition for partition in activity.partitions_read() if partition.topic == topic]
     cursors = [cursor for partition in partitions for cursor in activity.cursors(partition)]
     if not any(cursor.deliveries for cursor in cursors):
@@ -66,9 +72,10 @@ def _next_interruption_us(activity: Activity, since_us: int) -> int:
 
 
 def _is_first_position(lookup: Commit, cursors: Sequence[Cursor]) -> bool:
-    """Whether a new group began at an offset. A lookup may also just measure the lag.
+    """Whether a new group began at the latest offset that a lookup returned. A lookup may also just measure the lag.
 
-    A service may have several groups. One that takes over from another is not new, so those must have kept reading.
+    Each cursor is one group's progress. If the lookup returned 5, a group that had not fetched or committed yet must
+    never have been below 5. Every older group must have read through offset 5, or else the new one took over from it.
     """
     earlier = [cursor for cursor in cursors if _first_use_us(cursor) < lookup.time_us]
     new = [cursor for cursor in cursors if _first_use_us(cursor) >= lookup.time_us]
@@ -91,8 +98,12 @@ def _lowest_offset(cursor: Cursor) -> int:
 
 
 def skipped_at_first_start(tracker: InputTracker, activity: Activity) -> list[TrackedInput]:
-    """Return the generated inputs that precede a first position, in their own topic or in one within the service."""
-    generated = [entry for entry in tracker.inputs if not entry.label]
+    """Return the generated inputs that the service skipped because its first start was at the latest offset.
+
+    If it began at offset 5, these are the inputs whose last copy is at 0 to 4. The same holds for their records in
+    topics between the parts of the service (`relayed`).
+    """
+    generated = [entry for entry in tracker.inputs if not entry.label]  # only a user's own inputs have labels
     topics = {record.topic for entry in generated for record in (entry.record, *entry.relayed)}
     positions = first_positions(activity, topics)
 

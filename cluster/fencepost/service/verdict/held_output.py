@@ -33,7 +33,10 @@ def held_findings(assessment: Assessment, ending: Ending) -> Iterator[ServiceFin
 
 
 def _released_later(assessment: Assessment, silence: Silence) -> Iterator[ServiceFinding]:
-    """An input that never got its output is lost or late instead."""
+    """Yield one finding for the inputs that lacked output at the end of a pause in the input, and got it afterwards.
+
+    An input that never got its output is lost or late instead.
+    """
     tracker = assessment.tracker
     waiting = (entry for entry in tracker.inputs if entry.number in silence.waiting)
     if not (held := [entry for entry in waiting if entry.outputs and not tracker.lacks_output(entry)]):
@@ -51,7 +54,11 @@ def _released_later(assessment: Assessment, silence: Silence) -> Iterator[Servic
 
 
 def _missing_from_final_values(assessment: Assessment) -> Iterator[ServiceFinding]:
-    """The checks of final values accept that an uncommitted input has had no effect, so they would miss this."""
+    """Yield one finding if the final values lack inputs that the service still had not committed in the end.
+
+    The checks of final values accept that such an input has had no effect. So they must pass as they are, and have a
+    finding once those inputs count as applied.
+    """
     comparison = assessment.comparison
     uncommitted = [entry for entry in comparison.checked() if not assessment.is_consumed(entry)]
     if not uncommitted or check_state(assessment).findings:

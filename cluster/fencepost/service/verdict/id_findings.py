@@ -260,7 +260,8 @@ class _RouteCheck:
         for other in (*(Location(name, "copy") for name in names), *map(Location, names)):
             names_one_input = all(len(other.numbers(self._fields(letter))) == 1 for letter in batches)
             named = {number for letter in self._records for number in other.numbers(self._fields(letter))}
-            if names_one_input and not unfinished <= named:
+            would_show_loss = not unfinished <= named
+            if names_one_input and would_show_loss:
                 evidence = f"Dead letters were matched by {shown(self.location_name())}. By {shown(str(other))},"
                 evidence += " some inputs have neither output nor a dead letter."
                 if other.part == "copy" and self._location.part != "copy":
@@ -335,7 +336,10 @@ class _RouteCheck:
         return list(filter(self._is_from_topic, entries))
 
     def _quoted_inputs(self, record: ServiceRecord) -> list[TrackedInput]:
-        """Return the other inputs that a record may be about. A list that has its own input too is only its batch."""
+        """Return the inputs that a record names but does not count for.
+
+        A list of IDs that includes the record's own input is just its batch, and is ignored unless it is the location.
+        """
         own, fields = set(self._matcher.numbers(record)), self._fields(record)
         lists = {field.name for field in fields if field.is_bare and own.intersection(field.numbers)}
         candidates = (field for field in fields if field.name not in lists or field.name == self._location.field)

@@ -116,7 +116,7 @@ class Misfit(NamedTuple):
 
 
 class OutputMatcher:
-    """Until `choose` has seen outputs in a destination, every ID in them counts.
+    """Decides which inputs each output belongs to. Until `choose` has seen a destination's outputs, every ID counts.
 
     `was_repeated` says whether the service got an input twice, so that a second output does not count against a
     location.
@@ -253,7 +253,10 @@ class OutputMatcher:
         self._correct_times(now_us)
 
     def chosen_locations(self) -> Iterator[LearnedLocation]:
-        """Yield the choices that later runs use. Faults cause other kinds of dead letters, so those are left out."""
+        """Yield each route's location for later runs to use, with the fields that only mention inputs.
+
+        Dead-letter and retry topics are left out, because faults cause other kinds of records there.
+        """
         for route, records in self._outputs_by_route().items():
             if self._may_wrap_input(route.destination):
                 continue

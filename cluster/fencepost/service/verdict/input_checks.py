@@ -94,11 +94,8 @@ def _check_total(verify: Verify, total: Total, inputs: Sequence[ServiceRecord]) 
         raise LabError("No input has a value that `subtract` lists.", "Add a `template` that has one.", USAGE)
     # If no amount changes without `subtract`, the inputs never exercise it.
     only_added = total.model_copy(update={"subtract": None})
-    if (
-        total.add
-        and total.subtract
-        and all(amount_of(total, record) == amount_of(only_added, record) for record in inputs)
-    ):
+    adds_and_subtracts = total.add and total.subtract
+    if adds_and_subtracts and all(amount_of(total, record) == amount_of(only_added, record) for record in inputs):
         raise LabError(
             "No input subtracts a number other than zero.", "Put {n} into that field of the `template`.", USAGE
         )

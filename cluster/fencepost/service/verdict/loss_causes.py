@@ -52,8 +52,8 @@ def destination_to_explain(timelines: Timelines, entry: TrackedInput) -> str:
 def explain_loss(timelines: Timelines, timeline: Timeline) -> Cause:
     """Explain why an input has no output, or too little, in the destination of its timeline.
 
-    If the cause is unknown or a dependency's error, and the service wrote the input's ID to a topic that nobody reads,
-    the fix asks whether that is a dead-letter topic.
+    If the cause is unknown, `not-processed` or a dependency's error, and the service wrote the input's ID to a topic
+    that nobody reads, the fix asks whether that is a dead-letter topic.
     """
     entry, verify = timeline.entry, timelines.verify
     has_disappeared = entry.output_us is not None and not entry.outputs
@@ -63,9 +63,8 @@ def explain_loss(timelines: Timelines, timeline: Timeline) -> Cause:
         fix = "store them durably, and read them in a way that needs no service."
         return because("rows-disappeared", text, fix, *timeline.select(facts.RowSeen))
     cause = _cause_for_any_group(timelines, timeline, "lost")
-    if cause.code in ("unknown", "not-processed", "dependency-error") and (
-        topic := _unlisted_topic(timelines, timeline)
-    ):
+    may_be_dead_lettered = cause.code in ("unknown", "not-processed", "dependency-error")
+    if may_be_dead_lettered and (topic := _unlisted_topic(timelines, timeline)):
         hint = f"the service wrote their IDs to {topic}. If that is a dead-letter topic, name it with "
         hint += f"{verify.setting_name('dead-letter')}."
         return replace(cause, fix=f"{hint} Otherwise, {cause.fix}" if cause.fix else hint)
@@ -132,7 +131,9 @@ class _Loss:
         _stage                 the part of the service that lost the input, or None if it was submitted and not fetched
         _commit                that part's commit past the input
         _moved_on_us           the time of that commit, or else of later output
+        _timeline.passed_us    when the destination moved past the input, normally by a later input's output
         _fetches               that part's fetches of the input until then
+        _poll                  its last poll that returned the input, if the clients' own calls are recorded
         _first_fetch_us        the time of its first poll or fetch or, without any, when the input was sent
         _last_fetch_us         the same for the last
     """
@@ -224,12 +225,14 @@ class _Loss:
 
     def _find_failures_without_ids(self) -> list[facts.WriteDropped | facts.WriteRejected]:
         """Return the failed writes with unknown IDs that may be this input's: those since its last fetch."""
+
+        def last_attempt_us(failure: facts.WriteDropped | facts.WriteRejected) -> int:
+            return failure.last_us if isinstance(failure, facts.WriteRejected) else failure.lost.write.appended_us
+
         return [
             failure
             for failure in self._timelines.writes.failed_without_ids
-            if failure.partition.topic in self._topics_on_way
-            if (failure.last_us if isinstance(failure, facts.WriteRejected) else failure.lost.write.appended_us)
-            >= self._last_fetch_us
+            if failure.partition.topic in self._topics_on_way and last_attempt_us(failure) >= self._last_fetch_us
         ]
 
     def _find_failed_writes(self) -> list[facts.WriteFact]:
@@ -295,7 +298,11 @@ class _Loss:
         return because("offset-reset", f"{text} past these records.", fix, reset)
 
     def _never_polled(self) -> Cause | None:
-        """No poll returned the input, because a seek or a commit had moved the consumer past it."""
+        """No poll returned the input, because a seek or a commit had moved the consumer past it.
+
+        Only a complete history of the clients' calls shows that. A commit is not blamed if an operator made it, or if a
+        later input already had output.
+        """
         if self._stage is None or self._poll is not None or not self._timelines.calls.is_complete:
             return None
         seek, commit = self._stage.seek, self._commit
@@ -329,11 +336,8 @@ class _Loss:
         )
         if dropped is None:
             return None
-        tracker, topic, failures = (
-            self._timelines.tracker,
-            self._timeline.topic,
-            self._timelines.writes.failed_without_ids,
-        )
+        tracker, topic = self._timelines.tracker, self._timeline.topic
+        failures = self._timelines.writes.failed_without_ids
         batches = (failure.lost.write.event for failure in failures if isinstance(failure, facts.WriteDropped))
         dropped_record_count = sum(batch.count for batch in batches if batch.topic in self._topics_on_way)
         # Output is due only for the inputs that the run waited for, and that the service was given (`copies`).
@@ -459,6 +463,7 @@ class _Loss:
             return None
         fetch, run = self._fetches[-1], self._timelines.run
         exits = {(ended.event.instance, ended.time_us): ended for ended in run.exits}
+        # When a process ends, the simulator reports the records that its handlers hold or have queued.
         for traced in self._activity.select(RecordsHeld):
             held = traced.event
             has_input = (held.topic, held.partition) == fetch.partition and fetch.offset in held.offsets
@@ -494,14 +499,8 @@ class _Loss:
         for last_write in own_writes or self._stored_writes_of(input_before):
             partition = last_write.partition
             event = last_write.write.event if isinstance(last_write, facts.WriteStored) else last_write.event
-            resumed_us = min(
-                (
-                    write.time_us
-                    for write in self._stored_writes_of(input_after)
-                    if write.partition.topic == partition.topic
-                ),
-                default=NEVER_US,
-            )
+            later = (write for write in self._stored_writes_of(input_after) if write.partition.topic == partition.topic)
+            resumed_us = min((write.time_us for write in later), default=NEVER_US)
             for traced in self._activity.select(NodeFaulted):
                 broker, state = traced.event.target, traced.event.state
                 is_leader_down = broker == last_write.when.node and state not in ("started", "resumed")
@@ -564,7 +563,7 @@ class _Loss:
         itself.
         """
         if self._commit and (outlived := self._commit.outlived) and outlived.time_us <= self._timeline.passed_us:
-            return outlived
+            return outlived  # this process sent the commit, and ended before it took effect
         accepted_us = self._commit.time_us if self._commit else self._last_fetch_us
         start_us = max([accepted_us, *(rejection.time_us for rejection in self._rejected_writes)])
         exits = self._timeline.select(facts.ProcessEnded, start_us, self._timeline.passed_us)

@@ -6,6 +6,7 @@ import re
 import zlib
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
+from typing import NamedTuple
 
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.programs import ProgramExited
@@ -32,10 +33,19 @@ _HARMLESS_GAP_MAX = 1
 """A kill can roll back the transaction that took an ID, which leaves a gap and loses nothing."""
 
 
+class _Duplicate(NamedTuple):
+    cause: Cause
+    description: str
+    is_producer_retry: bool
+
+
 def producer_findings(
     verify: Verify, outputs: Sequence[ServiceRecord], activity: Activity, identify: Identify, until_us: int
 ) -> Iterator[ServiceFinding]:
-    """Return all findings about records. A write that was rejected after `until_us` may yet be retried."""
+    """Yield the findings for writes that the brokers lost, stored twice, or rejected and never stored.
+
+    `identify` returns a record's ID. A write that was rejected after `until_us` may yet be retried, and is left out.
+    """
     if lost := [batch for batch in activity.lost_batches() if batch.write.event.topic in verify.output]:
         count, cause = sum(batch.write.event.count for batch in lost), causes.explain_lost_batch(activity, lost[0])
         yield ServiceFinding("lost", loss_severity(verify, cause), count, f"{counted(count, 'record')} lost", cause)
@@ -127,20 +137,19 @@ def _duplicates(
     With `has_id`, the user has said which field identifies a record, so every copy counts. Without it, equal records
     may be intended. They all count only if each has a known cause. Otherwise only the producer's retries do.
     """
-    # For each copy: its cause, its description, and whether the producer itself retried it.
-    repeats: list[tuple[Cause, str, bool]] = []
+    duplicates: list[_Duplicate] = []
     for copy in activity.copies(identities_by_batch(stored)):
         if process_of(activity, copy.first_us) != process_of(activity, copy.again_us):
             cause = causes.RESENT_AFTER_RESTART
         else:
             cause = (None if copy.is_in_one_batch else causes.explain_retry(activity, copy.repeat)) or causes.UNKNOWN
-        repeats.append((cause, copy.description, copy.repeat.kind == "retry"))
+        duplicates.append(_Duplicate(cause, copy.description, is_producer_retry=copy.repeat.kind == "retry"))
     # Where equal content is normal, as with heartbeats, only a retry is certainly the same record.
-    content_identifies_record = has_id or all(cause != causes.UNKNOWN for cause, _, _ in repeats)
+    content_identifies_record = has_id or all(duplicate.cause != causes.UNKNOWN for duplicate in duplicates)
     by_cause: dict[Cause, list[str]] = defaultdict(list)
-    for cause, message, is_retry in repeats:
-        if content_identifies_record or (cause != causes.UNKNOWN and is_retry):
-            by_cause[cause].append(message)
+    for duplicate in duplicates:
+        if content_identifies_record or (duplicate.cause != causes.UNKNOWN and duplicate.is_producer_retry):
+            by_cause[duplicate.cause].append(duplicate.description)
     for cause, messages in by_cause.items():
         summary, severity = counted(len(messages), "duplicate"), duplicate_severity(verify, cause)
         yield ServiceFinding("duplicated", severity, len(messages), summary, cause, f"{messages[0]}.")

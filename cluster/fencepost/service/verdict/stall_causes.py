@@ -55,9 +55,19 @@ def explain_waiting(
 
 
 class _Waiting:
-    """One waiting input. Each public method is a rule, which returns a cause if the facts prove it."""
+    """One waiting input. Each public method is a rule, which returns a cause if the facts prove it.
+
+    The rules share these facts. Polls are known only from the clients' own histories (`_calls`).
+
+        _stage     the reads of the last topic that the input reached, or None if it is in no topic
+        _poll      the last poll that returned it
+        _received  that poll or, if there is none and the histories are incomplete, its last fetch
+        _general   the cause that was found for the stall as a whole
+        _ended_us  when the run stopped waiting
+    """
 
     def __init__(self, timelines: Timelines, entry: TrackedInput, general: Cause, is_fault_active: bool) -> None:
+        """Collect the input's timeline, with its partition's last read, the last error, and the end of its group."""
         self._is_fault_active = is_fault_active
         self._timelines, self._calls, self._general = timelines, timelines.calls, general
         self._ended_us = timelines.activity.ended_us
@@ -68,7 +78,6 @@ class _Waiting:
         self._poll = stage.polls[-1] if stage and stage.polls else None
         fetch = stage.fetches[-1] if stage and stage.fetches else None
         self._received = self._poll if self._poll or self._calls.is_complete else fetch
-        """When the application last got the input. Without its history, the last fetch stands for that."""
         self._received_us = self._received.time_us if self._received else entry.sent_us
         self._last_read = self._calls.last_poll(self._partition) or timelines.last_fetch(self._partition)
         self._left_group = timelines.run.emptied_group(self._partition)
@@ -97,7 +106,12 @@ class _Waiting:
         return because("consumer-closed", text.format(_after(error)), _KEEP_CONSUMING, error, end)
 
     def write_failed(self) -> Cause | None:
-        """The last attempt to write the input's output failed."""
+        """Every attempt to write the input's output failed, and the service either keeps retrying or has given up.
+
+        After failures at 1 s and 5 s, it may still be backing off until 9 s. If the wait ended later, it has given up,
+        unless it has got the input again or has a send pending. An active fault makes the cause unknown, except if the
+        service gave up after an error that a send raised or a sink (an HTTP API) returned.
+        """
         if not (failures := self._failed_attempts()) or self._stored_writes():
             return None
         last = failures[-1]
@@ -127,7 +141,8 @@ class _Waiting:
     def transaction_unfinished(self) -> Cause | None:
         """The input's output is in a transaction that is still open, or that was aborted without a rewind."""
         for write in self._stored_writes():
-            if self._timelines.activity.outcome(write.write).decided_us is None and not self.still_working():
+            is_open = self._timelines.activity.outcome(write.write).decided_us is None
+            if is_open and not self.still_working():
                 text = f"its output is in a transaction that was still open {self._since(write.time_us)} later."
                 fix = "commit or abort every transaction, also after an error and when no more input arrives."
                 return self._unless_fault_is_active(because("open-transaction", text, fix, write))
@@ -160,7 +175,7 @@ class _Waiting:
         return self._unless_fault_is_active(cause)
 
     def unfinished(self) -> Cause | None:
-        """A poll returned the input, and nothing came of it."""
+        """A poll returned the input, and no output was stored for it. If a send is pending, the cause is unknown."""
         if self._poll is None or self._stored_writes():
             return None
         if self._calls.has_pending_send(self._received_us):
@@ -168,7 +183,8 @@ class _Waiting:
         sequel = "polled more records" if self._calls.has_polled_since(self._received_us) else "polled no more records"
         inputs = self._timelines.tracker.inputs
         last_offsets = {entry.source: entry.offsets[-1] for entry in inputs if entry.offsets}
-        if all(self._calls.polls(partition, offset) for partition, offset in last_offsets.items()):
+        has_polled_all_input = all(self._calls.polls(partition, offset) for partition, offset in last_offsets.items())
+        if has_polled_all_input:
             sequel = "has polled all its input, so it may be holding its last records until more arrive"
         meanwhile = self._timelines.first_interruption(self._received_us, self._ended_us)
         cause = causes.explain_unprocessed(self._poll, sequel, meanwhile)

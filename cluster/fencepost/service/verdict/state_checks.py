@@ -257,9 +257,8 @@ class _LatestChecker(_Checker):
             return None
         actual = "no value" if output is None or output.value is None else self.quoted(output)
         evidence = f"{self.subject(key)} ends with {actual}"
-        if output is not None and any(
-            entry.injection == "aborted" and self._matches(entry, output) for entry in entries
-        ):
+        aborted_inputs = (entry for entry in entries if entry.injection == "aborted")
+        if output is not None and any(self._matches(entry, output) for entry in aborted_inputs):
             cause = causes.explain_phantom(assessment.activity, assessment.verify.input_topics)
             return _WrongValue(f"{evidence}, which is from an aborted transaction.", cause)
         if not last_certain:
@@ -399,7 +398,7 @@ class _TotalChecker(_Checker):
         without: Collection[TrackedInput] = (),
         applied: Collection[TrackedInput] = (),
     ) -> bool:
-        """Whether a total is right if some inputs did not count, and the `applied` ones did."""
+        """Whether a key's final total is right, supposing that the inputs `applied` counted and `without` did not."""
         expected, uncertain_amounts = self._sum(key, [entry for entry in entries if entry not in without], applied)
         return _is_reachable((self._value(self.outputs.get(key, ())) or 0) - expected, uncertain_amounts, abs(expected))
 

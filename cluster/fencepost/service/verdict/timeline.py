@@ -75,6 +75,7 @@ class Timelines:
     """Builds the timelines of a run that has ended."""
 
     def __init__(self, verify: Verify, tracker: InputTracker, activity: Activity) -> None:
+        """Index the service's fetches, writes, calls and faults, from which each input's timeline is selected."""
         self.verify = verify
         self.tracker = tracker
         self.activity = activity
@@ -244,7 +245,8 @@ class Timelines:
     ) -> facts.ProcessEnded | None:
         """Return the end of the process that last had a record, if its commit took effect only afterwards.
 
-        The commit must be that process's if no other had begun to read the partition, whether or not one was running.
+        For example, a process fetches offset 7, sends a commit of 8, and is killed before the broker stores that. The
+        commit must be its own if no process was running then, or if none had since fetched or resumed below offset 8.
         """
         if not (fetches := [fetch for fetch in fetches if fetch.time_us <= commit.time_us]):
             return None
@@ -283,10 +285,8 @@ class Timelines:
         for index, fetch in enumerate(fetches):
             is_after_exit = any(fetches[0].time_us < ended.time_us < fetch.time_us for ended in run.exits)
             is_again = index >= group_count or is_after_exit or connections[index] in connections[:index]
-            process, closed_us = (
-                run.process(fetch.time_us, *connections[index]),
-                run.closed_us(fetch.time_us, *connections[index]),
-            )
+            process = run.process(fetch.time_us, *connections[index])
+            closed_us = run.closed_us(fetch.time_us, *connections[index])
             yield facts.Fetched(run.of(fetch), process, partition, offset, is_again, closed_us)
 
     def _committed(

@@ -25,9 +25,8 @@ def unclear_losses(assessment: Assessment, lost: Sequence[TrackedInput]) -> tupl
     tracker, matcher = assessment.tracker, assessment.matcher
     letters = [output for output in tracker.outputs if output.topic in tracker.dead_letter_topics]
     # Each malformed input leaves a dead letter without an ID.
-    if not assessment.verify.injects_malformed and (
-        unmatched := [out for out in letters if not matcher.mentioned(out)]
-    ):
+    expects_ids = not assessment.verify.injects_malformed
+    if expects_ids and (unmatched := [letter for letter in letters if not matcher.mentioned(letter)]):
         reason = f"{counted(len(lost), 'record')} without output may be among {counted(len(unmatched), 'dead letter')}"
         reason += f" in {unmatched[0].topic} with no input's ID, such as {quoted(unmatched[0])}"
         return list(lost), f"{reason}. {_decoding_remedy(assessment, unmatched)}"
@@ -75,9 +74,10 @@ def _unclear_quotations(assessment: Assessment) -> dict[int, ServiceRecord]:
 
 
 def _new_batches(assessment: Assessment, route: Route, fields: Sequence[IdField], own: set[int]) -> list[IdField]:
-    """Return the fields that list a record's own inputs, and that named no others in the baseline.
+    """Return the fields of a record that may list a batch of inputs, although the baseline showed none there.
 
-    If the baseline had only `{"first": 1, "orders": [1]}`, it could not show which of the two fields counts.
+    They have one of the inputs that the record was matched to (`own`), and held no mention in the baseline. If that had
+    only `{"first": 1, "orders": [1]}`, then `{"first": 2, "orders": [2, 3]}` may be for input 3 too.
     """
     learned = assessment.matcher.learned.get(route)
     if learned is None:

@@ -29,7 +29,10 @@ def unreturned_summary(unreturned: Mapping[str, Sequence[str]], *, withholds: bo
 
 
 def unreturned_sentences(unreturned: Mapping[str, Sequence[str]], *, withholds: bool) -> Iterator[str]:
-    """Put those errors into words. `withholds` is false if the run tried to return them all."""
+    """Yield a sentence for the errors that no request could get, and one for those that the run withheld on purpose.
+
+    `unreturned` has the names of the errors by API. `withholds` is false if the run tried to return them all.
+    """
     withheld = {
         api: [name for name in names if withholds and is_withheld(api, name)] for api, names in unreturned.items()
     }

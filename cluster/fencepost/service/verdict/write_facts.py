@@ -55,10 +55,8 @@ class WriteFacts:
         answered |= set(map(batch_key, activity.events(ProduceCompleted)))
         for time_us, node, event, _ in activity.sightings.batches:
             if batch_key(event) not in answered:
-                when, partition = (
-                    run.at(time_us, BatchReceived, node=node),
-                    TopicPartition(event.topic, event.partition),
-                )
+                when = run.at(time_us, BatchReceived, node=node)
+                partition = TopicPartition(event.topic, event.partition)
                 for number in self._inputs_in(event):
                     self._unanswered_by_input[number].append(WriteUnanswered(when, partition, has_id=True, event=event))
 
@@ -127,7 +125,7 @@ class WriteFacts:
         outcome = self._activity.outcome(write)
         when = self._run.at(write.appended_us, ProduceAppended, node=write.leader)
         stored = WriteStored(when, write.key, has_id, write, offset, outcome="kept")
-        if outcome.may_be_visible:
+        if outcome.may_be_visible:  # it was neither truncated nor aborted
             yield stored
         else:
             yield replace(stored, outcome="aborted" if outcome.survives else "truncated")

@@ -27,7 +27,8 @@ def with_values(profile: Profile, assessment: Assessment, *, is_counted: bool) -
     A run with a fixed number of inputs (`total`) gets its final values, which are the last value of each key.
 
     The baseline, which is the run without faults, also gets running totals and the contents of its outputs. That
-    requires `is_counted`: each output is matched to its input by the ID that Fencepost put into that input.
+    requires `is_counted`: each output is matched to its input by the ID that Fencepost put into that input. In any
+    case, it gets the locations of the IDs, and the fields that all outputs fill.
     """
     verify, tracker = assessment.verify, assessment.tracker
     if assessment.total is not None:
@@ -87,7 +88,9 @@ def why_values_are_incomparable(assessment: Assessment) -> str:
     learned, inputs = assessment.verify.learned, assessment.tracker.inputs
     # Each input must have been stored exactly once, apart from those that the run duplicates or omits on purpose.
     is_repeated = any(len(entry.offsets) > 1 and entry.injection is None for entry in inputs)
-    if is_repeated or sum(bool(entry.offsets) for entry in inputs) != (assessment.total or 0) - learned.omitted:
+    stored_count = sum(bool(entry.offsets) for entry in inputs)
+    planned_count = (assessment.total or 0) - learned.omitted
+    if is_repeated or stored_count != planned_count:
         return "Fencepost could not write the same input as in the baseline"
     if not assessment.final_values() and not learned.final_values:
         return "the service has no final values to compare"

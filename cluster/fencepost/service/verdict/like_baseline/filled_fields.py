@@ -34,7 +34,11 @@ _CAUSE = Cause(
 
 
 def learn_filled_fields(assessment: Assessment) -> dict[str, tuple[str, ...]]:
-    """Return, for each destination, the fields that have a value in all its outputs."""
+    """Return, for each destination, the fields that have a value in all its outputs.
+
+    For example, `{"id": 1, "row": [5, null]}` fills `field:id`, `field:row`, the list position `field:row.0`, and the
+    value as a whole (`_VALUE`). A tombstone rules out only that last one.
+    """
     learned = {}
     for topic, outputs in _outputs_by_topic(assessment).items():
         filled = [_filled_fields(output) for output in outputs if output.value is not None]
@@ -101,6 +105,7 @@ def _outputs_by_topic(assessment: Assessment) -> dict[str, list[ServiceRecord]]:
 
 
 def _missing_fields(output: ServiceRecord, usual: set[str]) -> set[str]:
+    """Return those of the baseline's `usual` fields that an output lacks. A tombstone can lack only its value."""
     if output.value is None:
         return usual & {_VALUE}
     missing = usual - _filled_fields(output)
@@ -117,7 +122,7 @@ def _is_position(name: str) -> bool:
 
 
 def _positions(output: ServiceRecord) -> Iterator[tuple[str, object]]:
-    """Yield the path and the value of everything inside an output's JSON lists."""
+    """Yield the path and the value of everything inside an output's JSON lists, such as `field:items.0.price`."""
     pending: list[tuple[str, object, int]] = [("field:", readable_value(output), 0)]
     while pending:
         prefix, document, depth = pending.pop()
@@ -138,6 +143,10 @@ def _filled_fields(output: ServiceRecord) -> set[str]:
 
 
 def _filled_in_value(output: ServiceRecord) -> set[str]:
+    """Return the names of the parts of an output's value that are not null: JSON paths, or else columns.
+
+    For example, `7,,paid` gives `column:1`, `column:3`, and `_VALUE` for the value as a whole.
+    """
     text = readable_value(output)
     if text.strip() in NULL_COLUMNS:
         return set()

@@ -33,7 +33,7 @@ _Amounts = tuple[tuple[int, float], ...]
 
 
 class TotalLearner:
-    """The numbers in the last output of each input of a fault-free run."""
+    """Finds running totals among the numbers in the last output of each input of a fault-free run."""
 
     def __init__(self, verify: Verify, tracker: InputTracker, records: RecordFormat) -> None:
         """Collect the numbers in each input's last output that may be running totals, such as a balance.
