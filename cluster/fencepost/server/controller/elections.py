@@ -85,7 +85,7 @@ def elect(
 
 
 def _can_elect_last_known_leader(state: ElectionState) -> bool:
-    return not state.isr and not state.elr and len(state.last_known_elr) == 1
+    return not clean_candidates(state.isr, state.elr) and len(state.last_known_elr) == 1
 
 
 def eligible_leader_replicas(replicas: Nodes, candidates: Nodes, isr: Nodes, min_isr: int, lost: Nodes = ()) -> Nodes:

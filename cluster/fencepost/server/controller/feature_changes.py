@@ -29,6 +29,7 @@ from fencepost.server.metadata import (
     feature_level,
 )
 from fencepost.server.metadata.features import controller_release
+from fencepost.server.rules import clean_candidates
 
 UPGRADE, SAFE_DOWNGRADE, UNSAFE_DOWNGRADE = 1, 2, 3
 """Kafka's `FeatureUpdate.UpgradeType`."""
@@ -133,7 +134,7 @@ def _switch_elr(image: MetadataImage, configs: Configs) -> Records:
         if is_enabled:
             isr = tuple(node for node in partition.isr if image.is_active(node))
         elif partition.isr or len(partition.eligible_leader_replicas) == 1:
-            isr = partition.isr or partition.eligible_leader_replicas
+            isr = tuple(clean_candidates(partition.isr, partition.eligible_leader_replicas))
         else:
             # Any one replica may have lost its disk. The ELR lasts for one more change, and then logs are compared.
             continue

@@ -29,6 +29,7 @@ from fencepost.server.controller.leadership import Records, rules_for
 from fencepost.server.controller.partition_change import change_partition
 from fencepost.server.controller.sessions import BrokerSessions
 from fencepost.server.metadata import MetadataImage, PartitionState
+from fencepost.server.rules import clean_candidates
 
 PartitionKey = tuple[TopicId, int]
 
@@ -156,4 +157,4 @@ def _continues(log: rpc.ReplicaLog, prefix: rpc.ReplicaLog) -> bool:
 
 
 def _needs_recovery(partition: PartitionState) -> bool:
-    return not (partition.has_leader or partition.isr or partition.eligible_leader_replicas)
+    return not partition.has_leader and not clean_candidates(partition.isr, partition.eligible_leader_replicas)
