@@ -35,10 +35,10 @@ def output_schedules(
         name = f"{original}-{re.sub('[^a-z0-9]+', '-', topic.lower())[:_TOPIC_NAME_MAX]}"
         name += f"-{len(by_name)}" if name in by_name else ""
         document = copy.deepcopy(by_name[original].document)
-        document |= {"name": name, "description": description, "steps": steps}
+        document |= {"name": name, "description": description}
         verify = document["clients"][SERVICE]["verify"]
         verify |= {key.replace("_", "-"): value for key, value in keys.items()}
-        variant = replace(by_name[original], name=name, description=description, document=document)
+        variant = replace(by_name[original], name=name, description=description, document=document).with_steps(steps)
         variant = replace(variant, variant_of=original, template=f"{original}-TOPIC")
         by_name[name] = replace(variant, verify=Verify.model_validate(verify), only_output=topic)
 

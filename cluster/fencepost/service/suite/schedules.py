@@ -9,7 +9,7 @@ import copy
 import json
 import re
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -36,6 +36,7 @@ from fencepost.service.suite.catalogue import STANDARD_SUITE, schedule_text, sha
 
 if TYPE_CHECKING:
     from fencepost.lab.targets.kafka.distribution import KafkaDistribution
+    from fencepost.scenario.language.planning.plan import Plan, PlannedStep
 
 EXAMPLE = FOLDER / "example"
 SERVICE = "service"
@@ -119,6 +120,8 @@ class FaultSchedule:
     description: str
     verify: Verify
     document: Document
+    steps: tuple[PlannedStep, ...] = field(compare=False, repr=False)
+    """The planned steps of `document`, which still have its placeholders."""
     omits_input: bool = False
     variant_of: str = ""
     template: str = ""
@@ -141,6 +144,11 @@ class FaultSchedule:
         """Whether the schedule adds records that only a topic can hold."""
         return self.verify.inject == "aborted" or self.verify.injects_malformed
 
+    def with_steps(self, steps: list[Document]) -> FaultSchedule:
+        """Return a copy that has these steps instead."""
+        document = self.document | {"steps": steps}
+        return replace(self, document=document, steps=_plan(document).steps)
+
     def skip_reason(self, service: ServiceUnderTest, profile: Profile) -> str:
         """Return why the schedule does not apply to a service, or an empty string."""
         has = {*profile.capabilities, *(() if service.has_one_address else ["bootstrap-list"])}
@@ -156,10 +164,9 @@ class FaultSchedule:
         """Return why the schedule cannot run on the Apache Kafka that the user chose, or an empty string."""
         if service.kafka is None:
             return ""
-        from fencepost.scenario.language.planning.planner import make_plan  # noqa: PLC0415 (slow, and --recheck plans nothing)
         from fencepost.scenario.language.planning.target_support import unsupported_features  # noqa: PLC0415
 
-        plan = make_plan(self.bind(service, profile))
+        plan = _plan(self.bind(service, profile))
         if plan.scenario.only and "kafka" not in plan.scenario.only:
             return f"it is for {' and '.join(plan.scenario.only)} only"
         awaited = {text for step in plan.steps if step.when for text, _ in step.when.values}
@@ -357,18 +364,23 @@ def _load(path: Path) -> FaultSchedule:
 
 def parse_schedule(path: Path, text: str) -> FaultSchedule:
     """Check the text of a schedule's file. Raises LabError (usage)."""
-    from fencepost.scenario.language.planning.planner import make_plan  # noqa: PLC0415 (slow, and --recheck plans nothing)
-
     try:
         document = read_document(text)
-        scenario = make_plan(document).scenario
+        plan = _plan(document)
     except ScenarioError as error:
         raise LabError(f"{path}: {error}", "Correct the schedule.", USAGE) from None
+    scenario = plan.scenario
     verify = scenario.programs[SERVICE].verify if list(scenario.programs) == [SERVICE] else None
     if verify is None or not set(_ROLES) <= set(scenario.cluster.topics):
         remedy = "It needs the topics `input` and `output`, and exactly one program: `service`, with `verify`."
         raise LabError(f"{path} is not a schedule.", remedy, USAGE)
-    return FaultSchedule(scenario.name, scenario.description, verify, document)
+    return FaultSchedule(scenario.name, scenario.description, verify, document, plan.steps)
+
+
+def _plan(document: Document) -> Plan:
+    from fencepost.scenario.language.planning.planner import make_plan  # noqa: PLC0415 (slow, and --recheck plans nothing)
+
+    return make_plan(document)
 
 
 def _rename_topics(value: Any, names: Mapping[str, str], key: str = "") -> Any:

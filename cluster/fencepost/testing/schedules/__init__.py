@@ -4,6 +4,7 @@
     selection     which schedules can run, and which seed plays each
     seed_schedule starts and ends the schedule of one run
     binding       replaces the placeholders of a step
+    steps         classifies the steps, which the scenario planner has parsed
     playback      performs the steps, and sends the input that each one needs
     coverage      reports what was played, and what was not
 

@@ -10,11 +10,10 @@ import re
 
 from fencepost.lab.selectors import COORDINATOR_TOPICS
 from fencepost.scenario import Document
-from fencepost.scenario.explore.application_faults import verb_of
-from fencepost.service.suite.schedules import SERVICE
+from fencepost.scenario.language.planning.plan import PlannedStep
+from fencepost.service.suite.schedules import SERVICE, FaultSchedule
 from fencepost.testing.schedules.application import Application
-
-FIRST_INSTANCE, SECOND_INSTANCE = f"{SERVICE}-1", f"{SERVICE}-2"
+from fencepost.testing.schedules.steps import FIRST_INSTANCE
 
 _REPLICATION = "leader(output-0) -> followers(output-0)"
 _TRIGGER_KEYS = ("id", "at", "after", "when", "timeout", "optional")
@@ -22,16 +21,17 @@ _PLACEHOLDER = re.compile(rf"\b(?:(?:input|output)-0|{SERVICE}(?:-1)?)\b|leader\
 
 
 class Binding:
-    """The names of one run. `output` is the topic of a schedule that is about a single one."""
+    """What the placeholders of a schedule stand for in one run."""
 
-    def __init__(self, application: Application, output: str) -> None:
-        self._application, self._output = application, output
+    def __init__(self, application: Application, schedule: FaultSchedule) -> None:
+        self._application, self._output = application, schedule.only_output
+        self._written_steps: dict[str, Document] = {step["id"]: step for step in schedule.document["steps"]}
         self._partitions: dict[str, str] = {}
 
-    def fault(self, step: Document) -> Document:
+    def fault(self, step: PlannedStep) -> Document:
         """Return a step's fault, without its trigger."""
-        fault = {key: value for key, value in step.items() if key not in _TRIGGER_KEYS}
-        fault[verb_of(step)] = self.text(step[verb_of(step)])
+        fault = {key: value for key, value in self._written_steps[step.id].items() if key not in _TRIGGER_KEYS}
+        fault[step.verb] = self.text(fault[step.verb])
         if "clients" in fault:
             fault["clients"] = [machine.name for machine in self._application.machines]
         if "topics" in fault:

@@ -1,4 +1,4 @@
-"""Performs the steps of one schedule in their order.
+"""Performs the planned steps of one schedule in their order, and paces the input between them.
 
 `fencepost test` generates input for as long as it needs. A simulated test has a fixed number of records, so the
 schedule holds back those of `sim.feed`, and gives each step that waits for the application a share.
@@ -9,29 +9,33 @@ No verdict is made here. A broker that the application must do without stays dow
 from __future__ import annotations
 
 import asyncio
-import re
 from collections.abc import Callable
 from contextlib import suppress
 from random import Random
 
 from fencepost.base.retriable_errors import ERROR_SETS, RETRIABLE_ERRORS
 from fencepost.base.units import US_PER_SECOND
-from fencepost.lab.quantities import parse_duration_us
+from fencepost.lab.faults.actions import FaultAction
+from fencepost.lab.selectors import Name
 from fencepost.scenario import Broken, Document
-from fencepost.scenario.explore.application_faults import verb_of
 from fencepost.scenario.explore.steps import log_uniform
-from fencepost.service.suite.schedules import NEXT_COMMIT, SERVICE, FaultSchedule
+from fencepost.scenario.language.conditions.expressions import Expression, Scope
+from fencepost.scenario.language.planning.plan import HealAction, PlannedStep
+from fencepost.service.suite.schedules import NEXT_COMMIT, FaultSchedule
 from fencepost.testing.schedules.application import Application
-from fencepost.testing.schedules.binding import SECOND_INSTANCE, Binding
-from fencepost.testing.schedules.selection import (
-    IDLE_KILL,
-    INPUT_GAPS,
-    LONG_WAIT_S,
-    STEADY_INPUT,
+from fencepost.testing.schedules.binding import Binding
+from fencepost.testing.schedules.selection import IDLE_KILL, INPUT_GAPS, LONG_WAIT_S, STEADY_INPUT
+from fencepost.testing.schedules.steps import (
+    ALL_BROKERS,
+    SECOND_INSTANCE,
+    awaits_service,
+    awaits_traffic,
     faults_of,
     is_fault,
     strikes_broker,
+    strikes_output,
     target_kind,
+    targets_of,
 )
 
 WAIT_S_MAX = 330
@@ -47,8 +51,6 @@ _UNTIL_HEALED = "1000h"
 """Without a duration, the end of a process would also end its call of `sim.client`."""
 
 _NO_INPUT = "the input ran out; pass more records to sim.feed"
-_ABOUT_SERVICE = re.compile(rf"(\w+)\({SERVICE}\)(?: > 0)?")
-_NEEDS_INPUT = re.compile(r"(working|hits|commits|lag)\(")
 
 
 class Playback:
@@ -67,10 +69,10 @@ class Playback:
         self.has_found_no_process = False
         self.is_over = False
         self._application, self._lab, self._rng = application, application.lab, rng
-        self._binding = Binding(application, schedule.only_output)
-        self._steps: list[Document] = [step for step in schedule.document["steps"] if "create-topic" not in step]
-        self._left = list(self._steps)
-        self._fired_us: dict[str, int] = {}
+        self._binding = Binding(application, schedule)
+        self._steps = [step for step in schedule.steps if step.verb != "create-topic"]
+        self._remaining_steps = list(self._steps)
+        self._fired: set[str] = set()
         self._counts_at_step = application.counts.copy()
         self._standby = ""
         self._has_started = False
@@ -84,12 +86,12 @@ class Playback:
     @property
     def strikes_all_brokers(self) -> bool:
         """Whether it kills every broker at once."""
-        return any(step.get("kill") == "brokers" for step in self._steps)
+        return any(step.verb == "kill" and targets_of(step) == [ALL_BROKERS] for step in self._steps)
 
     @property
     def probes_commits(self) -> bool:
         """Whether it looks for early commits, which `aimed_kills` does in a simulated test."""
-        return any(step.get("when") == f"probed({SERVICE})" for step in self._steps)
+        return any(awaits_service(step, "probed") for step in self._steps)
 
     @property
     def active(self) -> list[Broken]:
@@ -104,8 +106,9 @@ class Playback:
     @property
     def retriable_apis(self) -> list[str]:
         """The APIs that are to get every retriable error."""
-        steps = (step for step in self._steps if step.get("error") in ERROR_SETS)
-        return [api for step in steps for api in step.get("apis", RETRIABLE_ERRORS)]
+        faults = (step.action for step in self._steps if isinstance(step.action, FaultAction))
+        with_error_set = (fault for fault in faults if fault.settings.get("error") in ERROR_SETS)
+        return [api for fault in with_error_set for api in fault.settings.get("apis", RETRIABLE_ERRORS)]
 
     @property
     def has_hit(self) -> bool:
@@ -159,11 +162,11 @@ class Playback:
             return "a replica was already out of sync"
         for step in self._steps:
             if await self._await_trigger(step) and await self._act(step):
-                self._fired_us[step["id"]] = self._lab.now_us()
+                self._fired.add(step.id)
                 self._counts_at_step = self._application.counts.copy()
-            elif not step.get("optional"):
+            elif not step.is_optional:
                 return self._why_not(step)
-            self._left.remove(step)
+            self._remaining_steps.remove(step)
         if not all([await restart for restart in self._restarts]):
             return "a restart found no target"
         if self.schedule.name in (INPUT_GAPS, STEADY_INPUT):
@@ -172,18 +175,18 @@ class Playback:
             self._has_shaped_input = await sending
             return "" if self._has_shaped_input else _NO_INPUT
         for step in self._steps:
-            if "for" in step and step["id"] in self.faults:
-                await self._await_end(step["id"])
-        required = [step["id"] for step in self._steps if step["id"] in self.faults and not step.get("optional")]
+            if step.lasts_us is not None and step.id in self.faults:
+                await self._await_end(step.id)
+        required = [step.id for step in self._steps if step.id in self.faults and not step.is_optional]
         return next((f"step {name} hit nothing" for name in required if self.faults[name].hits == 0), "")
 
-    def _why_not(self, step: Document) -> str:
-        condition = step.get("when", "")
-        if _NEEDS_INPUT.match(condition) and not self._application.is_busy:
+    def _why_not(self, step: PlannedStep) -> str:
+        if awaits_traffic(step) and not self._application.is_busy:
             return _NO_INPUT
-        if condition == f"working({SERVICE})":
+        if awaits_service(step, "working"):
             self._note_stall()
-        return f"step {step['id']} waited in vain for {condition or 'a target that can be taken down'}"
+        awaited = step.when.text if step.when else "a target that can be taken down"
+        return f"step {step.id} waited in vain for {awaited}"
 
     def _note_stall(self) -> None:
         self.stall = f"In the schedule {self.schedule.name}, the application left input unfinished for {WAIT_S_MAX} s"
@@ -192,21 +195,21 @@ class Playback:
 
     # --- triggers ----------------------------------------------------------------------------------
 
-    async def _await_trigger(self, step: Document) -> bool:
-        anchor, _, delay = step.get("after", "").partition(" + ")
-        name = anchor.removesuffix(".end")
-        if anchor and name not in self._fired_us:
-            return False
-        if anchor != name:
-            await self._await_end(name)
-        if delay:
-            if self.active:
-                self._supply(at_least=0)
-            await self._lab.pass_us(max(parse_duration_us(delay), self._until_commit_us(step)))
-        return "when" not in step or await self._await_condition(step)
+    async def _await_trigger(self, step: PlannedStep) -> bool:
+        """Wait for a step's `after`, and then for its `when`. Return False if either never comes."""
+        if after := step.after:
+            if after.step not in self._fired:
+                return False
+            if after.is_end:
+                await self._await_end(after.step)
+            if after.plus_us:
+                if self.active:
+                    self._supply(at_least=0)
+                await self._lab.pass_us(max(after.plus_us, self._until_commit_us(step)))
+        return step.when is None or await self._await_condition(step, step.when)
 
-    def _until_commit_us(self, step: Document) -> int:
-        timers = (process.timer for process in self._application.work.processes.values() if step["id"] == NEXT_COMMIT)
+    def _until_commit_us(self, step: PlannedStep) -> int:
+        timers = (process.timer for process in self._application.work.processes.values() if step.id == NEXT_COMMIT)
         return max((timer.interval_us + US_PER_SECOND for timer in timers if timer.interval_us), default=0)
 
     async def _await_end(self, name: str) -> None:
@@ -214,30 +217,38 @@ class Playback:
         await self._until(lambda: not self._lab.active(fault.id), needs_input=fault.hits is not None)
         await self._lab.heal(fault.id)
 
-    async def _await_condition(self, step: Document) -> bool:
-        text, counts = step["when"], self._application.counts
-        if not self._has_started and text == f"working({SERVICE})":
-            self._has_started = await self._until(lambda: bool(counts["poll"] or counts["send"]))
-            await self._until(lambda: not self._application.feeds.is_starting)
-            if self.paces_input:  # other input may all be gone after the first commit
-                await self._until(lambda: counts["commit"] > 0, limit_s=1)
-            return self._has_started
-        limit_s = parse_duration_us(step["timeout"]) / US_PER_SECOND if step.get("optional") else WAIT_S_MAX
-        return await self._until(self._condition(text), limit_s, needs_input=bool(_NEEDS_INPUT.match(text)))
+    async def _await_condition(self, step: PlannedStep, condition: Expression) -> bool:
+        def is_met() -> bool:
+            if awaits_service(step):
+                return condition.is_true(Scope(self._lab.state, {}, program_value=self._program_value))
+            return self._lab.is_true(self._binding.text(condition.text))
 
-    def _condition(self, text: str) -> Callable[[], bool]:
-        if (about_service := _ABOUT_SERVICE.fullmatch(text)) is None:
-            return lambda: self._lab.is_true(self._binding.text(text))
-        if about_service[1] == "working":
+        if awaits_service(step, "working"):
+            if not self._has_started:
+                return await self._await_start()
             self._supply()
-        return {
-            "working": self._is_working,
-            "hits": lambda: bool(list(self.faults.values())[-1].hits),
-            "commits": lambda: self._has_had("commit"),
-            "joined": lambda: self._has_had("joined"),
-            "left": lambda: self._has_had("left"),
-            "probed": lambda: True,
-        }[about_service[1]]
+        limit_s = step.timeout_us / US_PER_SECOND if step.is_optional else WAIT_S_MAX
+        return await self._until(is_met, limit_s, needs_input=awaits_traffic(step))
+
+    async def _await_start(self) -> bool:
+        """Wait until the application is established. Return False if it never polls or sends."""
+        counts = self._application.counts
+        self._has_started = await self._until(lambda: bool(counts["poll"] or counts["send"]))
+        await self._until(lambda: not self._application.feeds.is_starting)
+        if self.paces_input:  # other input may all be gone after the first commit
+            await self._until(lambda: counts["commit"] > 0, limit_s=1)
+        return self._has_started
+
+    def _program_value(self, function: str, _program: str) -> int:
+        """Measure a term such as `joined(service)` on the simulated application, since the latest step."""
+        if function == "working":
+            return self._is_working()
+        if function == "hits":
+            return list(self.faults.values())[-1].hits or 0
+        if function == "probed":
+            return True  # there is no probe to wait for; see `probes_commits`
+        moment = {"commits": "commit", "joined": "joined", "left": "left"}[function]
+        return self._application.counts[moment] - self._counts_at_step[moment]
 
     def _has_had(self, *events: str) -> bool:
         return any(self._application.counts[event] > self._counts_at_step[event] for event in events)
@@ -272,27 +283,28 @@ class Playback:
 
     def _supply(self, at_least: int = 1) -> bool:
         """Send one step's share of the input, and return whether there was any. One share is for after the schedule."""
-        shares = sum(bool(_NEEDS_INPUT.match(step.get("when", ""))) or is_fault(step) for step in self._left)
+        shares = sum(awaits_traffic(step) or is_fault(step) for step in self._remaining_steps)
         return self._application.feeds.supply(1 / (max(1, shares) + 1), at_least)
 
     # --- actions -----------------------------------------------------------------------------------
 
-    async def _act(self, step: Document) -> bool:
+    async def _act(self, step: PlannedStep) -> bool:
         """Return False if a fault has no target."""
         application = self._application
-        if step.get("stop") == SECOND_INSTANCE:
-            self._standby = step["id"]
-        elif step.get("heal") == self._standby:
+        # A schedule holds its second instance back with `stop`, and starts it by healing that step.
+        if step.verb == "stop" and targets_of(step) == [Name(SECOND_INSTANCE)]:
+            self._standby = step.id
+        elif step.action == HealAction(self._standby):
             self.second_instance = application.supervisor.start_another(application.member)
-        elif step.get("heal") in self.faults:
-            await self._lab.heal(self.faults[step["heal"]].id)
+        elif isinstance(step.action, HealAction) and step.action.step in self.faults:
+            await self._lab.heal(self.faults[step.action.step].id)
         elif is_fault(step):
             return await self._inject(step)
         return True
 
-    async def _inject(self, step: Document) -> bool:
-        verb, strikes_client = verb_of(step), target_kind(step) == "clients"
-        if not self.faults and "output-0" in step[verb]:
+    async def _inject(self, step: PlannedStep) -> bool:
+        verb, strikes_client = step.verb, target_kind(step) == "clients"
+        if not self.faults and strikes_output(step):
             await self._await_send()
         elif (strikes_client or strikes_broker(step)) and not self.active and self.schedule.name != IDLE_KILL:
             await self._await_work()
@@ -309,10 +321,10 @@ class Playback:
             return True
         return await self._apply(step, options)
 
-    async def _apply(self, step: Document, options: Document) -> bool:
-        verb = verb_of(step)
+    async def _apply(self, step: PlannedStep, options: Document) -> bool:
+        verb = step.verb
         try:
-            self.faults[step["id"]] = await self._lab.do(verb, options.pop(verb), f"schedule-{step['id']}", **options)
+            self.faults[step.id] = await self._lab.do(verb, options.pop(verb), f"schedule-{step.id}", **options)
         except TimeoutError:
             return False
         return True

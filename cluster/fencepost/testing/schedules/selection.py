@@ -2,19 +2,26 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from functools import cache
 from itertools import takewhile
 
-from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.base.ids import TopicPartition
-from fencepost.scenario import Document
-from fencepost.scenario.explore.application_faults import TARGETS, allowed_verbs, verb_of
+from fencepost.lab.selectors import Name
+from fencepost.scenario.explore.application_faults import allowed_verbs
 from fencepost.service.suite.output_schedules import output_schedules
 from fencepost.service.suite.schedules import BASELINE, LACKING, SERVICE, FaultSchedule, load_suite
 from fencepost.testing.schedules.application import Application
+from fencepost.testing.schedules.steps import (
+    ALL_BROKERS,
+    OUTPUT_PARTITION,
+    awaits,
+    faults_of,
+    strikes_broker,
+    target_kind,
+    targets_of,
+)
 
 INPUT_GAPS = "input-gaps"
 IDLE_KILL, STEADY_INPUT = "idle-kill", "steady-input"
@@ -22,6 +29,7 @@ LONG_SCHEDULES = frozenset({IDLE_KILL, STEADY_INPUT})
 LONG_WAIT_S = 65
 """It outlasts a timer of one minute."""
 
+_SUITE_BROKERS = "b1", "b2", "b3"
 _BROKER_GONE = "broker-gone"
 _ROLES = {
     "": ("input", []),
@@ -69,8 +77,7 @@ def _long_schedules(faultless: FaultSchedule) -> Iterator[FaultSchedule]:
         {"id": "signal", "after": f"idle + {LONG_WAIT_S}s", "kill": SERVICE, "for": "100ms"},
         {"id": "recovered", "after": "signal", "when": f"working({SERVICE})"},
     ]
-    document = faultless.document | {"steps": steps}
-    yield replace(faultless, name=IDLE_KILL, description="SIGKILL after a minute without input", document=document)
+    yield replace(faultless.with_steps(steps), name=IDLE_KILL, description="SIGKILL after a minute without input")
     yield replace(faultless, name=STEADY_INPUT, description="Input arrives steadily for a minute")
 
 
@@ -92,13 +99,12 @@ def _for_each_role(schedule: FaultSchedule) -> Iterator[FaultSchedule]:
         steps = [step | {"kill": f"leader({topic}-0)"} if "kill" in step else step for step in until_restart]
         description = f"A leader of {topic} is killed, and stays down"
         verify = schedule.verify.model_copy(update={"needs": [*needs, "bootstrap-list"]})
-        yield replace(
-            schedule,
-            name=schedule.name + suffix,
-            description=description,
-            verify=verify,
-            document=schedule.document | {"steps": steps},
-        )
+        yield replace(schedule.with_steps(steps), name=schedule.name + suffix, description=description, verify=verify)
+
+
+@cache
+def _output_variants(outputs: tuple[str, ...]) -> list[FaultSchedule]:
+    return output_schedules(catalogue(), outputs)
 
 
 def candidates(
@@ -109,7 +115,7 @@ def candidates(
     def rank(schedule: FaultSchedule) -> int:
         return next((index for index, start in enumerate(_FIRST) if schedule.name.startswith(start)), len(_FIRST))
 
-    schedules = [*catalogue(), *output_schedules(catalogue(), outputs)]
+    schedules = [*catalogue(), *_output_variants(tuple(outputs))]
     schedules = [one for one in schedules if not one.is_on_request or one.name == requested]
     return sorted((one for one in schedules if not kinds or _has_only(one, kinds)), key=rank)
 
@@ -152,12 +158,12 @@ def obstacle(schedule: FaultSchedule, application: Application) -> str:
 def _cluster_obstacle(schedule: FaultSchedule, application: Application) -> str:
     state = application.lab.state
     for step in faults_of(schedule):
-        target = str(step[verb_of(step)])
-        if strikes_broker(step) and target != "brokers" and not application.has_spare_broker:
+        targets = targets_of(step)
+        if strikes_broker(step) and targets != [ALL_BROKERS] and not application.has_spare_broker:
             return "a topic has no more replicas than min.insync.replicas"
-        if absent := [name for name in re.findall(r"\bb\d+\b", target) if name not in state.brokers]:
+        if absent := [name for name in _SUITE_BROKERS if Name(name) in targets and name not in state.brokers]:
             return f"the cluster has no broker {absent[0]}"
-    if any("isr(output" in step.get("when", "") for step in schedule.document["steps"]):
+    if any(awaits(step, f"isr({OUTPUT_PARTITION}).size") for step in schedule.steps):
         topic = application.outputs[0]
         replicas = state.replicas(TopicPartition(topic, 0))
         if not replicas or state.min_isr(replicas[0], topic, len(replicas)) == 1:
@@ -167,38 +173,12 @@ def _cluster_obstacle(schedule: FaultSchedule, application: Application) -> str:
 
 def begins_at_startup(schedule: FaultSchedule) -> bool:
     """Whether a fault must be in place before the application's first request."""
-    return not schedule.verify.needs and any("at" in step for step in faults_of(schedule))
-
-
-def is_fault(step: Document) -> bool:
-    """Whether a step injects a fault."""
-    return not step.keys().isdisjoint(BY_VERB.keys() - {"create-topic", "heal"})
-
-
-def faults_of(schedule: FaultSchedule) -> list[Document]:
-    """Return the steps that inject a fault."""
-    return list(filter(is_fault, schedule.document["steps"]))
-
-
-def strikes_broker(fault: Document) -> bool:
-    """Whether a fault takes a broker down."""
-    return target_kind(fault) in ("brokers", "coordinators")
-
-
-def target_kind(fault: Document) -> str:
-    """Return the key of TARGETS that a fault of a schedule belongs to."""
-    verb = verb_of(fault)
-    for kind in ("links", "requests"):
-        if verb in TARGETS[kind]:
-            return kind
-    if fault[verb].startswith(SERVICE):
-        return "clients"
-    return "coordinators" if fault[verb].startswith("leader(__") else "brokers"
+    return not schedule.verify.needs and any(step.at_us is not None for step in faults_of(schedule))
 
 
 def _has_only(schedule: FaultSchedule, kinds: Collection[str]) -> bool:
     if schedule.name == IDLE_KILL:
         return False  # a test that names its kinds of faults has few seeds, and they should meet work
     allowed = allowed_verbs(kinds)
-    used = [(target_kind(step), "stop" if "restart" in step else verb_of(step)) for step in faults_of(schedule)]
+    used = [(target_kind(step), "stop" if step.verb == "restart" else step.verb) for step in faults_of(schedule)]
     return bool(used) and all(verb in allowed.get(target, ()) for target, verb in used)
