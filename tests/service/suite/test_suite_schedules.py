@@ -369,6 +369,7 @@ def test_summary_names_written_topics_if_no_schedule_can_fail_a_write(capabiliti
         "app", Verify(input="in", results=["ids"]), [], [], [ScheduleOutcome("baseline", "", result)], 1
     )
     assert ("failed writes to retry." in report.blind_spot) == is_named
+    assert report.blind_spot in report.to_junit()
 
 
 @pytest.mark.parametrize(("compare", "is_named"), [("auto", True), ("ids", False)])

@@ -13,11 +13,18 @@ from tests.service.service_traces import (
     unanswered,
 )
 
-from fencepost.base.trace.clients import OffsetListed, ProduceCompleted, RecordsFetched, RequestFailed
+from fencepost.base.trace.clients import (
+    ClientDisconnected,
+    OffsetListed,
+    ProduceCompleted,
+    RecordsFetched,
+    RequestFailed,
+)
 from fencepost.base.trace.faults import ClientFaulted
 from fencepost.base.trace.groups import OffsetCommitted
 from fencepost.base.trace.programs import BatchReceived, ProgramExited
 from fencepost.scenario.language.programs.program import Verify
+from fencepost.service.recording.activity import InjectedFault
 from fencepost.service.recording.recording import Ending, Recording
 from fencepost.service.recording.records import ServiceRecord
 from fencepost.service.recording.saved_activity import SavedActivity
@@ -120,6 +127,20 @@ def test_reset_is_not_blamed_for_a_write_that_the_service_had_given_up(error, la
     tracker.add_output(ServiceRecord(None, b"1", (), "out", 0, 0), [1], later_output_us)
     reset = [OffsetListed("app", "in", 0, -1, 5), RecordsFetched("app", "in", 0, 5, 5, 1, 0, 6, 6)]
     assert first_input_loss(tracker, [FETCH, rejected(error), *RESTART, *reset], {"input": "in"}).code == code
+
+
+@pytest.mark.parametrize(("latest", "code"), [(3, "offset-reset"), (5, "unknown")])
+def test_restart_at_the_latest_offset_is_seen_although_everything_had_been_fetched(latest, code):
+    start = [OffsetListed("app", "in", 0, -1, latest), RecordsFetched("app", "in", 0, 3, 5, 3, 0, 6, 6)]
+    assert loss_cause(activity_of([FETCH, *RESTART, *start]), tracker_of([0, 1])).code == code
+
+
+@pytest.mark.parametrize(("acks", "closed", "code"), [(0, 7, "acks"), (1, 7, "unknown"), (0, 8, "unknown")])
+def test_write_that_follows_a_closed_connection_is_lost_without_acks(acks, closed, code):
+    writes = [appended(offset, acks, connection=7) for offset in range(2)]
+    activity = activity_of([FETCH, *writes, ClientDisconnected("app", closed, "a fault"), COMMIT])
+    activity.faults = [InjectedFault("lose-reply Produce", is_outage=False, start_us=1, end_us=9, affects_traffic=True)]
+    assert loss_cause(activity, tracker_of([0, 1])).code == code
 
 
 def test_row_that_disappeared_is_not_attributed_to_a_commit():

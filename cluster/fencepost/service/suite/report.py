@@ -275,9 +275,8 @@ class SuiteReport:
             for each in self.outcomes
         ]
         name = shown(self.service)
-        return junit_document(
-            name, [Suite(name, cases, round(self.wall_s, 1), warnings=[self.omissions] if self.omissions else ())]
-        )
+        warnings = [text for text in (self.omissions, self.blind_spot) if text]
+        return junit_document(name, [Suite(name, cases, round(self.wall_s, 1), warnings=warnings)])
 
     def to_html(self) -> str:
         """Return a self-contained page that shows failures first."""

@@ -15,8 +15,10 @@ from dataclasses import replace
 from functools import cached_property
 from itertools import chain, pairwise
 
+from fencepost.base.trace.clients import OffsetListed, RecordsFetched
 from fencepost.base.trace.events import NodeFaulted
 from fencepost.base.trace.groups import OffsetCommitted, OffsetFetched, TxnOffsetCommitted
+from fencepost.base.trace.histories import LATEST
 from fencepost.base.trace.programs import RecordsHeld
 from fencepost.client.errors import RETRIABLE
 from fencepost.service.recording.activity import NEVER_US
@@ -201,6 +203,7 @@ class _Loss:
             self._sought_past,
             self._rejected_without_ids,
             self._leader_down,
+            self._disconnected_without_acks,
             self._dependency_failed,
             self._interrupted,
             *([self._not_processed] if kind == "lost" else []),  # a wrong value may have been processed
@@ -286,7 +289,7 @@ class _Loss:
     def _started_at_latest(self) -> Cause | None:
         """Return the cause if the consumer started at the end of the partition, past the input, or else None."""
         # `_stage` has the reads of the topic in which the input was lost. It is None if the input came without a topic.
-        if self._stage is None or (reset := self._stage.reset) is None:
+        if self._stage is None or (reset := self._stage.reset or self._restart_at_latest()) is None:
             return None
         has_moved_on = self._timeline.passed_us < reset.time_us
         if has_moved_on and any(map(_is_final_failure, self._failed_writes)):
@@ -514,6 +517,17 @@ class _Loss:
                 return because("delivery-error", text, causes.CHECK_SENDS, *own_writes[-1:], down, self._commit)
         return None
 
+    def _disconnected_without_acks(self) -> Cause | None:
+        """A fault closed the connection of the previous input's write, and with acks=0 the next write went nowhere."""
+        input_before, _ = self._neighbors_with_output
+        faults = self._timeline.select(facts.TrafficFaulted)
+        for write in self._stored_writes_of(input_before):
+            batch = write.write.event
+            closed_us = self._timelines.run.closed_us(write.time_us, write.write.leader, batch.connection)
+            if batch.acks == 0 and faults and closed_us < self._timeline.passed_us:
+                return causes.explain_no_acks(self._activity, batch.client, faults[0])
+        return None
+
     def _dependency_failed(self) -> Cause | None:
         """The service moved on after a sink had refused the input's request, or while a dependency was failing."""
         if requests := self._failed_requests:
@@ -553,6 +567,23 @@ class _Loss:
         return causes.explain_unprocessed(self._poll, sequel, meanwhile, self._commit)
 
     # --- conditions --------------------------------------------------------------------------------
+
+    def _restart_at_latest(self) -> facts.StartedAtLatest | None:
+        """Return the lookup of the latest offset at which a new process began, if the input was never committed.
+
+        The ledger sees no reset if the last process had fetched everything, because the position does not change.
+        """
+        if self._commit or not self._fetches or (ended := self._exit_while_pending()) is None:
+            return None
+        partition = self._fetches[-1].partition
+        fetches = (fetch.event for fetch in self._activity.select(RecordsFetched) if fetch.time_us > ended.time_us)
+        start = next((fetch.first_offset for fetch in fetches if (fetch.topic, fetch.partition) == partition), -1)
+        for traced in self._activity.select(OffsetListed):
+            lookup = traced.event
+            is_latest = (lookup.topic, lookup.partition) == partition and lookup.timestamp == LATEST
+            if is_latest and traced.time_us > ended.time_us and lookup.offset == start:
+                return facts.StartedAtLatest(self._timelines.run.of(traced), partition, start)
+        return None
 
     def _exit_while_pending(self) -> facts.ProcessEnded | None:
         """Return the end of a process that may have taken the input's unwritten output with it, or None.
