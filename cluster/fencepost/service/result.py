@@ -197,6 +197,9 @@ class Profile:
     holds_records: bool = False
     """Whether some inputs had no output for as long as the input was silent."""
 
+    grown_topics: dict[str, int] = field(default_factory=dict)
+    """The partition counts of the topics to which the service added partitions."""
+
     read_topics: tuple[str, ...] = ()
     written_topics: tuple[str, ...] = ()
     committing_groups: dict[str, int] = field(default_factory=dict)

@@ -155,6 +155,14 @@ class Traffic:
         """Whether the first `count` inputs have been written or submitted."""
         return self._attempted >= count
 
+    def grown_topics(self) -> dict[str, int]:
+        """Return the partition counts of the topics that have more than they were created with."""
+        return {
+            topic.name: count
+            for topic in self._target.spec.topics
+            if (count := len(self._partitions([topic.name]))) > topic.partitions
+        }
+
     def raise_failure(self) -> None:
         """Raise the exception that ended the writer or the reader, if any."""
         for task in self._tasks:

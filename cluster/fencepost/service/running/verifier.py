@@ -210,6 +210,7 @@ class Verifier:
             record_s=measured.record_s,
             output_delay_s=measured.delay_s,
             commit_interval_s=measured.commit_interval_s,
+            grown_topics=self.traffic.grown_topics(),
         )
 
     def _recording(self, ending: Ending, profile: Profile) -> Recording:

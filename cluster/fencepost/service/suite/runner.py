@@ -74,6 +74,8 @@ class SuiteRunner:
         baseline = self._confirm_aggregates(schedules[0], baseline, jobs)
         yield baseline
         profile, applicable = baseline.result.profile, []
+        # The schedules place each replica. A partition that the service adds could land on a broker that they stall.
+        self._service = replace(self._service, topics={**self._service.topics, **profile.grown_topics})
         is_stalled = any(finding.kind == "stall" for finding in baseline.result.findings)
         blocker = "the baseline did not complete" if baseline.result.inconclusive or is_stalled else ""
         is_proposed = not Verify.model_validate(self._service.client["verify"]).contract.is_complete and not blocker

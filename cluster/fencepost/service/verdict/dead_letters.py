@@ -23,7 +23,7 @@ from fencepost.service.verdict.findings import loss_severity
 _PARTIAL = Cause(
     "partial-output",
     "the service wrote some of their output, and then gave up on the rest.",
-    "if these outputs belong together, store the event in one transaction with the rows, and send it from an outbox.",
+    "if these outputs belong together, write them in one transaction. If some are rows, send the rest from an outbox.",
 )
 _ALSO_DEAD_LETTERED = Cause(
     "also-dead-lettered",

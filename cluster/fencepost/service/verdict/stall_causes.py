@@ -253,7 +253,7 @@ class _Waiting:
         if fetch is None or self._last_read is not None:
             return None
         text = f"the service fetched records of {fetch.partition}, but never one of {partition}."
-        fix = "subscribe to the topic, or assign all its partitions. If yours has fewer, give the test that number."
+        fix = "subscribe to the topic, or assign all its partitions. If the real topic has fewer, test with that many."
         is_assigned = any(cursor.first_assigned_us is not None for cursor in activity.cursors(partition))
         return self._unless_fault_is_active(because("unread-partition", text, "" if is_assigned else fix, fetch))
 
