@@ -32,7 +32,7 @@ def _story(incident: Incident, plan: Plan, result: RunResult) -> IncidentStory |
     original = _bundled_with_cause(incident.cause)
 
     def is_run_of(variant: str | None) -> bool:
-        return _set_up(make_plan(original, variant)) == _set_up(plan) if original else plan.variant == variant
+        return _set_up(make_plan(original, variant)) == _set_up(plan) if original else result.variant == variant
 
     cause = "Cause", incident.cause
     if is_run_of(_FIX_VARIANT):

@@ -26,6 +26,7 @@ from fencepost.scenario import Plan, ScenarioError, make_plan, read_document
 from fencepost.scenario.run.checked_figures import with_subjects
 from fencepost.scenario.run.evaluation import Evaluation
 from fencepost.scenario.run.guarantees import setting_of
+from fencepost.scenario.run.incidents import with_incident
 
 _MEASURED = ("outages", "downtimes", "elections", "clients", "delays", "timeline", "healing_s")
 
@@ -43,7 +44,7 @@ def restored_result(folder: Path) -> RunResult:
     measured = _measured(plan, folder)
     stated = {check.id: check for check in plan.checks}
     checks = tuple(with_subjects(check, stated[check.id]) if check.id in stated else check for check in stored.checks)
-    return replace(stored, checks=checks, **{name: getattr(measured, name) for name in _MEASURED})
+    return with_incident(replace(stored, checks=checks, **{name: getattr(measured, name) for name in _MEASURED}), plan)
 
 
 def _stored_result(stored: dict[str, Any]) -> RunResult:

@@ -37,7 +37,7 @@ function changesOf({ source, changed, player, other }) {
       ? []
       : [
           {
-            text: variant ? player.head.changes?.[variant] || `variant ${variant}` : "the scenario as written",
+            text: variant ? player.head.changes?.[variant] || variant : "the scenario as written",
             without: { ...changed, variant: source.variant },
           },
         ]),

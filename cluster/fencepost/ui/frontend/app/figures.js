@@ -2,7 +2,7 @@
 // analysis/report/changes.py ranks the same figures for the terminal.
 
 import { are, count, duration, number, SECOND } from "../format.js";
-import { sum } from "../model/arrays.js";
+import { listAt, sum } from "../model/arrays.js";
 import { clientOf, names, partitionNames } from "../model/state.js";
 
 /** @typedef {ReturnType<typeof samplesOf>} Run */
@@ -120,7 +120,10 @@ const time = (name, least, value, isLowerBound = hadWaitingSends) => ({
 function readerRows(readers) {
   const moved = readers.filter(({ name, group }) => readers.some((twin) => twin.name === name && twin.group !== group));
   const changedGroups = new Set(moved.map(({ group }) => group));
-  return [...Map.groupBy(readers, ({ name, group }) => (group && !changedGroups.has(group) ? `group ${group}` : name))];
+  /** @type {Map<string, Client[]>} */ const rows = new Map();
+  for (const reader of readers)
+    listAt(rows, reader.group && !changedGroups.has(reader.group) ? `group ${reader.group}` : reader.name).push(reader);
+  return [...rows];
 }
 
 /** Most important first. @param {boolean} hasAcks False if a producer uses acks=0. @param {[string, Client[]][]} readers @returns {Figure[]} */
