@@ -239,7 +239,9 @@ class Explanation:
         heal_us = self.tracker.phases.get("heal", self.now_us)
         reasons = tuple((time_us, reason) for time_us, reason in period.reasons if time_us < heal_us)
         last_state = Period(period.began_us, period.ended_us, reasons=reasons[-1:])
-        return self._missing_nodes(last_state) if self.tracker.is_cut_short(period) else []
+        missing = self._missing_nodes(last_state) if self.tracker.is_cut_short(period) else []
+        lacks_controller = any(map(self.tracker.is_cut_short, self.tracker.cluster.controllers.periods(self.now_us)))
+        return [node for node in missing if node != "controllers" or lacks_controller]
 
     def _lacked_controller(self, period: Period) -> bool:
         """Whether the quorum had no active controller for at least a second of a period."""
