@@ -16,11 +16,11 @@ _LARGE_RUN_RECORDS = 100_000
 _SAMPLE_CPU_S = 2.0
 _NOTABLE_S = 90
 
-# Measured with a failover at 50,000 records/s.
+# Rough figures from failovers of a few seconds at 50,000 records/s.
 _ANALYSIS_FACTOR = 2.0
 """How much longer a whole run takes than sending its records."""
 _PROCESS_BYTES = 100 * 2**20
-_BYTES_PER_RECORD = 1_200
+_BYTES_PER_RECORD = 2_000
 
 
 class RunEstimate:
