@@ -30,7 +30,11 @@ from fencepost.testing.work.tracker import WorkTracker
 
 
 class Application:
-    """`machines` and `client_options` grow during the run. `counts` has its moments, and `joined` and `left`."""
+    """What the application has done so far. `machines` and `client_options` grow during the run.
+
+    `counts` says how often each moment, such as `poll` or `commit`, has occurred, and how many group members have
+    `joined` and `left`. `changed` is set at each moment, and when a fault reports hits.
+    """
 
     def __init__(
         self,
@@ -110,7 +114,7 @@ class Application:
         return next((key for key in keys if key.startswith(f"{kind}:")), "")
 
     def capabilities(self) -> set[Capability]:
-        """Return what a schedule may need. A consumer with a group ID is expected to commit."""
+        """Return which of the needs of schedules the application meets. One with a group ID is expected to commit."""
         commits, has_transactions = self.coordinator_key("group"), self.coordinator_key("txn")
         servers = (options["bootstrap_servers"] for options in (*self.options("consumer"), *self.options("producer")))
         has: dict[Capability, object] = {

@@ -29,7 +29,7 @@ class Binding:
         self._partitions: dict[str, str] = {}
 
     def fault(self, step: PlannedStep) -> Document:
-        """Return a step's fault, without its trigger."""
+        """Return a step's fault as scenario keys, without its trigger, and with this run's machines and topics."""
         fault = {key: value for key, value in self._written_steps[step.id].items() if key not in _TRIGGER_KEYS}
         fault[step.verb] = self.text(fault[step.verb])
         if "clients" in fault:
@@ -47,6 +47,13 @@ class Binding:
         return _PLACEHOLDER.sub(lambda found: self._name(found[0]), text)
 
     def _name(self, placeholder: str) -> str:
+        """Return the selector that a placeholder stands for.
+
+        service                       all machines of the application
+        service-1                     one of them that has joined a group
+        leader(__consumer_offsets-0)  the coordinator of its group, and likewise for transactions
+        input-0, output-0             a partition of its input or output topic
+        """
         application = self._application
         if placeholder == SERVICE:
             return ", ".join(machine.name for machine in application.machines)

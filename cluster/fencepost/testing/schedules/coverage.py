@@ -41,7 +41,7 @@ def omission_warnings(coverage: Coverage, seed_count: int) -> Iterator[str]:
 
 
 def coverage_lines(seeds: Collection[Coverage]) -> Iterator[str]:
-    """Summarize the seeds that have run."""
+    """Yield a summary of a test's schedules: how many played in full, why others did not, and the errors not tried."""
     played = {name: shortfall for seed in seeds for name, shortfall in seed["played"].items()}
     others = {name: reason for seed in seeds for name, reason in seed["obstacles"].items() if name not in played}
     if played or others:

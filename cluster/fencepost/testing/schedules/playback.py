@@ -57,6 +57,7 @@ class Playback:
     """One schedule in one run. Run `play` on the lab's machine."""
 
     def __init__(self, schedule: FaultSchedule, application: Application, rng: Random) -> None:
+        """Prepare the steps, and hold back the input of `sim.feed`. `paces_input` says whether there is such a feed."""
         self.schedule = schedule
         self.paces_input = application.feeds.hold()
         self.faults: dict[str, Broken] = {}
@@ -64,7 +65,9 @@ class Playback:
         self.shortfall = "the test ended first"
         """Why the schedule did not run as described. Empty once it has."""
         self.stall = ""
+        """A warning, if the application left input unfinished."""
         self.second_instance = ""
+        """The machine that the schedule added to the application, if any."""
         self._has_shaped_input = False
         self.has_found_no_process = False
         self.is_over = False
@@ -74,7 +77,9 @@ class Playback:
         self._remaining_steps = list(self._steps)
         self._fired: set[str] = set()
         self._counts_at_step = application.counts.copy()
+        """How often the application had polled, sent, committed and so on when the latest step fired."""
         self._standby = ""
+        """The ID of the step that holds the second instance back."""
         self._has_started = False
         self._restarts: list[asyncio.Task[bool]] = []
 
@@ -128,7 +133,10 @@ class Playback:
         return bool(self.second_instance) and not self._application.supervisor.scales_out(self.second_instance)
 
     async def play(self) -> None:
-        """Perform the steps, and end the faults, except those during which progress is required."""
+        """Perform the steps, record any `shortfall`, and release the remaining input.
+
+        The faults are then healed, unless the schedule requires the application to make progress during them.
+        """
         try:
             self.shortfall = await self._perform_steps()
             await self._conclude()
@@ -157,7 +165,12 @@ class Playback:
             self._note_stall()
 
     async def _perform_steps(self) -> str:
-        """Return the shortfall."""
+        """Perform the steps in order. Return why the schedule did not run as described, or an empty string if it did.
+
+        Each step that is not optional must fire, and its fault must hit something if it counts hits. Faults with a
+        duration are awaited. Two schedules have no fault, and instead send the input with gaps in its offsets or
+        slowly.
+        """
         if self.strikes_brokers and not await self._until(lambda: self._lab.is_true("isr-full")):
             return "a replica was already out of sync"
         for step in self._steps:
@@ -181,6 +194,7 @@ class Playback:
         return next((f"step {name} hit nothing" for name in required if self.faults[name].hits == 0), "")
 
     def _why_not(self, step: PlannedStep) -> str:
+        """Return why a step did not fire. If the application left its input unfinished, also note a stall."""
         if awaits_traffic(step) and not self._application.is_busy:
             return _NO_INPUT
         if awaits_service(step, "working"):
@@ -196,7 +210,11 @@ class Playback:
     # --- triggers ----------------------------------------------------------------------------------
 
     async def _await_trigger(self, step: PlannedStep) -> bool:
-        """Wait for a step's `after`, and then for its `when`. Return False if either never comes."""
+        """Wait for a step's `after`, and then for its `when`. Return False if either never comes.
+
+        For `after: cut + 2s`, the step `cut` must have fired, and 2 s then pass. If a fault is active, a share of the
+        input is sent first, so that the fault meets traffic.
+        """
         if after := step.after:
             if after.step not in self._fired:
                 return False
@@ -209,6 +227,7 @@ class Playback:
         return step.when is None or await self._await_condition(step, step.when)
 
     def _until_commit_us(self, step: PlannedStep) -> int:
+        """Return how long the step NEXT_COMMIT must wait for an automatic commit. For other steps, return 0."""
         timers = (process.timer for process in self._application.work.processes.values() if step.id == NEXT_COMMIT)
         return max((timer.interval_us + US_PER_SECOND for timer in timers if timer.interval_us), default=0)
 
@@ -218,6 +237,12 @@ class Playback:
         await self._lab.heal(fault.id)
 
     async def _await_condition(self, step: PlannedStep, condition: Expression) -> bool:
+        """Wait for a step's `when`, sending input if it needs traffic, and return whether it became true.
+
+        The first `working(service)` only waits for the application to start. An optional step waits for its own
+        timeout, and any other for `WAIT_S_MAX`.
+        """
+
         def is_met() -> bool:
             if awaits_service(step):
                 return condition.is_true(Scope(self._lab.state, {}, program_value=self._program_value))
@@ -240,7 +265,10 @@ class Playback:
         return self._has_started
 
     def _program_value(self, function: str, _program: str) -> int:
-        """Measure a term such as `joined(service)` on the simulated application, since the latest step."""
+        """Measure a term such as `joined(service)` on the simulated application, since the latest step.
+
+        `hits` counts what the latest fault has affected. `joined` and `left` count group members.
+        """
         if function == "working":
             return self._is_working()
         if function == "hits":
@@ -263,7 +291,11 @@ class Playback:
     async def _until(
         self, is_met: Callable[[], bool], limit_s: float = WAIT_S_MAX, *, needs_input: bool = False
     ) -> bool:
-        """Return False after the limit, or once the application is idle and the input that it needs has run out."""
+        """Wait until `is_met`, and return True. Give up after `limit_s`, or if two instances fence each other.
+
+        With `needs_input`, a share of the input is sent at the start, unless one is on its way, and whenever the
+        application has been idle for `_IDLE_S`. If none is left, the wait fails after twice that idle time.
+        """
         application, now_us = self._application, self._lab.now_us
         began_us = busy_us = now_us()
         if needs_input and not application.feeds.is_supplying and not is_met():
@@ -273,8 +305,10 @@ class Playback:
                 return False
             busy_us = now_us() if application.is_busy else max(busy_us, application.last_work_us)
             idle_s = (now_us() - busy_us) / US_PER_SECOND
-            if needs_input and idle_s > _IDLE_S and not self._supply() and idle_s > 2 * _IDLE_S:
-                return False
+            if needs_input and idle_s > _IDLE_S:
+                has_sent_more = self._supply()
+                if not has_sent_more and idle_s > 2 * _IDLE_S:
+                    return False
             application.changed.clear()
             with suppress(TimeoutError):
                 async with asyncio.timeout(_CHECK_S):
@@ -289,7 +323,7 @@ class Playback:
     # --- actions -----------------------------------------------------------------------------------
 
     async def _act(self, step: PlannedStep) -> bool:
-        """Return False if a fault has no target."""
+        """Start the second instance, or heal or inject a fault, as a step says. Return False if injecting fails."""
         application = self._application
         # A schedule holds its second instance back with `stop`, and starts it by healing that step.
         if step.verb == "stop" and targets_of(step) == [Name(SECOND_INSTANCE)]:
@@ -303,6 +337,12 @@ class Playback:
         return True
 
     async def _inject(self, step: PlannedStep) -> bool:
+        """Inject a step's fault when the application has work for it to hit. Return False if it has no usable target.
+
+        A first fault on the output's replicas waits for a send. Any other on a process waits for a poll, unless a fault
+        is active or the schedule is IDLE_KILL. A client must be running, and a broker is struck only if all ISRs are
+        full. A restart continues in the background.
+        """
         verb, strikes_client = step.verb, target_kind(step) == "clients"
         if not self.faults and strikes_output(step):
             await self._await_send()

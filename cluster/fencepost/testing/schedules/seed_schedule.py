@@ -20,14 +20,17 @@ class SeedSchedule:
     """Create it on the lab's machine. `name` is None if the seed chooses, and empty for no schedule."""
 
     def __init__(self, application: Application, seed: int, name: str | None, kinds: tuple[str, ...]) -> None:
+        """Choose now only among the schedules that begin at startup. `on_moment` chooses among the others."""
         self.application = application
         self.playback: Playback | None = None
         self._seed, self._name, self._kinds = seed, name, kinds
         self._context = copy_context()
         self._task: asyncio.Task[None] | None = None
         self._by_seed: dict[int, FaultSchedule] | None = None
+        """Each seed's schedule, or None until the application has shown which ones can run."""
         self._at_startup = self._choose(selection.startup_seeds(kinds, name))
         self._may_play = name is None and 0 < seed <= len(selection.candidates((), kinds))
+        """Whether the seed is low enough to expect a schedule."""
 
     @property
     def replaces_random_faults(self) -> bool:
@@ -100,7 +103,7 @@ class SeedSchedule:
             await asyncio.wait([self._task])
 
     def coverage(self) -> Coverage:
-        """Return what the run has shown about the catalogue."""
+        """Return what this seed played, which seed plays each other schedule, and why some cannot run."""
         application, playback = self.application, self.playback
         schedules = selection.candidates(application.outputs, self._kinds, self._name)
         apis = [api for api in playback.retriable_apis if api in application.used_apis] if playback else []

@@ -89,7 +89,11 @@ def _with_only_gaps(schedule: FaultSchedule) -> FaultSchedule:
 
 
 def _for_each_role(schedule: FaultSchedule) -> Iterator[FaultSchedule]:
-    """Divide the schedule that gives one broker every role. In a test's own cluster, several brokers have them."""
+    """Yield a schedule unchanged, except for `broker-gone`, which gets a variant for each role of the killed broker.
+
+    In `fencepost test`, one broker leads the input and the output, and is both coordinators. In a test's own cluster,
+    several brokers have those roles.
+    """
     if schedule.name != _BROKER_GONE:
         yield schedule
         return
@@ -110,7 +114,10 @@ def _output_variants(outputs: tuple[str, ...]) -> list[FaultSchedule]:
 def candidates(
     outputs: Sequence[str], kinds: Collection[str] = (), requested: str | None = None
 ) -> list[FaultSchedule]:
-    """Return the schedules for these output topics that have only these kinds of faults, in the order of play."""
+    """Return the schedules for these output topics that have only these kinds of faults, in the order of play.
+
+    Empty `kinds` allow every fault. A schedule that runs only on request is included if it is the `requested` one.
+    """
 
     def rank(schedule: FaultSchedule) -> int:
         return next((index for index, start in enumerate(_FIRST) if schedule.name.startswith(start)), len(_FIRST))
@@ -156,6 +163,11 @@ def obstacle(schedule: FaultSchedule, application: Application) -> str:
 
 
 def _cluster_obstacle(schedule: FaultSchedule, application: Application) -> str:
+    """Return why the test's cluster cannot support a schedule, or an empty string.
+
+    Writes must survive the loss of a broker, unless the step strikes all of them. A broker that a step names must
+    exist. A schedule that waits for the size of the output's ISR needs a min.insync.replicas above 1.
+    """
     state = application.lab.state
     for step in faults_of(schedule):
         targets = targets_of(step)
