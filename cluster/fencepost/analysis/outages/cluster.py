@@ -222,7 +222,12 @@ class ClusterOutages:
         periods.append(Period(began_us, traced.time_us))
 
     def _on_produced(self, traced: Traced, event: ProduceCompleted) -> None:
-        """Count a broker or partition that acknowledges a write as serving, for as long as nothing has changed."""
+        """Correct the outages that the cluster's state suggests with the outcome of a real write.
+
+        A fenced broker that acknowledges a write was serving. So was a partition that promptly acknowledges one with
+        acks=all: its outage is cut back to the last change of the cluster, and it is `_proven` until the next. A slow
+        or rejected write is noted as a possible outage. With acks=all, it also withdraws that proof.
+        """
         if self._fails_requests:
             error = None if event.error == "NONE" else Reason(event.error)
             self._rejecting[partition_key(event.topic, event.partition)].update(traced.time_us, error)

@@ -235,7 +235,7 @@ class Explanation:
         return [*missing, "controllers"] if needs_controller and self._lacked_controller(period) else missing
 
     def _missing_at_healing(self, period: Period) -> list[str]:
-        """Like `_missing_nodes`, for only the state in which the final healing found the outage."""
+        """Return the nodes that an outage still lacked when the final healing began. A finished outage has none."""
         heal_us = self.tracker.phases.get("heal", self.now_us)
         reasons = tuple((time_us, reason) for time_us, reason in period.reasons if time_us < heal_us)
         last_state = Period(period.began_us, period.ended_us, reasons=reasons[-1:])

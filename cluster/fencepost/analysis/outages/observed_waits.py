@@ -87,7 +87,11 @@ class ObservedWaits:
     """When it last had a wait whose end brokers could not see."""
 
     def add(self, wait: AttemptWait, origin_s: float) -> None:
-        """Add an attempt. `origin_s` is time zero of the trace."""
+        """Add a produce attempt to the summary of the second in which it ended. `origin_s` is time zero of the trace.
+
+        A slow attempt, or one that ends a stall, marks trouble that can explain late records. If its producer may have
+        given up earlier, a long wait is not measured, and `hidden_s` notes that the evidence is incomplete.
+        """
         attempt = wait.attempt
         ended_s = origin_s + attempt.send.ended_us / US_PER_SECOND
         length_s = wait.length_us / US_PER_SECOND
@@ -138,7 +142,12 @@ class ObservedWaits:
 
 
 def _read_timestamps(seconds: Mapping[int, SecondOfWaits], offset_s: float) -> tuple[float, frozenset[int]]:
-    """Return the longest wait and the seconds that were on time, or neither if the timestamps break a rule above."""
+    """Return the longest wait that records' timestamps prove, and the seconds in which records were on time.
+
+    A record is late by its age minus `offset_s`, the offset of its producer's clock. That counts once the producer is
+    on time again. The timestamps are unusable if a record dates from a second or more before any trouble that brokers
+    saw, or if too few seconds are on time.
+    """
     unusable = 0.0, frozenset[int]()
     on_time: set[int] = set()
     confirmed_s = longest_s = 0.0

@@ -296,7 +296,7 @@ class ProducerWaits:
         return list(waits.values())
 
     def periods(self, now_us: int) -> list[Period]:
-        """Return the outages of each partition."""
+        """Return the outages of each partition. Two that only a response in an open transaction separates are one."""
         current = {wait.partition: [wait] for wait in self.current(now_us)}
         outages: list[Period] = []
         for key in filter(None, dict.fromkeys([*self.partitions, *current])):

@@ -210,7 +210,7 @@ class Reader:
         position.offset, position.finished = offset, set()
 
     def _move(self, key: TopicPartition, offset: int, now_us: int) -> None:
-        """Continue at another offset, and reset the state that belongs to the old one."""
+        """Continue at another offset. A long wait at the old one (a `stay`) is kept, because it may be an outage."""
         position = self.positions[key]
         if now_us - position.moved_us >= OUTAGE_US:
             self._update_stay(key, now_us)
@@ -241,7 +241,11 @@ class Reader:
     def stalls(
         self, key: TopicPartition, now_us: int, current: Sequence[Period] = (), unwritten: Sequence[Period] = ()
     ) -> Iterator[Period]:
-        """Yield the long stalls in a partition. Its table lacks the `current` wait, and `unwritten` records."""
+        """Yield the long periods in which records of a partition waited, and the reader did not move on in it.
+
+        The caller adds the waits that the reader has not stored: the `current` one, and those for `unwritten` records,
+        which did not reach the log. The time in which the owner was catching up on other partitions is cut out.
+        """
         position, more_waits = self.positions[key], [*current, *unwritten]
         self._update_stay(key, now_us)
         if position.long_stays:  # a record that it has not reached yet may have waited through those too
@@ -275,7 +279,12 @@ class Reader:
             yield stall
 
     def _update_stay(self, key: TopicPartition, now_us: int) -> None:
-        """Note since when a partition's next record has been ready, and what its owner has worked on instead."""
+        """Bring up to date the periods that excuse a wait in a partition, because its owner was busy with others.
+
+        For example, a member fetches orders-0 and orders-1 together, and works through orders-0 for 5 s. That is no
+        stall of orders-1. Such periods are kept in the `stay`, the state of the wait at the present offset, which began
+        at `moved_us`. Earlier calls have covered the work up to `examined_us`.
+        """
         position = self.positions[key]
         ready_us = position.stay.ready_us = self.records(key).since_us(position.offset)
         if ready_us is None or position.owner not in self.progress:

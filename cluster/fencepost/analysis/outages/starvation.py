@@ -64,9 +64,11 @@ def waits_for_lost(reader: Reader, backlog: Backlog, end_us: int) -> Iterator[Pe
 def _until_progress(
     sends: Iterable[tuple[int, int]], reader: Reader, keys: Sequence[TopicPartition], until_us: int
 ) -> Iterator[tuple[int, int]]:
-    """Prolong waits to the reader's next progress, or else to `until_us` if it has none within a second of that.
+    """Yield the start and end of a reader's waits for records that never arrived in the partitions `keys`.
 
-    Each of `sends` has the time of its call, and until when the reader certainly waited for it.
+    Each of `sends` has the time of its call, and until when the reader certainly waited for it. The wait lasts until
+    the reader's next progress after that: a send lost at 2 s and progress at 9 s give (2 s, 9 s). Without progress by a
+    second after `until_us`, it ends at `until_us`.
     """
     moves_us, ended_us = [reader.positions[key].waits.served_us for key in keys], -1
     for called_us, awaited_us in sorted(sends):

@@ -93,7 +93,11 @@ class _ClientWaits:
         self._end_us = tracker.phases.get("heal", now_us)
 
     def of_producer(self, producer: ProducerWaits) -> UnfinishedWait | None:
-        """Return a producer's unfinished wait. One whose last sends have failed waits only if it has more to send."""
+        """Return what a producer was still waiting for when the faults ended, or None.
+
+        That is an outage, or else a late response of a broker, or else a record that is late for another reason.
+        Earlier failures count only if it has more to send or has pending records.
+        """
         waiting = producer.waiting(self._now_us)
         has_more = bool(producer.topic) and producer.unsent.has_more
         outages = producer.periods(self._now_us)
@@ -104,9 +108,8 @@ class _ClientWaits:
         for_brokers = self._records(producer, producer.partitions.values(), Waiting())
         late = self._late("producer", producer, for_brokers, producer.shortest_outage_us)
         # Records also wait while a transaction stays open, and only short ones have an expected length.
-        may_hold_records = bool(producer.transactional_id) and (
-            not producer.topic or producer.transaction_us == TRANSACTION_US_MAX
-        )
+        is_built_in, has_long_transactions = bool(producer.topic), producer.transaction_us == TRANSACTION_US_MAX
+        may_hold_records = bool(producer.transactional_id) and (not is_built_in or has_long_transactions)
         if late or may_hold_records:
             return late
         return self._late(
@@ -183,7 +186,12 @@ class _ClientWaits:
     def _late(
         self, kind: SubjectKind, client: ProducerWaits | Reader, waits: Sequence[Period], overdue_us: int
     ) -> UnfinishedWait | None:
-        """Return the oldest wait of a client without an outage, unless that record was merely on its way."""
+        """Return the oldest wait of a client without an outage, unless that record was merely on its way.
+
+        A record that was `overdue_us` old at the end shows a backlog. It shows the start of an outage instead if its
+        topic was out of service, or if it is younger and a new fault may have hit it. For that, it need only be
+        HANDOVER_US older than the client's settings explain.
+        """
         if not waits:
             return None
         oldest = min(waits, key=lambda wait: wait.began_us)

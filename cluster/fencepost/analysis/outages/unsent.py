@@ -34,7 +34,10 @@ class UnsentRecords:
         self._next_due_us = now_us if is_blocked and rate else None
 
     def called(self, send: Send, *, is_failing: bool) -> None:
-        """Count a call of send. It ends the waits, unless it is still blocked or the producer's sends are failing."""
+        """Count a call of send, and as missed the records that the producer's rate made due while it was blocked.
+
+        Their waits end now, unless this call is still blocked (it has no `count`) or the producer's sends are failing.
+        """
         self.sent += send.count
         if not self._interval_us:
             return

@@ -92,6 +92,7 @@ class WaitTimes:
         return whole
 
     def add(self, began_us: int, ended_us: int) -> None:
+        """Insert a wait in the order of the ends, and update the longest wait and the index of the long ones."""
         ends_us, length_us = self.ends_us, ended_us - began_us
         if ends_us and ended_us < ends_us[-1]:
             index = bisect_right(ends_us, ended_us)
@@ -104,7 +105,7 @@ class WaitTimes:
             self.longest_us, self.longest_end_us = length_us, ended_us
         if length_us >= OUTAGE_US:
             spans = self._long_spans
-            if spans and spans[-1][0] <= began_us < spans[-1][1] <= ended_us:
+            if spans and spans[-1][0] <= began_us < spans[-1][1] <= ended_us:  # it prolongs the last span
                 spans[-1] = spans[-1][0], ended_us
             else:
                 spans.append((began_us, ended_us))
@@ -179,7 +180,11 @@ class PartitionWaits(WaitTimes):
             yield from replace(wait, partition=key).split_at(self.served_us, shortest_us)
 
     def longest_stall_us(self) -> int:
-        """Return the length of the longest finished stall, even if it is too short for an outage."""
+        """Return the length of the longest finished stall, even if it is too short for an outage.
+
+        A stall is a part of a wait in which nothing was served. A wait from 0 s to 5 s, with another record served at
+        2 s, has stalls of 2 s and 3 s.
+        """
         longest_us = measured_until_us = 0
         for began_us, ended_us in sorted(
             [*((wait.began_us, wait.ended_us) for wait in self.other_waits), *self.rows()]

@@ -165,7 +165,7 @@ class WriteWaits:
         return self.progress[key].served.get(client) if key in self.progress else None
 
     def measure(self, key: TopicPartition, now_us: int) -> Waits:
-        """Return a partition's waits."""
+        """Return a partition's first long wait among these: of uncommitted records, its last commit, or a producer."""
         progress = self.progress.get(key)
         if progress is None:
             return NO_WAITS
@@ -187,6 +187,7 @@ class WriteWaits:
         return tuple(broker for broker, at_us in committed_us.items() if now_us - at_us < OUTAGE_US)
 
     def _lacking(self, key: TopicPartition, leader: ObservedReplica) -> tuple[str, ...]:
+        """Return the followers that hold back the high watermark: those in the ISR, or else any that are behind."""
         metadata = self._cluster.metadata(key)
         for members in (leader.maximal_isr, metadata.replicas if metadata else ()):  # the ISR may be too small
             behind = [number for number in members if leader.followers.get(number, 0) <= leader.high_watermark]
@@ -222,6 +223,7 @@ class WriteWaits:
         return since_us
 
     def _may_be_stuck(self, key: TopicPartition, client: str, broker: str, now_us: int) -> bool:
+        """Whether a fault can explain a producer's silence, so that it is not just idle. `broker` last served it."""
         faults = self._cluster.active_steps.values()
         if affects_traffic_of(faults, client):
             return True
@@ -239,7 +241,7 @@ class WriteWaits:
             return
         appended_us, uncommitted = traced.time_us, progress.uncommitted
         if uncommitted and appended_us - uncommitted[-1][1] < _APPEND_SLOT_US:
-            _, appended_us = uncommitted.pop()
+            _, appended_us = uncommitted.pop()  # share the previous entry, and keep its time
         uncommitted.append((event.last_offset + 1, appended_us))
 
     def _on_committed(self, traced: Traced, event: events.HighWatermarkAdvanced) -> None:
@@ -251,6 +253,7 @@ class WriteWaits:
                 progress.uncommitted.popleft()
 
     def _on_elected(self, traced: Traced, event: events.PartitionRoleChanged) -> None:
+        """Restart a partition's wait for a commit at an election. Inherited uncommitted records wait from now on."""
         key = event.topic, event.partition
         is_unused = key not in self.progress and event.log_end_offset == event.leader_epoch == 0
         if is_unused or event.leader_epoch < self.progress[key].leader_epoch:
@@ -266,6 +269,7 @@ class WriteWaits:
             self.progress[event.topic, event.partition].committed_us.clear()
 
     def _on_attempted(self, attempt: ProduceAttempt) -> None:
+        """Report a produce attempt's wait. A success clears its producer's trouble, and a failure adds an error."""
         send, is_served = attempt.send, attempt.is_served
         if not is_served and self._cluster.metadata(send.partition) is None:
             return

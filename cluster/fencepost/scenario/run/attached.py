@@ -67,6 +67,7 @@ def run_on_attached(
 async def _run(
     given: Plan, target: AttachedTarget, seed: int, replay: str, on_event: Callable[[Traced], None] | None
 ) -> Run:
+    """Adapt a plan to the attached cluster, run it, and add to its result what that cluster could not show."""
     await target.identify()
     plan = adapted_plan(given, target.spec)
     if problems := list(step_problems(plan, target)):

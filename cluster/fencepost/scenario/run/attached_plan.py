@@ -88,6 +88,7 @@ def _shape(spec: ClusterSpec) -> str:
 
 
 def _cluster_problems(plan: Plan, actual: ClusterSpec) -> Iterator[str]:
+    """Yield an error for each thing that a scenario requires, and that the running cluster cannot provide."""
     wanted = plan.cluster
     if len(wanted.brokers) > len(actual.brokers):
         yield f"cluster/brokers: the scenario needs {len(wanted.brokers)}, and the cluster has {len(actual.brokers)}"

@@ -125,6 +125,7 @@ def story_of(invariants: InvariantSet, start_us: int) -> Story:
     observed = None
     if batch is not None and not batch.is_discarded:
         observed = ObservedAppend(batch.event.client, batch.leader.appended_us(finding.offset))
+    # The offsets that may still hold the record. After a loss or a move, the first one does not.
     stored = offsets if finding.anomaly in ("duplicate", "nonmonotonic-send") else offsets[1:]
     incarnation = None
     if finding.partition.topic in invariants.model.state.incarnations.deleted:

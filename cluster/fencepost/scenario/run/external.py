@@ -83,6 +83,7 @@ def ownership_problems(plan: Plan) -> Iterator[str]:
 
 
 def _step_problems(step: PlannedStep, topics: list[str], groups: list[str]) -> Iterator[str]:
+    """Yield an error for each way in which a step could change more than the run's own topics and groups."""
     place = f"steps/{step.id}"
     if step.action is None or step.verb == "heal":
         return

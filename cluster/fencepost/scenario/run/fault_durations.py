@@ -32,6 +32,14 @@ class _Period(NamedTuple):
     ended_us: int
 
 
+class _Deviation(NamedTuple):
+    """How a period differed from its step. With `is_tried`, the run still tested the stated duration."""
+
+    cause: str
+    is_short: bool
+    is_tried: bool
+
+
 class FaultDurations:
     """Measures the faults of a finished run, whose final healing began at `heal_us`."""
 
@@ -72,6 +80,10 @@ class FaultDurations:
         )
 
     def _compare(self, step: str, key: str, stated_us: int, firings: list[list[_Period]]) -> Iterator[FaultDuration]:
+        """Yield the durations that were unlike a step's `for` or `down` (the `key`), grouped by how they differed.
+
+        Each firing has a period for each target. The difference is occasional if some firing was entirely as stated.
+        """
         shortest_us = shortest_as_stated_us(stated_us)
         longest_us = stated_us + max(_LATE_US, stated_us // 2)
 
@@ -79,7 +91,7 @@ class FaultDurations:
             return shortest_us <= period.ended_us - period.fired_us <= longest_us
 
         is_occasional = any(periods and all(map(is_as_stated, periods)) for periods in firings)
-        durations_s: defaultdict[tuple[str, bool, bool], list[float]] = defaultdict(list)
+        durations_s: defaultdict[_Deviation, list[float]] = defaultdict(list)
         for period in (period for periods in firings for period in periods if not is_as_stated(period)):
             lasted_us = period.ended_us - period.fired_us
             is_short = lasted_us < shortest_us
@@ -89,7 +101,8 @@ class FaultDurations:
                 cause = RUN_ENDED
             elif is_slow_shutdown:
                 cause = ", including the time to shut down"
-            durations_s[cause, is_short, is_occasional or is_slow_shutdown].append(lasted_us / US_PER_SECOND)
+            deviation = _Deviation(cause, is_short, is_tried=is_occasional or is_slow_shutdown)
+            durations_s[deviation].append(lasted_us / US_PER_SECOND)
         for (cause, is_short, is_tried), lasted_s in durations_s.items():
             stated_s = stated_us / US_PER_SECOND
             yield FaultDuration(step, key, stated_s, cause, is_short, is_occasional, is_tried, tuple(lasted_s))
@@ -106,6 +119,7 @@ class FaultDurations:
         return (period._replace(fired_us=period.down_us) for period in self._absences(execution))
 
     def _absences(self, execution: StepExecution) -> Iterator[_Period]:
+        """Yield each target's first period of being down or paused in a step, provided that it ended."""
         is_pause = execution.event.action == "pause"
         for name in execution.event.targets:
             down_us = None

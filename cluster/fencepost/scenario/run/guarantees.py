@@ -94,6 +94,7 @@ def _versions(initial: Mapping[str, str], changes: Iterable[ConfigChange]) -> li
 
 
 def _weakest(settings: Sequence[TopicSetting]) -> TopicSetting:
+    """Combine the settings that a topic may have into one, with the value of each config that promises least."""
     first = settings[0]
     return TopicSetting(
         replication_factor=min(topic.replication_factor for topic in settings),

@@ -28,6 +28,7 @@ def with_incident(result: RunResult, plan: Plan) -> RunResult:
 
 
 def _story(incident: Incident, plan: Plan, result: RunResult) -> IncidentStory | None:
+    """Return an incident's symptom, cause and fix, if the run is of the incident or of its fix, and otherwise None."""
     # A copy keeps the text of a bundled incident, whatever its user changes. Any other text is the user's own.
     original = _bundled_with_cause(incident.cause)
 

@@ -403,6 +403,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         return Broken(fault_id, targets, self._hits.get(fault_id), error, step.verb or "")
 
     async def _act(self, step: PlannedStep, fault_id: str) -> tuple[str, ...] | None:
+        """Perform a step's action. Return its targets, or None if a selector matched nothing in time."""
         await self._target.settle()
         rng = Random(f"{self._seed}/steps/{fault_id}")
         match step.action:
@@ -448,6 +449,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         return "" if metadata is None else metadata.topic_id
 
     async def _operate(self, step: str, fault_id: str, operation: Operation) -> None:
+        """Perform an operator's step. A rejection is kept for `perform`, and is not raised."""
         if isinstance(operation, Produce):
             await self._operator.produce(step, operation, self._partition_count(operation.topic) or 1)
             return
@@ -476,6 +478,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
     async def _break(
         self, step: PlannedStep, fault_id: str, action: FaultAction, order: ResolvedFault
     ) -> tuple[str, ...]:
+        """Bind a fault's targets to the step's `as` name, trace the step, inject the fault, and return its targets."""
         self.faults.check(order)
         sides = dict(zip(action.sides, map(named, order.sides), strict=True))
         targets = order.targets if sides else named(order.names)
@@ -497,6 +500,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         if fault.hits is not None:
             self._hits[fault_id] = fault.hits
         if kind_of(order.verb).takes_down and step.lasts_us is None:
+            # No restart is scheduled, so the calls of `client` that await these clients must return.
             for client in [self._clients[name] for name in targets if name in self._clients]:
                 client.release_waiters()
                 self._unattended.append(client)
@@ -527,6 +531,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         self._planner.vocabulary = replace(self._planner.vocabulary, topics=topics)
 
     def _read(self, keys: dict[str, Any], id: str | None) -> PlannedStep:  # noqa: A002
+        """Validate a call's keys as a scenario's step, and register its ID. Raises ScenarioError."""
         self._count += 1
         self._learn_topics()
         name = id or f"step-{self._count}"

@@ -48,13 +48,17 @@ class LongerWaits:
     def that_could_change(
         self, check: PlannedCheck, moments: MomentTimes, watch: Watch | None, *, holds: bool
     ) -> UnfinishedWait | None:
-        """Return a wait that could change the outcome of a check."""
+        """Return an unfinished wait that could change the outcome of a check if it went on, or None.
+
+        For example, `always: outage(shop) < 30s` is undecided if shop had waited for 10 s when the run ended. A
+        violated `always` is final. A check whose window closed earlier is affected only by a wait that it includes.
+        """
         if holds:
             is_undisturbed = isinstance(watch, RecoveryWatch) and watch.is_undisturbed
-            is_open = check.kind in ("always", "never", "finally") or is_undisturbed
+            is_reversible = check.kind in ("always", "never", "finally") or is_undisturbed
         else:
-            is_open = check.kind in ("sometimes", "finally") and self.heal_us is not None
-        if check.expression is None or not is_open:
+            is_reversible = check.kind in ("sometimes", "finally") and self.heal_us is not None
+        if check.expression is None or not is_reversible:
             return None
         window = window_of(check, moments)
         ends_with_healing = (
@@ -71,7 +75,11 @@ class LongerWaits:
     def _changes(
         self, condition: Expression, kind: str, *, is_true: bool
     ) -> Iterator[tuple[Sensitivity, UnfinishedWait]]:
-        """Yield each term that could change a condition, with each wait that it depends on."""
+        """Yield each term that could change a condition, with each wait that it depends on.
+
+        Each term (`side`) is tried at its worst value if the waits never ended. A count of progress, such as `acked`,
+        stays where the healing found it. Any other term is infinite. `is_true` is the condition's value so far.
+        """
         for side in condition.sensitivities:
             term = side.term
             if term.is_progress and not (kind == "finally" and is_true):

@@ -140,6 +140,7 @@ class Observer:
             raise self._failure
 
     def _process_backlog(self) -> None:
+        """Apply the deferred events in order, and take each deferred sample at its place among them."""
         backlog, self._backlog = self._backlog, []
         start = 0
         if self._samples:

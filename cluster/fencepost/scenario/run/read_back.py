@@ -148,6 +148,7 @@ class ReadBack:
         return await self._recover()
 
     async def _recover(self) -> str:
+        """Wait until nodes are ready and partitions are led, in sync and committed. On timeout, return the problems."""
         timeout_us = RECOVERY_US_MAX[self._target.spec.profile]
         view = self._observer.view
         topics = {key.topic for key in self._checked()}

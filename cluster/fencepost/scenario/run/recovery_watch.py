@@ -57,7 +57,11 @@ class RecoveryWatch(Watch):
         return self.first_true_us is not None and self.first_false_us is None
 
     def evaluate(self, scope: Scope, moments: MomentTimes) -> None:
-        """Evaluate the condition if that can change the verdict."""
+        """Take note of new faults, and evaluate an `eventually` condition if that can change the verdict.
+
+        Before the check's time window, it matters only whether a fault made the condition false. After the deadline,
+        only a condition that was never false is followed, because the fault may have yet to show.
+        """
         if not moments.executions and self.check.moments and self.check.moments[0].step:
             return  # neither its scope nor a fault has begun
         start_us, end_us = scope_of(self.check, moments)
@@ -81,6 +85,7 @@ class RecoveryWatch(Watch):
             self._note_unnoticed(scope)
 
     def _on_fault(self, step: StepExecution, start_us: int | None, end_us: int | None) -> None:
+        """Note a fault. One that precedes the time window must make the condition false anew."""
         if end_us is None or step.fired_us < end_us:
             self.fault, self.has_outlasted_faults = step, False
             if not self.evaluations and (start_us is None or step.fired_us <= start_us):
@@ -102,6 +107,7 @@ class RecoveryWatch(Watch):
             self._observe(scope)
 
     def _observe(self, scope: Scope) -> None:
+        """Evaluate the condition. Before its recovery, a false value is a disturbance, and afterwards a relapse."""
         self.evaluations += 1
         is_true = self.expression.is_true(scope)
         if self.recovered_us is not None:
@@ -114,6 +120,7 @@ class RecoveryWatch(Watch):
                 self.first_false_us = scope.now_us
 
     def _on_true(self, scope: Scope) -> None:
+        """Count a true value as the recovery if it was false before, and does not rest on an unnoticed failure."""
         if self.first_true_us is None:
             self.first_true_us = scope.now_us
         self._note_unnoticed(scope)

@@ -20,7 +20,10 @@ from fencepost.scenario.language.planning.plan import PlannedStep
 def rejoin_warnings(
     fired: Mapping[str, PlannedStep], steps: Steps, trace: Sequence[Traced], spec: ClusterSpec
 ) -> list[str]:
-    """Return one warning for each such step. `fired` has the step of each firing."""
+    """Warn once of each rolling restart without `rejoin` that stopped a broker before the previous one was in sync.
+
+    `fired` has the step of each firing. A roll stops the next broker `up` after it has started the previous one.
+    """
     brokers = {broker.name for broker in spec.brokers}
     warnings: dict[str, str] = {}
     for fault_id, step in fired.items():

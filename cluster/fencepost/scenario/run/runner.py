@@ -222,6 +222,7 @@ class _Runner:
             await self._faults.start_unless_crashed(name)
 
     async def _recover_and_read_back(self) -> tuple[bool, str]:
+        """Let the cluster and clients recover. Return whether all was read back, and why recovery failed, if it did."""
         self._phase("recover")
         await self._target.settle()  # or a node that healing has started would still count as down
         self._read_back.exclude(self._faults.removed_brokers)
@@ -259,6 +260,10 @@ class _Runner:
         return self._finish(self._evaluation, await self._end(is_read, failure), failure)
 
     async def run_recorded(self, recorder: Recorder) -> Run:
+        """Run the plan, and evaluate it afterwards from the sorted recording, because nodes' events may arrive late.
+
+        If the recording has gaps, a second evaluation uses only what is visible from outside, and the two are combined.
+        """
         replay = Replay(self._evaluation)
         self._target.subscribe(replay.on_event)
         is_read, failure = await self._run_phases()
@@ -371,6 +376,7 @@ class _Runner:
         return intended_cause(self._stall_of(name), self._plan.clients[name], self._locked_out, lost_from)
 
     def _load(self) -> OfferedLoad:
+        """Return the load that producers were set to offer, and the window to measure, from the start of the faults."""
         scenario, phases = self._plan.scenario, self._observer.phases
         window, origin_us = scenario.measure or Measure(), phases["faults"]
         fault_us = self._evaluation.outages.first_fault_us
@@ -399,6 +405,7 @@ class _Runner:
         return evaluation.result(replace(evidence, unread_outcomes={}))
 
     def _result(self, evidence: Evidence, failure: str) -> RunResult:
+        """Evaluate the checks, and add the run's identity, its throughput, and how it differed from the plan."""
         checks = [*self._programs.checks(), check_recovery(failure, evidence.read_back)]
         self._evaluation.warm_up_us = (self._plan.scenario.measure or Measure()).from_ or 0
         self._evaluation.timeout_s = longest_timeout_s(self._plan) if self._plan.script is None else None

@@ -101,7 +101,12 @@ def _withdrawn(check: CheckResult, observed: str) -> CheckResult:
 def _may_have_changed(
     result: CheckResult, check: PlannedCheck | None, evaluation: Evaluation, stalls: Sequence[RunnerStall]
 ) -> bool:
-    """Whether a check might have had another outcome without the stalls. A lost or repeated record is always real."""
+    """Whether a check might have had another outcome without the stalls. A lost or repeated record is always real.
+
+    A limit on waits is in doubt if a wait is within the stalls' total of it: after a stall of 2 s, a limit of 5 s is in
+    doubt with a wait of 6 s, but not of 9 s. Any other condition, and a check of recovery, is in doubt only if its
+    outcome was unexpected. A violation from before all stalls stands.
+    """
     zero_us = evaluation.observer.phases["faults"]
     violated_us = zero_us + result.sightings[0].at_s * US_PER_SECOND if result.sightings else inf
     is_decided_earlier = all(violated_us < stall.began_us for stall in stalls)

@@ -81,7 +81,12 @@ def _error_advice(check: PlannedCheck, evaluation: EvaluatedRun) -> str:
 
 
 def _propose(check: PlannedCheck, evaluation: EvaluatedRun) -> tuple[PlannedCheck, str] | None:
-    """Return a violated check with a window that begins after start-up, and the advice, if that may help."""
+    """Return a violated check with a window that begins after start-up, and the advice, if that may help.
+
+    For example, if a group had caught up at 3.4 s, the window is `between: [4s, end]`. It begins no later than the
+    first fault. A `finally` that only limits waits becomes an `always`. The caller evaluates the proposal again, so the
+    condition must need nothing but the trace.
+    """
     observer, condition = evaluation.observer, check.expression
     if condition is None:
         return None
@@ -125,7 +130,10 @@ def _may_hold_from(since_us: int, check: PlannedCheck, evaluation: EvaluatedRun)
 
 
 def _last_start_up(tracker: OutageTracker, subjects: set[str]) -> _StartUp | None:
-    """Return the last to end among the clients that a condition names, or else among those that began with the run."""
+    """Return the start-up that ended last among the clients in `subjects`, or else those that began with the run.
+
+    A start-up lasts until a producer's first write or a group's first join, and then until that backlog is gone.
+    """
     start_ups = []
     for producer in tracker.sends.producers.values():
         if first_wait := next(producer.delays.rows(), None) or next(producer.delays_without_acks.rows(), None):

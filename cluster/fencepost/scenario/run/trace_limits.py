@@ -52,7 +52,11 @@ def seen_from_outside(trace: Iterable[Traced], nodes: Collection[str]) -> list[T
 
 
 def with_gaps(of_clients: RunResult, of_nodes: RunResult, traced: Evaluation, gaps: Sequence[TraceGap]) -> RunResult:
-    """Combine the two results of a run whose trace has gaps. `traced` is the evaluation behind `of_nodes`."""
+    """Combine the two results of a run whose trace has gaps. `traced` is the evaluation behind `of_nodes`.
+
+    A check takes its outcome from `of_clients`, which does not rely on a complete trace, unless it needs the nodes'
+    events. It is then unknown if a gap could have changed it. An exempt check may be unknown in a run that passes.
+    """
     results = {check.id: check for check in of_clients.checks}
     from_nodes = {check.id: check for check in of_nodes.checks}
     withdrawn = []
@@ -129,7 +133,10 @@ def _gaps_affecting(check: PlannedCheck, traced: Evaluation, gaps: Sequence[Trac
 def _gaps_affecting_invariant(
     check: PlannedCheck, invariant: Invariant, traced: Evaluation, gaps: Sequence[TraceGap]
 ) -> list[TraceGap]:
-    """An invariant remembers earlier events, so it proves nothing from the start of a gap on."""
+    """Return the gaps that leave an invariant undecided. There are none if it was seen violated before the first.
+
+    An invariant remembers earlier events, so it proves nothing from the start of a gap on.
+    """
     start_us, end_us = scope_of(check, traced.observer.moments)
     needs_brokers = type(invariant) not in OF_CONTROLLERS
     relevant = [

@@ -117,7 +117,12 @@ class CheckEvaluator:
         return replace(result, observed=str(watch.seen)) if watch.first_true_us is None else result
 
     def _of_eventually(self, check: PlannedCheck, watch: RecoveryWatch, true_us: int) -> CheckResult:
-        """Evaluate a condition that was true in its scope, first at `true_us`."""
+        """Evaluate an `eventually` condition that was true in its time window, first at `true_us`.
+
+        It holds if it became false and recovered. It is violated if it became false and did not, even if the fault took
+        effect only after the deadline. If only a later event made it false, it holds with a caveat. It is unknown if it
+        was true while the cluster had not noticed a failure, as when a dead broker is still in the ISR.
+        """
         if watch.recovered_us is not None:
             result = _result(check, "holds", self._how_soon(check, watch.recovered_us))
             return replace(result, caveat=self._relapse_caveat(watch, watch.recovered_us))
@@ -142,6 +147,7 @@ class CheckEvaluator:
         return self._without_recovery(check, true_us, watch.first_false_us)
 
     def _of_undisturbed(self, check: PlannedCheck, watch: RecoveryWatch, true_us: int) -> CheckResult:
+        """Evaluate an `eventually` condition that was never false. It holds, unless a fault may have yet to show."""
         if watch.unnoticed:
             detail = f"no evidence: it was never false, but {unnoticed.describe(watch.unnoticed)} yet. Raise `duration`"
             return self._too_early(check, detail)
@@ -192,7 +198,11 @@ class CheckEvaluator:
     def of_waits(
         self, check: PlannedCheck, scope: Scope, totals: Mapping[str, Invariant], watch: Watch | None
     ) -> CheckResult:
-        """Evaluate a condition on waits. It is unknown if one may have been longer, and that would matter."""
+        """Evaluate a condition on waits. It is unknown if one may have been longer, and that would matter.
+
+        A `finally` check has no `watch`, and is evaluated on the final lengths. An `always` or `never` that was not
+        violated during the run is evaluated on them too. If it has a time window, that cannot turn it into a pass.
+        """
         assert check.expression is not None
         scope.now_us, scope.window = self.evidence.time_us, window_of(check, self.moments)
         result = None if watch is None else self.of_watch(check, watch)
@@ -211,6 +221,7 @@ class CheckEvaluator:
         )
 
     def _of_always(self, check: PlannedCheck, watch: Watch) -> CheckResult:
+        """Evaluate `always` or `never`. One wrong value violates it, but it holds only if its window was watched."""
         wrong_us = watch.first_true_us if check.kind == "never" else watch.first_false_us
         if wrong_us is not None:
             location = ViolationLocation(self._seconds(wrong_us))
