@@ -34,7 +34,7 @@ class CapacityRule:
 def combined(rules: Sequence[CapacityRule]) -> CapacityRule:
     """Take each value from the latest fault that states it, or else from the cluster's own rule."""
     result = CapacityRule()
-    for rule in sorted(rules, key=lambda one: bool(one.fault)):
+    for rule in sorted(rules, key=lambda rule: bool(rule.fault)):
         result = CapacityRule(
             rule.node,
             rule.request_time_us or result.request_time_us,

@@ -15,7 +15,7 @@ def shown(text: str | None, length_max: int = SHOWN_LENGTH_MAX) -> str:
         return "(no name)"
     plain = text[:length_max]
     if not plain.isprintable():
-        plain = "".join(each if each.isprintable() else ascii(each)[1:-1] for each in plain)
+        plain = "".join(character if character.isprintable() else ascii(character)[1:-1] for character in plain)
     return plain if len(text) <= length_max else f"{plain}... ({len(text)} characters)"
 
 

@@ -28,7 +28,7 @@ def warn_if_cluster_ignores(client: ProtocolClient, entity_type: str, values: Ma
     from fencepost.tools.admin.configs import ConfigCalls
 
     table = _TABLES[entity_type]
-    may_be_ignored = any(ignored_configs(table, values, each, is_dynamic=True) for each in BROKER_VERSIONS)
+    may_be_ignored = any(ignored_configs(table, values, version, is_dynamic=True) for version in BROKER_VERSIONS)
     if may_be_ignored and (release := ConfigCalls(client).fencepost_release()):
         warn_of_ignored(table, values, release, is_dynamic=True)
 

@@ -74,10 +74,10 @@ def _from_file(value: str) -> str:
         return value
     from fencepost.tools.property_files import load_properties
 
-    known = load_properties(Path(match["path"]))
-    if match["name"] not in known:
+    file_properties = load_properties(Path(match["path"]))
+    if match["name"] not in file_properties:
         raise LabError(f"{match['path']} has no {match['name']}.", f"Write {match['name']}=... into it.", USAGE)
-    return known[match["name"]]
+    return file_properties[match["name"]]
 
 
 def properties(texts: list[str], option: str) -> dict[str, str]:

@@ -108,7 +108,9 @@ class Connection(asyncio.Protocol):
             raise Disconnect(ConnectionError(f"ApiVersions failed with {response.error_code.name}"))
         self._versions = {api.api_key: (api.min_version, api.max_version) for api in response.api_keys}
         self._negotiated = {}
-        self.features = {each.name: each.max_version_level for each in getattr(response, "finalized_features", ())}
+        self.features = {
+            feature.name: feature.max_version_level for feature in getattr(response, "finalized_features", ())
+        }
         self.features_epoch = getattr(response, "finalized_features_epoch", -1)
         if security.mechanism:
             await self.authenticate(security)
@@ -232,7 +234,7 @@ class Connection(asyncio.Protocol):
         if throttle := getattr(response, "throttle_time", None):  # the broker reads nothing for that long (KIP-219)
             throttle_ms = round(throttle.total_seconds() * 1000)
             self.throttled_until_ms = max(self.throttled_until_ms, self._last_used_ms + throttle_ms)
-            later = [replace(each, deadline_ms=each.deadline_ms + throttle_ms) for each in self.in_flight]
+            later = [replace(request, deadline_ms=request.deadline_ms + throttle_ms) for request in self.in_flight]
             self.in_flight = deque(later)
         if not request.response.done():
             request.response.set_result(response)
@@ -244,7 +246,9 @@ class Connection(asyncio.Protocol):
         callback()
 
     def _check_deadlines(self) -> None:
-        deadline_ms = min([self._last_used_ms + self._max_idle_ms, *(each.deadline_ms for each in self.in_flight)])
+        deadline_ms = min(
+            [self._last_used_ms + self._max_idle_ms, *(request.deadline_ms for request in self.in_flight)]
+        )
         if now_ms() >= deadline_ms:
             if self.in_flight:
                 self.on_timeout(self.in_flight[0].api)

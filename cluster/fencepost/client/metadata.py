@@ -107,8 +107,8 @@ class Metadata:
 
     def set_topics(self, topics: Iterable[str]) -> None:
         """Replace the topics of the cache. A new topic is requested without backoff."""
-        known, self._topics = self._topics, dict.fromkeys(topics)
-        if not self._topics.keys() <= known.keys():
+        previous, self._topics = self._topics, dict.fromkeys(topics)
+        if not self._topics.keys() <= previous.keys():
             self._backoff_until_ms = 0
             self.request_update(reset_backoff=True)
 
@@ -129,7 +129,8 @@ class Metadata:
     def apply_leader_hint(self, partition: TopicPartition, leader: Message, endpoints: Iterable[Message]) -> None:
         """Apply the `current_leader` and `node_endpoints` of a Produce or Fetch response (KIP-951)."""
         nodes = self.nodes | {
-            each.node_id: BrokerEndpoint(each.node_id, each.host, each.port, each.rack) for each in endpoints
+            endpoint.node_id: BrokerEndpoint(endpoint.node_id, endpoint.host, endpoint.port, endpoint.rack)
+            for endpoint in endpoints
         }
         info = self.partitions.get(partition)
         if info is not None and leader.leader_id in nodes and leader.leader_epoch > self.leader_epoch(partition):
@@ -162,7 +163,8 @@ class Metadata:
         self._unchanged_responses += 1
         old_partitions, old_ids = self.partitions, self.topic_ids
         self.nodes = {
-            each.node_id: BrokerEndpoint(each.node_id, each.host, each.port, each.rack) for each in response.brokers
+            broker.node_id: BrokerEndpoint(broker.node_id, broker.host, broker.port, broker.rack)
+            for broker in response.brokers
         }
         self.partitions, self.partition_counts, self.topic_ids, self.topic_errors = {}, {}, {}, {}
         for topic in response.topics:
@@ -195,16 +197,16 @@ class Metadata:
 
     def _update_topic(self, topic: Message, old: dict[TopicPartition, PartitionInfo], *, is_new: bool) -> None:
         self.partition_counts[topic.name] = len(topic.partitions)
-        for each in topic.partitions:
-            partition = TopicPartition(topic.name, each.partition_index)
-            epoch = getattr(each, "leader_epoch", NO_EPOCH)
+        for entry in topic.partitions:
+            partition = TopicPartition(topic.name, entry.partition_index)
+            epoch = getattr(entry, "leader_epoch", NO_EPOCH)
             last_seen = None if is_new else self._last_seen_epochs.get(partition)  # a recreated topic starts again
-            self.is_update_requested |= each.error_code in STALE_METADATA
+            self.is_update_requested |= entry.error_code in STALE_METADATA
             if last_seen is None or epoch > last_seen:
                 self._unchanged_responses = 0
             if last_seen is None or epoch >= last_seen:
                 self._last_seen_epochs[partition] = epoch
-                offline = getattr(each, "offline_replicas", ())
-                self.partitions[partition] = PartitionInfo(each.leader_id, epoch, each.replica_nodes, offline)
+                offline = getattr(entry, "offline_replicas", ())
+                self.partitions[partition] = PartitionInfo(entry.leader_id, epoch, entry.replica_nodes, offline)
             elif partition in old:
                 self.partitions[partition] = old[partition]

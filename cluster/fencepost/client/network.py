@@ -158,8 +158,8 @@ class NetworkClient:
     async def any_node(self) -> BrokerEndpoint:
         """Return the least loaded node, as soon as one is not in its backoff."""
         while (node := self._least_loaded(now_ms())) is None:
-            for each in self.metadata.nodes.values():
-                self._prepare(each, now_ms())
+            for broker in self.metadata.nodes.values():
+                self._prepare(broker, now_ms())
             await self.changed.wait()
         return node
 
@@ -175,10 +175,14 @@ class NetworkClient:
             return {"key_type": kind, **({"coordinator_keys": [key]} if version >= 4 else {"key": key})}
 
         response = await self.request(await self.any_node(), ApiKey.FIND_COORDINATOR, build)
-        found = response.coordinators[0] if hasattr(response, "coordinators") else response
-        if found.error_code:
-            raise BrokerError(found.error_code, key)
-        return BrokerEndpoint(_NODE_ID_MAX - found.node_id if own_connection else found.node_id, found.host, found.port)
+        coordinator = response.coordinators[0] if hasattr(response, "coordinators") else response
+        if coordinator.error_code:
+            raise BrokerError(coordinator.error_code, key)
+        return BrokerEndpoint(
+            _NODE_ID_MAX - coordinator.node_id if own_connection else coordinator.node_id,
+            coordinator.host,
+            coordinator.port,
+        )
 
     def disconnect(self, node: BrokerEndpoint) -> None:
         """Close the connection to a node, and fail its requests."""
@@ -227,7 +231,7 @@ class NetworkClient:
                 candidates.append(((1, 0), node))
             elif link.connection is None and link.backoff_until_ms <= now:
                 candidates.append(((2, link.last_attempt_ms), node))
-        return min(candidates, key=lambda each: each[0])[1] if candidates else None
+        return min(candidates, key=lambda candidate: candidate[0])[1] if candidates else None
 
     async def _connect(self, node: BrokerEndpoint, link: _NodeConnectionState) -> None:
         config = self._config
@@ -321,12 +325,12 @@ class NetworkClient:
         if self._config.metadata_recovery_strategy.lower() == "rebootstrap":
             trigger_ms = self._config.metadata_recovery_rebootstrap_trigger_ms
             self._rebootstrap_at_ms = min(self._rebootstrap_at_ms, now + trigger_ms + 1)
-            if node is None and not any(self._links[each.id].connection for each in self.metadata.nodes.values()):
+            if node is None and not any(self._links[broker.id].connection for broker in self.metadata.nodes.values()):
                 self._rebootstrap(now)
                 node = self._least_loaded(now)
         if node is None or not self._can_send(node, now):
-            for each in self.metadata.nodes.values() if node is None else [node]:
-                self._prepare(each, now)
+            for candidate in self.metadata.nodes.values() if node is None else [node]:
+                self._prepare(candidate, now)
             return
         try:
             self.send(node, ApiKey.METADATA, self.metadata.build_request()).add_done_callback(self._on_metadata)

@@ -198,7 +198,7 @@ def _is_changed(key: str, original: Any, answer: Any) -> bool:
     if key == "expect":  # grading always uses the exercise's own checks
         return answer != original[: max(1, len(answer))]
     ours, theirs = (
-        [item | {"note": ""} if isinstance(item, dict) else item for item in one] for one in (original, answer)
+        [item | {"note": ""} if isinstance(item, dict) else item for item in section] for section in (original, answer)
     )
     return ours != theirs
 

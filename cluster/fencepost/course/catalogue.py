@@ -21,8 +21,12 @@ def catalogue() -> dict[str, Any]:
     return {
         "scenarios": _entries(),
         "chapters": [
-            {"title": one.title, "question": one.question, "lessons": [known.name for known in one.entries]}
-            for one in chapters()
+            {
+                "title": chapter.title,
+                "question": chapter.question,
+                "lessons": [lesson.name for lesson in chapter.entries],
+            }
+            for chapter in chapters()
         ],
         "assignments": assignment_entries(),
         "progress": learned(),
@@ -32,7 +36,7 @@ def catalogue() -> dict[str, Any]:
 
 @cache
 def _entries() -> list[dict[str, Any]]:
-    return [library_entry(known.name, known.path, known.number) for known in known_scenarios()]
+    return [library_entry(scenario.name, scenario.path, scenario.number) for scenario in known_scenarios()]
 
 
 def library_entry(name: str, path: Path, number: int) -> dict[str, Any]:

@@ -35,11 +35,11 @@ class Chapter(NamedTuple):
 def chapters() -> tuple[Chapter, ...]:
     """Return the chapters in course order."""
     entries: dict[str, dict[KnownScenario, str]] = {}
-    for known in known_scenarios():
-        if known.is_lesson or known.is_exercise:
-            lesson = read_document(known.path.read_text(encoding="utf-8"))["lesson"]
-            entries.setdefault(lesson["chapter"], {})[known] = lesson["title"]
+    for scenario in known_scenarios():
+        if scenario.is_lesson or scenario.is_exercise:
+            lesson = read_document(scenario.path.read_text(encoding="utf-8"))["lesson"]
+            entries.setdefault(lesson["chapter"], {})[scenario] = lesson["title"]
     return tuple(
-        Chapter(title, _QUESTIONS.get(title, ""), tuple(found), tuple(found.values()))
-        for title, found in entries.items()
+        Chapter(title, _QUESTIONS.get(title, ""), tuple(lessons), tuple(lessons.values()))
+        for title, lessons in entries.items()
     )

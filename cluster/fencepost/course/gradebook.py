@@ -141,6 +141,6 @@ def as_csv(rows: Sequence[Row]) -> str:
 def _cell(value: str | int) -> str | int:
     if isinstance(value, int):
         return value
-    text = "".join(" " if unicodedata.category(each) in ("Cc", "Cs") else each for each in value)
+    text = "".join(" " if unicodedata.category(character) in ("Cc", "Cs") else character for character in value)
     start = unicodedata.normalize("NFKC", text.lstrip()[:_INSPECTED_CHARS_MAX])
     return f"'{text}" if _NOT_TEXT.match(start) else text

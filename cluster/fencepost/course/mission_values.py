@@ -36,7 +36,9 @@ class MissionValues:
         self._brokers = tuple(broker.name for broker in plan.cluster.brokers)
         self._controllers = tuple(name for name in plan.cluster.node_ids if name not in self._brokers)
         self._everyone = (*self._brokers, *self._controllers, *plan.clients)
-        self._partitions = [f"{one.name}-{number}" for one in plan.cluster.topics for number in range(one.partitions)]
+        self._partitions = [
+            f"{topic.name}-{number}" for topic in plan.cluster.topics for number in range(topic.partitions)
+        ]
         self._key_of: dict[str, str] = {}  # by record name, until it is acknowledged
         self._stored_keys: defaultdict[str, set[str]] = defaultdict(set)
         self._furthest: dict[str, int] = {}  # by state key: a cursor goes back when its consumer restarts
@@ -204,4 +206,6 @@ class MissionValues:
 
 
 def _calls(functions: dict[str, Callable[[str], Value]], arguments: Iterable[str]) -> dict[str, Callable[[], Value]]:
-    return {f"{name}({one})": partial(read, one) for one in arguments for name, read in functions.items()}
+    return {
+        f"{name}({argument})": partial(read, argument) for argument in arguments for name, read in functions.items()
+    }

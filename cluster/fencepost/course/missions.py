@@ -112,7 +112,7 @@ class MissionProgress:
             self._setback = ""
             self._open_goal(reached + 1)
         else:
-            if text := next((one.text for one in goal.setbacks if self._holds(one.when)), ""):
+            if text := next((setback.text for setback in goal.setbacks if self._holds(setback.when)), ""):
                 self._goal_setback, self._goal_setback_us = text, self._scope.now_us
             if reached and not self._holds(goal.requires):
                 self._open_goal(reached - 1)
@@ -140,8 +140,8 @@ class MissionProgress:
         for hint in self.unmet[0].hints:
             if self._holds(hint.when):
                 self._foreseen_us = self._scope.now_us
-                text = _PLACEHOLDER.sub(lambda found: listed(self._words(found[1])), hint.text)
-                action = _PLACEHOLDER.sub(lambda found: self._words(found[1])[0], hint.action).split()
+                text = _PLACEHOLDER.sub(lambda match: listed(self._words(match[1])), hint.text)
+                action = _PLACEHOLDER.sub(lambda match: self._words(match[1])[0], hint.action).split()
                 if action == ["repair"]:
                     _, action = self._values.repair() or ("", [])
                 return {"text": text, "action": action, "blocks": hint.blocks}

@@ -106,7 +106,9 @@ class MomentLocator:
     def _evaluate(self, moment: PlannedMoment) -> LocatedMoment:
         scope, source, lesson = self._scope, moment.source, self._plan.scenario.lesson
         failed = tuple(
-            f"{one.text} ({current_values(one, scope)})" for one in moment.conditions if not one.is_true(scope)
+            f"{condition.text} ({current_values(condition, scope)})"
+            for condition in moment.conditions
+            if not condition.is_true(scope)
         )
         elapsed_s = (scope.now_us - scope.began_us) / US_PER_SECOND
         return LocatedMoment(

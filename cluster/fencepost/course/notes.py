@@ -86,10 +86,10 @@ def _notes(lesson: Mapping[str, Any]) -> str:
     parts += [f"<p>{escape(text)}</p>" for text in (lesson.get("teaches", ""), lesson.get("explains", "")) if text]
     parts += _listed("Common mistakes", lesson.get("mistakes", ()))
     parts += _listed(
-        "To show in the run", [*lesson.get("observe", ()), *(one["text"] for one in lesson.get("moments", ()))]
+        "To show in the run", [*lesson.get("observe", ()), *(moment["text"] for moment in lesson.get("moments", ()))]
     )
     branches = lesson.get("branches", {}).get("variants", {})
-    parts += _listed("Further questions", (f"{one['predict']} {one['answer']}." for one in branches.values()))
+    parts += _listed("Further questions", (f"{branch['predict']} {branch['answer']}." for branch in branches.values()))
     changes = (f"{name}: {change}" for name, change in lesson["variants"].items() if name not in branches)
     parts += _listed("Variants", changes)
     parts += _listed("Hints", exercise.get("hints", ()))

@@ -185,13 +185,13 @@ def _definition_problems(plan: Plan, exercise: Exercise) -> Iterator[str]:
     for path in exercise.yours:
         if problem := _path_problem(complete, path):
             yield f"lesson/exercise/yours: {path}: {problem}"
-    for key, names, known in (
+    for key, names, allowed in (
         ("verbs", exercise.verbs, ACTIONS),
         ("protected", exercise.protected or (), plan.scenario.client_names),
     ):
         for name in names:
-            if name not in known:
-                yield f"lesson/exercise/{key}: {name!r} does not exist{did_you_mean(name, known)}"
+            if name not in allowed:
+                yield f"lesson/exercise/{key}: {name!r} does not exist{did_you_mean(name, allowed)}"
     if exercise.at is not None and exercise.at > plan.scenario.duration:
         yield "lesson/exercise/at: this is after the end of the run"
     if exercise.mission is not None:

@@ -40,7 +40,11 @@ def changed_settings(scenario: Scenario) -> list[str]:
     settings = [
         ("brokers", list(_of_cluster(cluster))),
         *((name, _assignments(topic.config)) for name, topic in cluster.topics.items()),
-        *((name, list(_of_client(one, cluster))) for name, one in scenario.clients.items() if isinstance(one, Client)),
+        *(
+            (name, list(_of_client(client, cluster)))
+            for name, client in scenario.clients.items()
+            if isinstance(client, Client)
+        ),
     ]
     owners: dict[str, list[str]] = {}
     for owner, changed in settings:

@@ -27,7 +27,7 @@ def number_nodes(inventory: Inventory) -> None:
             number
             for number, other in sorted(inventory.nodes.items())
             if not other.is_described
-            and all(other is not each for each in inventory.unnumbered)
+            and all(other is not node for node in inventory.unnumbered)
             and (other.is_broker == node.is_broker or (other.is_controller and node.is_controller))
         )
         number = next(mentioned, None)
@@ -70,13 +70,15 @@ def brokers_needed(inventory: Inventory, config: Mapping[str, str]) -> int:
 def complete_nodes(inventory: Inventory, config: Mapping[str, str], racks: Mapping[int, str]) -> None:
     """Add the brokers and controllers that the sources imply, and apply `--rack`. Raises LabError."""
     nodes, notes = inventory.nodes, inventory.notes
-    known = len(inventory.brokers)
+    stated_brokers = len(inventory.brokers)
     _complete_quorum_size(inventory)
     _add_implied_voters(inventory)
-    for _ in range(len(inventory.brokers), max(brokers_needed(inventory, config), 1 if known else 3)):
+    for _ in range(len(inventory.brokers), max(brokers_needed(inventory, config), 1 if stated_brokers else 3)):
         inventory.node(next((number for number in racks if number not in nodes), _free_id(inventory))).is_broker = True
-    if len(inventory.brokers) != known:
-        notes.assume(f"Assumed {len(inventory.brokers)} brokers; the input describes {known}", unknown="brokers")
+    if len(inventory.brokers) != stated_brokers:
+        notes.assume(
+            f"Assumed {len(inventory.brokers)} brokers; the input describes {stated_brokers}", unknown="brokers"
+        )
     has_racks = _apply_racks(inventory, racks)
     if not any(node.is_controller for node in nodes.values()):
         for _ in range(inventory.zookeepers or 3):

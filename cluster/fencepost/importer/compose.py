@@ -40,13 +40,13 @@ _KNOWN_KEYS = known_keys(
 
 def read_compose(inventory: Inventory, files: Sequence[ComposeFile]) -> bool:
     """Add the Kafka services of the Compose files. Return False if they have none. Raises LabError."""
-    found = False
+    has_nodes = False
     services = list(resolve_services(files, inventory.notes))
     for service in services:
         is_node = _is_node(service)
         if is_node and service.is_active:
             _add_service(inventory, service)
-            found = True
+            has_nodes = True
         elif is_node:
             inventory.notes.cannot_apply(
                 "nodes whose profile is not in COMPOSE_PROFILES of the .env file", service.name, unknown="brokers"
@@ -61,7 +61,7 @@ def read_compose(inventory: Inventory, files: Sequence[ComposeFile]) -> bool:
     is_addressed = any(service.name in inventory.zookeeper_hosts for service in zookeepers)
     if is_addressed and not any(service.is_global for service in zookeepers):
         inventory.count_zookeepers(sum(service.replicas for service in zookeepers))
-    return found
+    return has_nodes
 
 
 def _is_node(service: Service) -> bool:
@@ -128,7 +128,7 @@ def _server_properties(
 def _note_unread_mounts(inventory: Inventory, service: Service, image: Image, config: Mapping[str, str]) -> None:
     """Account for the mounts that hold neither the node's logs nor the properties that were read."""
     paths = [*_log_directories(image, config).split(","), config.get("metadata.log.dir", ""), image.properties_file]
-    used = {found[0] for path in paths if path and (found := service.mount_of(path.strip()))}
+    used = {mounted[0] for path in paths if path and (mounted := service.mount_of(path.strip()))}
     for target, mount in service.mounts.items():
         if target in used or mount.is_tmpfs:
             continue
@@ -146,10 +146,10 @@ def _log_directories(image: Image, config: Mapping[str, str]) -> str:
 
 
 def _mounted_properties(inventory: Inventory, service: Service, image: Image) -> dict[str, str] | None:
-    found = service.mount_of(image.properties_file) if image.properties_file else None
-    if found is None:
+    mounted = service.mount_of(image.properties_file) if image.properties_file else None
+    if mounted is None:
         return None
-    target, mount = found
+    target, mount = mounted
     text, inside = mount.content, PurePosixPath(image.properties_file)
     if mount.source is not None and (path := mount.source / inside.relative_to(target)).is_file():
         text = read_text(path, or_latin_1=True)
@@ -179,4 +179,4 @@ def _is_ephemeral(inventory: Inventory, service: Service, image: Image, config: 
             "because the log directory is not on a volume",
             service.name,
         )
-    return any(found is not None and found[1].is_tmpfs for found in mounts)
+    return any(mount is not None and mount[1].is_tmpfs for mount in mounts)

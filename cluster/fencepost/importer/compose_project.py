@@ -63,14 +63,16 @@ class Service:
     def mount_of(self, path: str) -> tuple[PurePosixPath, Mount] | None:
         """Return the innermost mount that contains a path of the container."""
         inside = PurePosixPath(path)
-        return next(((each, self.mounts[each]) for each in (inside, *inside.parents) if each in self.mounts), None)
+        return next(
+            ((folder, self.mounts[folder]) for folder in (inside, *inside.parents) if folder in self.mounts), None
+        )
 
 
 def resolve_services(files: Sequence[ComposeFile], notes: Notes) -> list[Service]:
     """Return the services of all files. Files in one folder are merged in order, as with `-f`. Raises LabError."""
     projects: list[_Project] = []
     for path, document in files:
-        project = next((each for each in projects if each.is_extended_by(path, document)), None)
+        project = next((project for project in projects if project.is_extended_by(path, document)), None)
         if project is None:
             projects.append(project := _Project(path, notes))
         project.add(path, document)
@@ -223,9 +225,9 @@ class _Project:
         if isinstance(value, Replacement):
             return Replacement(self._interpolated(value.value, depth + 1))
         if isinstance(value, dict):
-            return {key: self._interpolated(each, depth + 1) for key, each in value.items()}
+            return {key: self._interpolated(child, depth + 1) for key, child in value.items()}
         if isinstance(value, list):
-            return [self._interpolated(each, depth + 1) for each in value]
+            return [self._interpolated(child, depth + 1) for child in value]
         if not isinstance(value, str):
             return value
         text = interpolate(value, self._variables)

@@ -28,9 +28,9 @@ _TOO_LONG = ("Compose's variables expand to", _VALUES_BYTES_MAX >> 20, "MiB", "C
 def read_env_file(path: Path, variables: Mapping[str, str]) -> dict[str, str]:
     """Return the assignments of a `.env` file. A value can refer to `variables` and to earlier lines."""
     values: dict[str, str] = {}
-    size, known = Budget(_VALUES_BYTES_MAX, too_large(*_TOO_LONG)), ChainMap(dict(variables), values)
+    size, scope = Budget(_VALUES_BYTES_MAX, too_large(*_TOO_LONG)), ChainMap(dict(variables), values)
     for name, quote, value in _ASSIGNMENT.findall(read_text(path)):
-        values[name] = value if quote == "'" else interpolate(value, known)
+        values[name] = value if quote == "'" else interpolate(value, scope)
         size.spend(len(values[name]))
     return values
 

@@ -92,7 +92,9 @@ def node_failures(inventory: Inventory, at_s: int, outage_s: int, *, lags: bool)
 
 def disk_failure(inventory: Inventory, directories: LogDirs, at_s: int, outage_s: int, lag_ms: int) -> Failure:
     """Fail a disk of the fullest broker: one that gets a replica, and if possible not the one with the metadata."""
-    load = Counter(name for topic in inventory.user_topics.values() for each in topic.placement for name in each)
+    load = Counter(
+        name for topic in inventory.user_topics.values() for replicas in topic.placement for name in replicas
+    )
     ((broker, replicas),) = load.most_common(1)
     used = directories.paths[:replicas]
     directory = next((path for path in used if path != directories.metadata_path), used[0])

@@ -16,9 +16,9 @@ def fix_variants(
     inventory: Inventory, defaults: Configs, clients: Mapping[str, Any], failures: Mapping[str, Failure]
 ) -> dict[str, Any]:
     """Return few variants that together show each kind of fix at work. Each has all the fixes."""
-    losses = {name: each.hits for name, each in failures.items() if each.kind in ("broker", "rack")}
+    losses = {name: failure.hits for name, failure in failures.items() if failure.kind in ("broker", "rack")}
     racks = {f"b{number}": node.rack for number, node in inventory.brokers.items()}
-    planner = FixPlanner(racks, (each for topic in inventory.topics.values() for each in topic.placement))
+    planner = FixPlanner(racks, (replicas for topic in inventory.topics.values() for replicas in topic.placement))
     unsafe = {name: {"acks": "all"} for name, client in clients.items() if client.get("acks") in (0, 1)}
     topics: dict[str, dict[str, Any]] = {}
     shown: dict[str, set[Hashable]] = {name: set() for name in losses}
@@ -26,7 +26,9 @@ def fix_variants(
         placement, min_isr = topic.placement, defaults.for_topic(topic.config).integer("min.insync.replicas")
         fix = planner.plan(placement, min_isr)
         if fix.moved:
-            topics[name] = {"replicas": [list(fix.moved.get(index, each)) for index, each in enumerate(placement)]}
+            topics[name] = {
+                "replicas": [list(fix.moved.get(index, replicas)) for index, replicas in enumerate(placement)]
+            }
         if fix.min_isr:
             topics.setdefault(name, {})["config"] = {"min.insync.replicas": fix.min_isr}
         for failure, hits in losses.items():

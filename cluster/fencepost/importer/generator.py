@@ -70,13 +70,13 @@ def generate_scenario(
     config = _complete(inventory, racks, topics)
     grace, real_size = cluster_grace(inventory), size_of(inventory)
     producers, consumers = _client_settings(inventory)
-    lags = len(inventory.brokers) > 1 and any(each["acks"] in (0, 1) for each in producers)
-    at_s = fault_time_s(Configs(config), has_groups=any("group" in each for each in consumers))
+    lags = len(inventory.brokers) > 1 and any(producer["acks"] in (0, 1) for producer in producers)
+    at_s = fault_time_s(Configs(config), has_groups=any("group" in consumer for consumer in consumers))
     outage_s = 2 * Configs(config).integer("broker.session.timeout.ms") // 1000 + 2
 
     stand_ins = {} if full else reduce_brokers(inventory, max(3, completion.brokers_needed(inventory, config)))
     failures = node_failures(inventory, at_s, outage_s, lags=lags)
-    real = {} if full else reduce_topics(inventory, [each.hits for each in failures.values()], stand_ins)
+    real = {} if full else reduce_topics(inventory, [failure.hits for failure in failures.values()], stand_ins)
     if real:
         inventory.notes.remark(f"Reduced {real_size} to a representative {size_of(inventory)}; --full keeps everything")
     whole = dict(inventory.topics)
@@ -146,7 +146,7 @@ def _imported(
     rows: dict[tuple[tuple[str, str], ...], list[str]] = {}
     for name, topic in real.items():
         config = tuple((key, topic.config[key]) for key in FAILURE_CONFIGS if key in topic.config)
-        partitions = (",".join(map(str, each)) for _, each in sorted(topic.replicas.items()))
+        partitions = (",".join(map(str, replicas)) for _, replicas in sorted(topic.replicas.items()))
         rows.setdefault(config, []).append(f"{name} {' '.join(partitions)}\n")
     topics = {**inventory.topics, **real}
     return _without_empty(
@@ -224,7 +224,7 @@ def _cluster(inventory: Inventory, config: Mapping[str, str], grace: str) -> dic
         "topics": {
             str(name): _without_empty(
                 {
-                    "replicas": [list(each) for each in topic.placement],
+                    "replicas": [list(replicas) for replicas in topic.placement],
                     "config": _typed(topic.config),
                 }
             )
@@ -242,8 +242,8 @@ def _client_settings(inventory: Inventory) -> tuple[list[dict[str, Any]], list[d
     notes = inventory.notes
     if not inventory.producers:
         notes.assume("Assumed acks=all, because the input has no producer properties")
-    producers = [client_settings(each, "produce", notes) for each in list(inventory.producers.values()) or [{}]]
-    consumers = [client_settings(each, "consume", notes) for each in inventory.consumers.values()]
+    producers = [client_settings(config, "produce", notes) for config in list(inventory.producers.values()) or [{}]]
+    consumers = [client_settings(config, "consume", notes) for config in inventory.consumers.values()]
     return producers, consumers
 
 

@@ -134,7 +134,7 @@ LOG_DIRS = tuple(image.log_dir for image in _IMAGES)
 
 def image_of(reference: str) -> Image:
     """Return the rules for an image reference such as `docker.io/apache/kafka:4.2.0`."""
-    return next((each for each in _IMAGES if re.search(rf"(^|/){each.repository}([:@]|$)", reference)), UNKNOWN)
+    return next((image for image in _IMAGES if re.search(rf"(^|/){image.repository}([:@]|$)", reference)), UNKNOWN)
 
 
 def _may_be_config(variable: str) -> bool:

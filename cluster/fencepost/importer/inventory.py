@@ -65,7 +65,7 @@ class ImportedTopic:
     @property
     def placement(self) -> list[tuple[str, ...]]:
         """The brokers of each partition, by their names in the scenario."""
-        return [broker_names(each) for _, each in sorted(self.replicas.items())]
+        return [broker_names(ids) for _, ids in sorted(self.replicas.items())]
 
 
 @dataclass(slots=True)
@@ -155,10 +155,10 @@ class Inventory:
 
     def require_same_cluster(self, what: str, values: set[str], source: str, remedy: str = _ONE_CLUSTER) -> None:
         """Raise LabError if a source has none of the values, such as quorum addresses, that earlier ones gave."""
-        first, known = self.identities.setdefault(what, (source, set()))
-        if known and values and known.isdisjoint(values):
+        first, earlier_values = self.identities.setdefault(what, (source, set()))
+        if earlier_values and values and earlier_values.isdisjoint(values):
             raise usage(f"{first} and {source} belong to different clusters: their {what} differ.", remedy)
-        known |= values
+        earlier_values |= values
 
     def node(self, number: int) -> ImportedNode:
         """Return a node, adding it if it is new. Raises LabError if there are too many."""
@@ -233,5 +233,5 @@ def _nearest_version(release: Release) -> str:
 
 def release_in(text: str) -> Release | None:
     """Return the release with which a version such as `4.1.0`, `3.9.x` or `4.0-IV3` begins."""
-    found = re.match(r"(\d{1,2})\.(\d{1,2})", text)
-    return (int(found[1]), int(found[2])) if found else None
+    match = re.match(r"(\d{1,2})\.(\d{1,2})", text)
+    return (int(match[1]), int(match[2])) if match else None

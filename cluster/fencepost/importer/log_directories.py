@@ -19,10 +19,14 @@ def jbod_config(volumes: Sequence[Mapping[str, Any]]) -> dict[str, str]:
     if len(volumes) < 2:
         return {}
     ids = [config_text(volume.get("id")) for volume in volumes]
-    if not all(each.isascii() and each.isdecimal() for each in ids):  # Strimzi needs IDs, so this is a template
+    if not all(
+        volume_id.isascii() and volume_id.isdecimal() for volume_id in ids
+    ):  # Strimzi needs IDs, so this is a template
         ids = [str(index) for index in range(len(volumes))]
-    paths = [_STRIMZI_VOLUME.format(each) for each in sorted(ids, key=lambda each: (len(each), each))]
-    shared = [each for each, volume in zip(ids, volumes, strict=True) if volume.get("kraftMetadata") == "shared"]
+    paths = [_STRIMZI_VOLUME.format(volume_id) for volume_id in sorted(ids, key=lambda digits: (len(digits), digits))]
+    shared = [
+        volume_id for volume_id, volume in zip(ids, volumes, strict=True) if volume.get("kraftMetadata") == "shared"
+    ]
     return {_DIRECTORIES: ",".join(paths), _METADATA: _STRIMZI_VOLUME.format(shared[0]) if shared else paths[0]}
 
 

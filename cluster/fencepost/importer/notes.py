@@ -55,11 +55,11 @@ class Notes:
         if unknown is not None:
             self.unknown.add(unknown)
 
-    def check_keys(self, owner: str, value: object, known: KnownKeys, prefix: str = "") -> None:
+    def check_keys(self, owner: str, value: object, known_keys: KnownKeys, prefix: str = "") -> None:
         """Record each key of a document that is not known."""
         for key, inner in mapping(value).items():
-            below = known.get(key)
-            if key not in known or (below and not isinstance(inner, dict | list | None)):
+            below = known_keys.get(key)
+            if key not in known_keys or (below and not isinstance(inner, dict | list | None)):
                 self.cannot_apply(f"keys of {owner}", prefix + key)
             elif below:
                 for element in sequence(inner):

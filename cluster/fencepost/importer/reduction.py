@@ -31,7 +31,9 @@ def reduce_brokers(inventory: Inventory, brokers_min: int) -> StandIns:
     if len(brokers) <= BROKERS_KEPT:
         return {}
     needed: Counter[Hashable] = Counter()
-    for replicas in dict.fromkeys(each for topic in inventory.topics.values() for each in topic.replicas.values()):
+    for replicas in dict.fromkeys(
+        replicas for topic in inventory.topics.values() for replicas in topic.replicas.values()
+    ):
         needed |= Counter(_kind(brokers[number]) for number in replicas)
     kept: defaultdict[Hashable, list[int]] = defaultdict(list)
     for number, node in brokers.items():
@@ -52,7 +54,7 @@ def reduce_topics(inventory: Inventory, failures: Sequence[Hits], stand_ins: Sta
     """Remove the partitions and topics that others stand for. Return the real form of each topic that changes."""
     real, users = inventory.topics, inventory.user_topics
     keeps_every_topic = len(users) <= TOPICS_KEPT
-    if keeps_every_topic and not stand_ins and sum(len(each.replicas) for each in users.values()) <= PARTITIONS_KEPT:
+    if keeps_every_topic and not stand_ins and sum(len(topic.replicas) for topic in users.values()) <= PARTITIONS_KEPT:
         return {}
     shared, kept = _Cover(failures, stand_ins), {}
     # Each topic costs a producer, so the widest come first.
@@ -79,7 +81,7 @@ def split_mixed_topics(inventory: Inventory) -> dict[str, str]:
         inventory.notes.remark("Simulated as one topic for each replica count of its partitions", name)
         for size in sizes:
             part = name if size == sizes[0] else f"{name}.with-{size}-replicas"
-            own = (each for _, each in sorted(topic.replicas.items()) if len(each) == size)
+            own = (replicas for _, replicas in sorted(topic.replicas.items()) if len(replicas) == size)
             inventory.topics[part] = ImportedTopic(replicas=dict(enumerate(own)), config=topic.config)
             if part != name:
                 parts[part] = name
@@ -101,19 +103,25 @@ class _Cover:
 
     def extend(self, settings: Settings, topic: ImportedTopic) -> list[_Ids]:
         """Return the partitions that a topic must keep, because earlier topics have none of their classes."""
-        placements = dict.fromkeys(each for _, ids in sorted(topic.replicas.items()) for each in self._moved(ids))
-        pairs = {each: self._pairs(settings, each) for each in placements if each not in self._seen[settings]}
+        placements = dict.fromkeys(
+            placement for _, ids in sorted(topic.replicas.items()) for placement in self._moved(ids)
+        )
+        pairs = {
+            placement: self._pairs(settings, placement)
+            for placement in placements
+            if placement not in self._seen[settings]
+        }
         self._seen[settings].update(placements)
         chosen = set()
-        while pairs := {each: new for each, own in pairs.items() if (new := own - self._covered)}:
+        while pairs := {placement: new for placement, own in pairs.items() if (new := own - self._covered)}:
             best, new = max(pairs.items(), key=lambda pair: len(pair[1]))
             chosen.add(best)
             self._covered |= new
-        return [each for each in placements if each in chosen]
+        return [placement for placement in placements if placement in chosen]
 
     def _pairs(self, settings: Settings, ids: _Ids) -> set[Hashable]:
         classes = (class_of(settings, broker_names(ids), hits) for hits in self._failures)
-        return {(failure, each) for failure, each in enumerate(classes) if each is not None}
+        return {(failure, failure_class) for failure, failure_class in enumerate(classes) if failure_class is not None}
 
     def _moved(self, ids: _Ids) -> list[_Ids]:
         """Place a partition on the remaining brokers, once for each replica, with that one on its stand-in."""
@@ -123,6 +131,6 @@ class _Cover:
         for first in ids:
             moved: dict[int, int] = {}
             for number in dict.fromkeys((first, *ids)):
-                moved[number] = next(each for each in self._stand_ins[number] if each not in moved.values())
+                moved[number] = next(stand_in for stand_in in self._stand_ins[number] if stand_in not in moved.values())
             placements.append(tuple(moved[number] for number in ids))
         return placements

@@ -56,7 +56,7 @@ def cluster_configs(inventory: Inventory) -> dict[str, str]:
         value = _choose(inventory, name, readers)
         if any(name in config for config in readers) and value:  # the chosen node may leave it unset
             merged[name] = value
-        others = [config for _, config in described if all(config is not each for each in readers)]
+        others = [config for _, config in described if all(config is not reader for reader in readers)]
         if any(config.get(name, value) != value for config in others):
             notes.omit(_why_unused(name, is_read_by_controller=readers is controllers), name)
     return merged

@@ -23,7 +23,9 @@ def read_running_cluster(inventory: Inventory, client: ProtocolClient) -> None:
         node = inventory.node(broker.node_id)
         node.is_broker, node.is_described, node.rack = True, True, broker.rack or ""
         (result,) = client.send_to(broker, ApiKey.DESCRIBE_CONFIGS, _request(_BROKER, [str(broker.node_id)])).results
-        node.config = {each.name: each.value or "" for each in _configs(result) if each.config_source != _DEFAULT}
+        node.config = {
+            config.name: config.value or "" for config in _configs(result) if config.config_source != _DEFAULT
+        }
         ensemble = node.config.pop("zookeeper.connect", "")
         if ensemble and not client.serves(ApiKey.DESCRIBE_QUORUM):  # with KRaft, it is left over from a migration
             inventory.use_zookeeper(ensemble)
@@ -48,8 +50,8 @@ def read_running_cluster(inventory: Inventory, client: ProtocolClient) -> None:
     for start in range(0, len(topics), _TOPICS_PER_REQUEST):
         names = [topic.name for topic in topics[start : start + _TOPICS_PER_REQUEST]]
         for result in client.send(ApiKey.DESCRIBE_CONFIGS, _request(_TOPIC, names)).results:
-            overrides = (each for each in _configs(result) if each.config_source == _TOPIC_OVERRIDE)
-            inventory.topic(result.resource_name).config = {each.name: each.value or "" for each in overrides}
+            overrides = (config for config in _configs(result) if config.config_source == _TOPIC_OVERRIDE)
+            inventory.topic(result.resource_name).config = {config.name: config.value or "" for config in overrides}
 
 
 def _request(resource_type: int, names: Sequence[str]) -> dict[str, Any]:

@@ -32,11 +32,11 @@ def read_topic_description(inventory: Inventory, text: str, source: str) -> None
         except (KeyError, ValueError):
             raise usage(f"{source}, line {number}, is truncated, wrapped or malformed.", _REMEDY) from None
     for name, count in counts.items():
-        found = inventory.topic(name).replicas
+        assignments = inventory.topic(name).replicas
         if not count:
             raise usage(f"{source} has no summary line for {name}, so its configs are unknown.", _REMEDY)
-        if len(found) != count or max(found) != count - 1:
-            raise usage(f"{source} lists {len(found)} of the {count} partitions of {name}.", _REMEDY)
+        if len(assignments) != count or max(assignments) != count - 1:
+            raise usage(f"{source} lists {len(assignments)} of the {count} partitions of {name}.", _REMEDY)
 
 
 def _read_row(inventory: Inventory, row: str, counts: dict[str, int]) -> None:

@@ -92,7 +92,7 @@ def mapping(value: object, *path: str) -> dict[str, Any]:
     """Return the mapping at a path, or an empty one."""
     for key in path:
         value = value.get(key) if isinstance(value, dict) else None
-    return {str(key): each for key, each in value.items()} if isinstance(value, dict) else {}
+    return {str(key): child for key, child in value.items()} if isinstance(value, dict) else {}
 
 
 def sequence(value: object) -> list[Any]:
@@ -102,8 +102,8 @@ def sequence(value: object) -> list[Any]:
 
 def config_text(value: object) -> str:
     """Format a YAML value as it would appear in a properties file."""
-    scalars = (each for each in sequence(value) if not isinstance(each, list | dict))
-    return ",".join(str(each).lower() if isinstance(each, bool) else str(each) for each in scalars)
+    scalars = (element for element in sequence(value) if not isinstance(element, list | dict))
+    return ",".join(str(scalar).lower() if isinstance(scalar, bool) else str(scalar) for scalar in scalars)
 
 
 def config_map(value: object, what: str) -> dict[str, str]:

@@ -40,7 +40,7 @@ def cluster_home(name: str) -> Path:
         raise LabError(f"{name!r} is not a valid cluster name.", "Use letters, digits, dots, dashes.", USAGE)
     directory = home() / name
     if os.path.exists(directory) and os.path.exists(home() / name.swapcase()):
-        spellings = [each for each in os.listdir(home()) if each.lower() == name.lower()]
+        spellings = [existing for existing in os.listdir(home()) if existing.lower() == name.lower()]
         if spellings and name not in spellings:
             cause = f"This disk ignores case, so the cluster name {name} would refer to the cluster {spellings[0]}."
             raise LabError(cause, f"Use --name {spellings[0]}, or choose another name.", USAGE)
@@ -89,8 +89,8 @@ def note_start(name: str, command: str, ports: Mapping[str, int]) -> None:
 def last_start(name: str) -> tuple[str, dict[str, int]]:
     """Return what `note_start` last recorded, or empty values."""
     try:
-        known = json.loads((cluster_home(name) / _START_FILE).read_text())
-        return str(known["command"]), {str(node): int(port) for node, port in known["ports"].items()}
+        recorded = json.loads((cluster_home(name) / _START_FILE).read_text())
+        return str(recorded["command"]), {str(node): int(port) for node, port in recorded["ports"].items()}
     except (OSError, ValueError, KeyError, TypeError, AttributeError):
         return "", {}
 

@@ -131,11 +131,11 @@ _TERM = re.compile(r"(?P<dollar>\$)?(?P<name>[A-Za-z0-9_][A-Za-z0-9_.:-]*)\s*(?P
 
 def did_you_mean(word: str, choices: Iterable[str]) -> str:
     """Return `; did you mean leader?` for a near miss, or the list of choices when there are few, or nothing."""
-    known = list(dict.fromkeys(choices))
-    near = get_close_matches(word, known, n=1)
+    candidates = list(dict.fromkeys(choices))
+    near = get_close_matches(word, candidates, n=1)
     if near:
         return f"; did you mean {near[0]}?"
-    return f"; available: {', '.join(known)}" if 0 < len(known) <= 24 else ""
+    return f"; available: {', '.join(candidates)}" if 0 < len(candidates) <= 24 else ""
 
 
 def is_name(text: str) -> bool:
@@ -233,7 +233,7 @@ def check_coordinated(text: str) -> tuple[str, str]:
 
 def rack_members(facts: ClusterFacts, rack: str) -> tuple[str, ...]:
     """Return the nodes and clients in a rack."""
-    return tuple(name for name, each in facts.racks.items() if each == rack)
+    return tuple(name for name, broker_rack in facts.racks.items() if broker_rack == rack)
 
 
 def coordinator(facts: ClusterFacts, text: str) -> str | None:
@@ -332,14 +332,14 @@ def _pick(how: str, names: tuple[str, ...], rng: Rng) -> tuple[str, ...]:
 
 
 def _role_of(function: str, argument: str, facts: ClusterFacts) -> tuple[str, ...]:
-    found: str | tuple[str, ...] | None
+    holders: str | tuple[str, ...] | None
     if function == "rack":
-        found = rack_members(facts, argument)
+        holders = rack_members(facts, argument)
     elif function == "coordinator":
-        found = coordinator(facts, argument)
+        holders = coordinator(facts, argument)
     else:
-        found = PARTITION_ROLES[function](facts, _parse_partition(argument))
-    return (found,) if isinstance(found, str) else found or ()
+        holders = PARTITION_ROLES[function](facts, _parse_partition(argument))
+    return (holders,) if isinstance(holders, str) else holders or ()
 
 
 def _parse_partition(text: str) -> TopicPartition:

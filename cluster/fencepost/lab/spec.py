@@ -278,11 +278,11 @@ class ClusterSpec:
         for name in self.controller_racks:
             if self.combined or name not in self.controllers:
                 raise LabError(f"{name} is not a dedicated controller.", "Set a broker's rack on the broker.", USAGE)
-        known = list(dict.fromkeys(self.racks.values()))
+        racks = list(dict.fromkeys(self.racks.values()))
         for link in self.rack_latencies:
             for rack in (link.one, link.other):
-                if rack not in known:
-                    raise LabError(f"Nothing is in rack {rack!r}.", f"Racks: {', '.join(known) or 'none'}.", USAGE)
+                if rack not in racks:
+                    raise LabError(f"Nothing is in rack {rack!r}.", f"Racks: {', '.join(racks) or 'none'}.", USAGE)
 
 
 def check_placement(topic: TopicSpec, brokers: Sequence[str]) -> None:

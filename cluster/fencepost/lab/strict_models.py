@@ -53,10 +53,10 @@ class Strict(BaseModel):
     @classmethod
     def _only_known_keys(cls, given: Any) -> Any:
         if isinstance(given, Mapping):
-            known = [field.alias or name for name, field in cls.model_fields.items()]
+            known_keys = [field.alias or name for name, field in cls.model_fields.items()]
             for key in given:
-                if key not in known:
-                    raise ValueError(f"unknown key {key!r}{did_you_mean(str(key), known)}")
+                if key not in known_keys:
+                    raise ValueError(f"unknown key {key!r}{did_you_mean(str(key), known_keys)}")
         return given
 
 

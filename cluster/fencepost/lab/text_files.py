@@ -96,7 +96,7 @@ def _decoded(chunks: Iterator[bytes], name: str) -> Iterator[str]:
         first += more
     if first.startswith(codecs.BOM_UTF32_LE):
         raise _decode_error(name, 1, "is UTF-32")
-    mark, encoding = next(((mark, each) for mark, each in _MARKS if first.startswith(mark)), (b"", "utf-8"))
+    mark, encoding = next(((mark, encoding) for mark, encoding in _MARKS if first.startswith(mark)), (b"", "utf-8"))
     first = first.removeprefix(mark)
     if not mark and _looks_like_utf_16(first):
         raise _decode_error(name, 1, "is UTF-16 without a byte-order mark")

@@ -73,7 +73,7 @@ class Tunnel:
         finally:
             for server in self._servers:
                 server.close()
-            if tasks := [each.task for each in self._connections.values() if each.task.cancel()]:
+            if tasks := [connection.task for connection in self._connections.values() if connection.task.cancel()]:
                 await asyncio.wait(tasks)
 
     async def listen_there(self, port: int) -> str:

@@ -52,9 +52,9 @@ def outages_of(plan: Plan, run: Run) -> Outages:
         is_late = kind not in CLIENT_KINDS and period[0] >= healed_s - TOLERANCE_S and period[1] < inf
         (late if is_late else required)[_subject(kind, name)].append(period)
 
-    for one in run.result.outages:
-        if one.problem != "blocked" and not one.is_internal and one.kind != "broker":
-            add(one.kind, one.name, (one.start_s, inf if one.ended == "never" else one.end_s))
+    for outage in run.result.outages:
+        if outage.problem != "blocked" and not outage.is_internal and outage.kind != "broker":
+            add(outage.kind, outage.name, (outage.start_s, inf if outage.ended == "never" else outage.end_s))
     for (kind, name), waits in run.waits.items():
         for wait in waits:
             start_s, end_s = (time_us / US_PER_SECOND - began_s for time_us in (wait.began_us, wait.ended_us))
@@ -67,8 +67,8 @@ def outages_of(plan: Plan, run: Run) -> Outages:
         if workload.transactional_id:
             usual_us = workload.transaction_us + workload.send_delay_us
             required[name] = list(_overdue_transactions(run.trace, name, usual_us))
-    known = {name: sorted(required[name] + late[name] + omitted[name]) for name in required | late | omitted}
-    return Outages(required, late, known)
+    all_periods = {name: sorted(required[name] + late[name] + omitted[name]) for name in required | late | omitted}
+    return Outages(required, late, all_periods)
 
 
 def _subject(kind: str, name: str) -> str:
@@ -86,7 +86,7 @@ def outage_differences(kafka: Outages, simulated: Outages) -> Iterator[Finding]:
 
 def _to_match(own: Outages, name: str, others: Sequence[Period]) -> list[Period]:
     late = own.near_healing.get(name, ())
-    shared = (one for one in late if any(start_s < one[1] and one[0] < end_s for start_s, end_s in others))
+    shared = (period for period in late if any(start_s < period[1] and period[0] < end_s for start_s, end_s in others))
     return sorted((*own.required.get(name, ()), *shared))
 
 

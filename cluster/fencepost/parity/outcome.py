@@ -78,13 +78,13 @@ class StepHit(NamedTuple):
 
 def healing_began_us(trace: Sequence[Traced]) -> float:
     """Return the time of the final healing; inf if the run never got there."""
-    return next((one.time_us for one in select(trace, PhaseBegan) if one.event.phase == "heal"), inf)
+    return next((began.time_us for began in select(trace, PhaseBegan) if began.event.phase == "heal"), inf)
 
 
 def faults_began_s(trace: Sequence[Traced]) -> float:
     """Return the time from which steps can fire; 0 if the run never got there."""
     phases = select(trace, PhaseBegan)
-    return next((one.time_us for one in phases if one.event == PhaseBegan("faults")), 0) / US_PER_SECOND
+    return next((began.time_us for began in phases if began.event == PhaseBegan("faults")), 0) / US_PER_SECOND
 
 
 def outcome_of(plan: Plan, trace: Sequence[Traced], changes: Iterable[PartitionChange] | None = None) -> Outcome:
@@ -112,8 +112,8 @@ def outcome_of(plan: Plan, trace: Sequence[Traced], changes: Iterable[PartitionC
 def other_counts(plan: Plan, trace: Sequence[Traced]) -> OtherCounts:
     """Count what remains of the records that no client wrote, and the aborted or failed ones that groups processed."""
     stored = _stored(trace)
-    writers = {(one.event.topic, one.event.value): one.node for one in select(trace, RecordSent)}
-    acknowledged = {(one.event.topic, one.event.value) for one in select(trace, RecordAcknowledged)}
+    writers = {(sent.event.topic, sent.event.value): sent.node for sent in select(trace, RecordSent)}
+    acknowledged = {(traced.event.topic, traced.event.value) for traced in select(trace, RecordAcknowledged)}
     counts = Counter(
         (topic, writer, "that remain")
         for (topic, value), writer in writers.items()
@@ -128,23 +128,23 @@ def other_counts(plan: Plan, trace: Sequence[Traced]) -> OtherCounts:
 
 
 def _stored(trace: Sequence[Traced]) -> Counter[tuple[str, str]]:
-    reads = (one.event for one in select(trace, RecordConsumed))
-    return Counter((one.topic, one.value) for one in reads if isinstance(one, RecordConsumed) and one.final)
+    reads = (traced.event for traced in select(trace, RecordConsumed))
+    return Counter((read.topic, read.value) for read in reads if isinstance(read, RecordConsumed) and read.final)
 
 
 def step_times_s(trace: Sequence[Traced]) -> dict[str, float]:
     """Return when each step first fired."""
     began_s, firings = faults_began_s(trace), reversed(Steps.of(trace).executions.items())
-    return {base_step(name): one.fired_us / US_PER_SECOND - began_s for name, one in firings}
+    return {base_step(name): firing.fired_us / US_PER_SECOND - began_s for name, firing in firings}
 
 
 def firings(trace: Sequence[Traced]) -> dict[str, StepHit]:
     """Return the firings by their IDs, such as `crash` and `crash/2`."""
-    healed_us, found = healing_began_us(trace), {}
+    healed_us, by_step = healing_began_us(trace), {}
     for name, firing in Steps.of(trace).executions.items():
         text = f"hit {listed(sorted(firing.event.targets))}" if firing.event.targets else "fired"
-        found[name] = StepHit(text, (healed_us - firing.fired_us) / US_PER_SECOND)
-    return found
+        by_step[name] = StepHit(text, (healed_us - firing.fired_us) / US_PER_SECOND)
+    return by_step
 
 
 def step_outcomes(trace: Sequence[Traced]) -> dict[str, str]:
@@ -166,16 +166,16 @@ def _traced_changes(trace: Sequence[Traced]) -> Iterator[PartitionChange]:
     for traced in select(trace, PartitionMetadataApplied):
         event = traced.event
         partition = f"{event.topic}-{event.partition}"
-        known = latest.get(partition)
-        if known is None or _is_newer(event, known):
+        previous = latest.get(partition)
+        if previous is None or _is_newer(event, previous):
             latest[partition] = event
             state = {field: getattr(event, field) for field in ("leader", "isr", "elr", "replicas")}
             yield traced.time_us / US_PER_SECOND, partition, state
 
 
-def _is_newer(event: PartitionMetadataApplied, known: PartitionMetadataApplied) -> bool:
-    is_recreated = event.partition_epoch < known.partition_epoch and event.metadata_offset > known.metadata_offset
-    return is_recreated or event.partition_epoch > known.partition_epoch
+def _is_newer(event: PartitionMetadataApplied, previous: PartitionMetadataApplied) -> bool:
+    is_recreated = event.partition_epoch < previous.partition_epoch and event.metadata_offset > previous.metadata_offset
+    return is_recreated or event.partition_epoch > previous.partition_epoch
 
 
 def _describe(state: Mapping[str, Any], names: Mapping[int, str]) -> str:
@@ -191,7 +191,9 @@ def _describe(state: Mapping[str, Any], names: Mapping[int, str]) -> str:
 
 def _records(producer: str, trace: Sequence[Traced], stored: Counter[tuple[str, str]]) -> ProducerOutcome:
     events = [
-        one.event for one in select(trace, RecordAcknowledged, RecordFailed, RecordUnknown) if one.node == producer
+        traced.event
+        for traced in select(trace, RecordAcknowledged, RecordFailed, RecordUnknown)
+        if traced.node == producer
     ]
     acknowledged = [(event.topic, event.value) for event in events if isinstance(event, RecordAcknowledged)]
     failed = [event for event in events if isinstance(event, RecordFailed | RecordUnknown)]
@@ -222,9 +224,9 @@ def _groups(plan: Plan, trace: Sequence[Traced], stored: Counter[tuple[str, str]
     groups: dict[str, dict[str, str]] = {}
     subscriptions = {
         (group, topic): None
-        for name, one in plan.clients.items()
-        if (group := group_of(name, one))
-        for topic in one.read_topics
+        for name, client in plan.clients.items()
+        if (group := group_of(name, client))
+        for topic in client.read_topics
     }
     for group, topic in subscriptions:
         until_us = _read_until_us(plan, trace, group)
@@ -241,13 +243,17 @@ def _groups(plan: Plan, trace: Sequence[Traced], stored: Counter[tuple[str, str]
 def _read_until_us(plan: Plan, trace: Sequence[Traced], group: str) -> float:
     """Return until when a group is known to have run. After the final healing, it exits once it has caught up."""
     members = {name for name, client in plan.clients.items() if group_of(name, client) == group}
-    reads_us = (one.time_us for one in select(trace, RecordConsumed, ShareRecordProcessed) if one.node in members)
+    reads_us = (
+        traced.time_us for traced in select(trace, RecordConsumed, ShareRecordProcessed) if traced.node in members
+    )
     return max(healing_began_us(trace), max(reads_us, default=0))
 
 
 def _processed(plan: Plan, trace: Sequence[Traced], stored: Counter[tuple[str, str]]) -> Counter[tuple[str, str, str]]:
     """Count how often each group finished a record. For a copier, those are the committed copies."""
-    groups = {name: group for name, one in plan.clients.items() if one.consume and (group := group_of(name, one))}
+    groups = {
+        name: group for name, client in plan.clients.items() if client.consume and (group := group_of(name, client))
+    }
     counts: Counter[tuple[str, str, str]] = Counter()
     for traced in select(trace, RecordConsumed, ShareRecordProcessed):
         event = traced.event

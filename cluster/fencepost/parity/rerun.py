@@ -69,7 +69,7 @@ def _as_on_kafka(spec: ClusterSpec, trace: Sequence[Traced]) -> ClusterSpec:
     """Return the cluster with Kafka's placement, controller and quorum timeouts, and without its restart times."""
     first: dict[tuple[str, int], tuple[int, ...]] = {}
     latest: dict[tuple[str, int], tuple[int, ...]] = {}  # differs for a topic that was created again
-    for event in (one.event for one in select(trace, PartitionMetadataApplied, TopicDeleted)):
+    for event in (traced.event for traced in select(trace, PartitionMetadataApplied, TopicDeleted)):
         if isinstance(event, PartitionMetadataApplied):
             first.setdefault((event.topic, event.partition), event.replicas)
             latest.setdefault((event.topic, event.partition), event.replicas)
@@ -78,7 +78,9 @@ def _as_on_kafka(spec: ClusterSpec, trace: Sequence[Traced]) -> ClusterSpec:
     names = {int(number): name for name, number in spec.node_ids.items()}
     topics = []
     for topic in spec.topics:
-        placement = tuple(tuple(names[one] for one in first[topic.name, number]) for number in range(topic.partitions))
+        placement = tuple(
+            tuple(names[node_id] for node_id in first[topic.name, number]) for number in range(topic.partitions)
+        )
         topics.append(replace(topic, placement=placement))
     entries = (":".join([f"{topic}-{number}", *map(str, ids)]) for (topic, number), ids in (first | latest).items())
     stated = (STARTUP_TIME, RECOVERY_RATE, SHUTDOWN_TIME)
@@ -116,9 +118,9 @@ class _TimedTarget(SimTarget):
         await asyncio.sleep(self._faults_s - self.now_us() / US_PER_SECOND)
 
     def _new_node(self, config: NodeConfig, runtime: Runtime) -> _LateNode:
-        number, known = self._starts[config.name], self._processes.get(config.name) or [JvmTimes()]
+        number, processes = self._starts[config.name], self._processes.get(config.name) or [JvmTimes()]
         self._starts[config.name] += 1
-        times = known[min(number, len(known) - 1)]
+        times = processes[min(number, len(processes) - 1)]
         if number == 0 and config.name in self.spec.first_names:
             times = replace(times, startup_s=self._first_delays_s.get(config.name, 0.0), loading_s=0.0)
         handoff_s = times.handoff_s if times.handoff_s < self._handoff_s_max else 0.0
@@ -155,5 +157,5 @@ class _LateNode:
 def _ages_s(trace: Sequence[Traced]) -> Mapping[str, float]:
     """Return for how long each broker had been ready when the faults began."""
     began_s = faults_began_s(trace)
-    ready = ((one.node, one.time_us / US_PER_SECOND) for one in select(trace, NodeReady))
+    ready = ((ready.node, ready.time_us / US_PER_SECOND) for ready in select(trace, NodeReady))
     return {name: began_s - time_s for name, time_s in ready if time_s <= began_s}

@@ -55,7 +55,7 @@ def reproduce(plan: Plan, kafka: Run, attempts: int = ATTEMPTS) -> SecondOpinion
     tried: list[tuple[list[Finding], RunResult]] = []
     for attempt in range(attempts):
         run = rerun(plan, kafka, attempt)
-        found = [
+        findings = [
             *_check_findings(kafka.result, run.result),
             *_step_findings(step_outcomes(kafka.trace), step_outcomes(run.trace)),
             *_time_findings(step_times_s(kafka.trace), step_times_s(run.trace)),
@@ -65,16 +65,16 @@ def reproduce(plan: Plan, kafka: Run, attempts: int = ATTEMPTS) -> SecondOpinion
             *outage_differences(their_outages, outages_of(plan, run)),
             *outcome_findings(plan, theirs, outcome_of(plan, run.trace)),
         ]
-        tried.append((found, run.result))
-        if not found:
+        tried.append((findings, run.result))
+        if not findings:
             break
-    always = set.intersection(*({one.subject for one in found} for found, _ in tried))
-    found, closest = min(tried, key=lambda one: len(one[0]))
+    always = set.intersection(*({finding.subject for finding in attempt} for attempt, _ in tried))
+    findings, closest = min(tried, key=lambda attempt: len(attempt[0]))
     return SecondOpinion(
         closest,
         len(tried),
-        persistent=[one for one in found if one.subject in always],
-        varying=[one for one in found if one.subject not in always],
+        persistent=[finding for finding in findings if finding.subject in always],
+        varying=[finding for finding in findings if finding.subject not in always],
     )
 
 
@@ -99,7 +99,7 @@ def _time_findings(kafka: Mapping[str, float], simulated: Mapping[str, float]) -
 
 def _firing_findings(kafka: Mapping[str, StepHit], simulated: Mapping[str, StepHit]) -> Iterator[Finding]:
     for name, firing in {**kafka, **simulated}.items():
-        theirs, ours = (one[name].text if name in one else "did not fire" for one in (kafka, simulated))
+        theirs, ours = (outcomes[name].text if name in outcomes else "did not fire" for outcomes in (kafka, simulated))
         may_be_missing = name == base_step(name) or firing.remaining_s < TOLERANCE_S  # the first has its own finding
         is_in_both = name in kafka and name in simulated
         if theirs != ours and (is_in_both or not may_be_missing):
@@ -109,7 +109,10 @@ def _firing_findings(kafka: Mapping[str, StepHit], simulated: Mapping[str, StepH
 def opinion_text(plan: Plan, results: Mapping[str, RunResult], opinion: SecondOpinion) -> str:
     """Return the table of the results by backend, with a column for the closest run, and the conclusion."""
     lines = comparison_table([*results.values(), replace(opinion.closest, target=_RERUN)])
-    lines += [f"≠ {one.sentence}" for one in differences([one for on, one in results.items() if on != "kafka"])]
+    lines += [
+        f"≠ {difference.sentence}"
+        for difference in differences([result for on, result in results.items() if on != "kafka"])
+    ]
     lines += [
         "",
         f"'{_RERUN}' is a simulated run with Kafka's placement, controller, and start and stop times.",
@@ -134,17 +137,17 @@ def opinion_text(plan: Plan, results: Mapping[str, RunResult], opinion: SecondOp
             f"Its checks, steps, outages, leaders, ISRs and records agree with Apache Kafka, within {TOLERANCE_S} s."
         )
     if opinion.varying:
-        subjects = ", ".join(dict.fromkeys(one.subject for one in opinion.varying))
+        subjects = ", ".join(dict.fromkeys(finding.subject for finding in opinion.varying))
         lines.append(f"These vary with the seed, and agree only in other runs than the one shown: {subjects}.")
-    unreproduced = {one.subject for one in opinion.persistent}
+    unreproduced = {finding.subject for finding in opinion.persistent}
     lines += [
-        f"Do not rely on the 'sim' column for {one.subject}: the simulator also reaches Kafka's outcome."
-        for one in _check_findings(results["kafka"], results["sim"])
-        if one.subject not in unreproduced
+        f"Do not rely on the 'sim' column for {finding.subject}: the simulator also reaches Kafka's outcome."
+        for finding in _check_findings(results["kafka"], results["sim"])
+        if finding.subject not in unreproduced
     ]
     return "\n".join(lines)
 
 
 def _listed(findings: Sequence[Finding]) -> list[str]:
     rest = len(findings) - _LINES_MAX
-    return [f"  {one}" for one in findings[:_LINES_MAX]] + ([f"  and {rest} more"] if rest > 0 else [])
+    return [f"  {finding}" for finding in findings[:_LINES_MAX]] + ([f"  and {rest} more"] if rest > 0 else [])

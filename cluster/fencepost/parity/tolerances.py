@@ -105,7 +105,7 @@ def _longest_uncovered_s(periods: _Periods, others: _Periods) -> float:
 def group_differences(plan: Plan, group: str, kafka: Outcome, simulated: Outcome) -> list[Finding]:
     """Compare each record's outcome for a group. Records that one run did not acknowledge or send are left out."""
     theirs, ours = (outcome.get("groups", {}).get(group, {}) for outcome in (kafka, simulated))
-    found = []
+    findings = []
     for producer in sorted(theirs.keys() & ours.keys()):
         pairs = [pair for pair in zip(theirs[producer], ours[producer], strict=False) if UNACKNOWLEDGED not in pair]
         changed = [pair for pair in pairs if pair[0] != pair[1]]
@@ -115,8 +115,8 @@ def group_differences(plan: Plan, group: str, kafka: Outcome, simulated: Outcome
         if len(changed) > slack or breaks_guarantee:
             on_kafka, in_simulator = (_summary([pair[side] for pair in pairs]) for side in (0, 1))
             count = f"{len(changed)} of {len(pairs)} records of {producer} have another outcome"
-            found.append(Finding(group, f"{count}: {on_kafka} on Kafka; {in_simulator} in the simulator"))
-    return found
+            findings.append(Finding(group, f"{count}: {on_kafka} on Kafka; {in_simulator} in the simulator"))
+    return findings
 
 
 def count_findings(plan: Plan, kafka: OtherCounts, simulated: OtherCounts) -> Iterator[Finding]:

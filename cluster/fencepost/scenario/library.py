@@ -83,10 +83,12 @@ class KnownScenario(Struct, frozen=True):
 def known_scenarios(folder: Path = FOLDER) -> tuple[KnownScenario, ...]:
     """Return the general scenarios, then lessons in course order, exercises, missions, incidents and the rest."""
     paths = sorted([*folder.glob("*.yaml"), *folder.glob("*/*.yaml")], key=_natural_order)
-    found = [_known(path, folder) for path in paths if path.parent.name != _UNLISTED]
+    scenarios = [_known(path, folder) for path in paths if path.parent.name != _UNLISTED]
     order = {folder.name: 0, LESSONS: 1, EXERCISES: 2, MISSIONS: 3, INCIDENTS: 4}
     ranks = {number: rank for rank, number in enumerate(POSITIONS)}
-    return tuple(sorted(found, key=lambda one: (order.get(one.path.parent.name, 5), ranks.get(one.number, 0))))
+    return tuple(
+        sorted(scenarios, key=lambda scenario: (order.get(scenario.path.parent.name, 5), ranks.get(scenario.number, 0)))
+    )
 
 
 def _natural_order(path: Path) -> Path:
@@ -114,7 +116,7 @@ def scenario_file(given: Path) -> Path:
     former = _FILE.fullmatch(given.name)
     exists = os.path.exists(given)  # Path.exists raises for a name that is too long
     if former is not None and former["number"] and not exists:
-        renumbered = [known.path for known in known_scenarios() if known.name == former["stem"]]
+        renumbered = [scenario.path for scenario in known_scenarios() if scenario.name == former["stem"]]
         return renumbered[0] if renumbered else given
     has_extension = given.suffix and not _POSITION.fullmatch(given.name)
     if exists or has_extension or len(given.parts) != 1:
@@ -127,12 +129,12 @@ def scenario_file(given: Path) -> Path:
 
 def known_scenario(name: str) -> KnownScenario:
     """Return the scenario with that name, position in the course or lesson number. Raises ScenarioError."""
-    known = known_scenarios()
-    for one in known:
-        if name and name in (one.name, one.position, str(one.number or "")):
-            return one
+    scenarios = known_scenarios()
+    for scenario in scenarios:
+        if name and name in (scenario.name, scenario.position, str(scenario.number or "")):
+            return scenario
     if _POSITION.fullmatch(name):
         raise ScenarioError([f"the course has no lesson or exercise {name}; `fencepost learn` lists them"])
-    hint = did_you_mean(name, (one.name for one in known))
+    hint = did_you_mean(name, (bundled.name for bundled in scenarios))
     near = hint.removesuffix("?") if hint.startswith("; did") else "; `fencepost scenarios` lists them"
     raise ScenarioError([f"no scenario is called {name!r}{near}"])

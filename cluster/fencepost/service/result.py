@@ -261,7 +261,7 @@ class ServiceResult:
     @property
     def possible_failure(self) -> str:
         """If the result only has warnings, what one of them may mean for the guarantee. Otherwise an empty string."""
-        warnings = [(each.kind, each.cause.code) for each in self.findings if each.severity == "warn"]
+        warnings = [(finding.kind, finding.cause.code) for finding in self.findings if finding.severity == "warn"]
         return next(filter(None, map(_POSSIBLE_FAILURES.get, warnings)), "") if self.status == "warn" else ""
 
     @property

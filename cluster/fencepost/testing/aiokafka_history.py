@@ -141,9 +141,9 @@ class ProducerCalls(Calls):
 
     def _on_serialized(self, serial: int, given: tuple[object, object], checksum: int) -> None:
         same = [earlier for earlier, failed in self._unserialized if _are_equal(failed, given)]
-        self._unserialized = [one for one in self._unserialized if one[0] not in same]
-        for one in (*same, serial):
-            self._recorder.queued(one, checksum)
+        self._unserialized = [pending for pending in self._unserialized if pending[0] not in same]
+        for queued_serial in (*same, serial):
+            self._recorder.queued(queued_serial, checksum)
 
     def create_batch(self, call: MethodType) -> Any:
         batch = call()
@@ -282,7 +282,7 @@ class ConsumerCalls(Calls):
 
     async def _seek_to(self, end: int, call: MethodType, partitions: Sequence[Any]) -> Any:
         assigned = sorted(self._assignment(call))
-        if all(one in assigned for one in partitions):  # or else the call raises an error
+        if all(partition in assigned for partition in partitions):  # or else the call raises an error
             for topic, partition in partitions or assigned:
                 self._recorder.seek(topic, partition, end)
         return await call(*partitions)
@@ -295,9 +295,9 @@ class ConsumerCalls(Calls):
         return committed
 
 
-def _are_equal(one: object, other: object) -> bool:
+def _are_equal(first: object, other: object) -> bool:
     try:
-        return one == other
+        return first == other
     except (TypeError, ValueError):  # the comparison of two arrays has no truth value
         return False
 
@@ -313,19 +313,19 @@ def _number(value: object) -> int:
 
 def _headers(headers: object) -> dict[str, object]:
     """Return the valid headers of a send, which may have failed because of the others."""
-    found = {}
+    by_name = {}
     for header in headers if isinstance(headers, Sequence) else ():
         match header:
             case str(name), value:
-                found[name] = value
-    return found
+                by_name[name] = value
+    return by_name
 
 
 def _offsets(offsets: object) -> dict[Partition, int]:
     """Return the offsets of a commit without their metadata. It is left to aiokafka to reject invalid ones."""
-    found = {}
+    by_partition = {}
     for entry in offsets.items() if isinstance(offsets, Mapping) else ():
         match entry:
             case (str(topic), int(partition)), int(offset) | (int(offset), _):
-                found[topic, partition] = offset
-    return found
+                by_partition[topic, partition] = offset
+    return by_partition

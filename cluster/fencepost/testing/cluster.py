@@ -258,7 +258,7 @@ class Cluster(FaultVerbs[Fault]):
         return bool(self._evaluate(condition, 0.0, names)["is_true"])
 
     def _evaluate(self, condition: str, timeout_s: float, names: Mapping[str, Fault | str]) -> Any:
-        given = {name: (one,) if isinstance(one, str) else one.targets for name, one in names.items()}
+        given = {name: (bound,) if isinstance(bound, str) else bound.targets for name, bound in names.items()}
         return self._send("wait", condition=condition, timeout_s=timeout_s, bindings=given)
 
     def create_topic(

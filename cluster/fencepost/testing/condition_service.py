@@ -194,7 +194,7 @@ class ConditionService:
     async def _misses(self, request: dict[str, Any]) -> list[str]:
         """Describe each of the given faults that has had no effect."""
         await self._supervisor.faults.refresh()
-        faults = [one.fault for one in self._supervisor.faults.history if one.fault_id in request["ids"]]
+        faults = [entry.fault for entry in self._supervisor.faults.history if entry.fault_id in request["ids"]]
         return [f"{fault.verb} {describe_miss(fault.report())}" for fault in faults if fault.has_missed]
 
     async def _unplanned_failovers(self, _request: dict[str, Any]) -> list[str]:
@@ -205,7 +205,9 @@ class ConditionService:
     async def _short_faults(self, _request: dict[str, Any]) -> list[str]:
         """Describe the faults since the mark that are shorter than stated if the test ends now."""
         end_ms = time.time_ns() // 1_000_000
-        faults = [one for one in self._supervisor.faults.history[self._faults_before_mark :] if one.request.for_ms]
+        faults = [
+            entry for entry in self._supervisor.faults.history[self._faults_before_mark :] if entry.request.for_ms
+        ]
         if not faults:
             return []
         await asyncio.wait([self._load()])

@@ -86,7 +86,9 @@ class UnplannedFailovers:
         sides = sides_of(fault)
         if len(sides) < 2:
             return set(fault.targets)
-        return {node for one, other in permutations(sides, 2) if self._controllers.intersection(other) for node in one}
+        return {
+            node for side, other in permutations(sides, 2) if self._controllers.intersection(other) for node in side
+        }
 
     def _affect(self, nodes: Iterable[str], now_us: int) -> None:
         self._affected_until_us.update(dict.fromkeys(nodes, now_us + self._aftermath_us))

@@ -163,7 +163,7 @@ class LiveChecks:
         self, checks: Sequence[PlannedCheck], bindings: Bindings, start: TraceCheckpoint, events: Sequence[Traced]
     ) -> Run:
         faults, now_us = self._supervisor.faults, self._target.now_us()
-        counting = [one.fault for one in faults.active if one.fault.is_counting]
+        counting = [entry.fault for entry in faults.active if entry.fault.is_counting]
         missed = [Traced(now_us, LAB, fault.report(final=True)) for fault in counting if fault.has_missed]
         trace = [*start.snapshot, *events, *missed]
         result = await asyncio.to_thread(
@@ -178,7 +178,7 @@ class LiveChecks:
             backend=self._target.kind,
             replicas=await self._read_logs(checks, _first_offsets(events, start.time_us)),
             bindings=bindings,
-            optional_steps=[one.fault_id for one in faults.history if one.request.written.get("optional")],
+            optional_steps=[entry.fault_id for entry in faults.history if entry.request.written.get("optional")],
         )
         gc.collect()  # the evaluation's reference cycles hold every event, and automatic collections are rare
         clocks = self._target.tracing.subscription

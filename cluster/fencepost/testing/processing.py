@@ -50,7 +50,7 @@ def _identity_of(record: object) -> tuple[int, int]:
         timestamp, checksum = record.get("timestamp"), record.get("checksum")
     else:
         fields = (getattr(record, name, "") for name in ("timestamp", "key", "value"))
-        timestamp, key, value = (one() if isroutine(one) else one for one in fields)
+        timestamp, key, value = (field() if isroutine(field) else field for field in fields)
         checksum = checksum_of(key, value)
     match timestamp:
         case (_, int(milliseconds)):  # confluent-kafka puts the timestamp's type first

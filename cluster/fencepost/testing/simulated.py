@@ -80,9 +80,9 @@ def _number(name: str, text: str, least: int) -> int:
 
 def _cluster_parameter(parameters: Sequence[inspect.Parameter]) -> inspect.Parameter | None:
     """Return the parameter that is named `sim`, or else annotated as `Sim`, or else the first."""
-    own = [one for one in parameters if one.name != "self"]
-    named = [one for one in own if one.name == "sim"]
-    annotated = [one for one in own if one.annotation in (Sim, "Sim", "fencepost.Sim")]
+    own = [parameter for parameter in parameters if parameter.name != "self"]
+    named = [parameter for parameter in own if parameter.name == "sim"]
+    annotated = [parameter for parameter in own if parameter.annotation in (Sim, "Sim", "fencepost.Sim")]
     return next(iter(named or annotated or own), None)
 
 
@@ -218,7 +218,7 @@ def simulated(
         # pytest takes the fixtures from the signature, and the test's location from __wrapped__.
         del parameters[position]
         parameters.append(inspect.Parameter("fencepost_seed", inspect.Parameter.KEYWORD_ONLY))
-        run.__signature__ = inspect.Signature(sorted(parameters, key=lambda one: one.kind))  # type: ignore[attr-defined]
+        run.__signature__ = inspect.Signature(sorted(parameters, key=lambda parameter: parameter.kind))  # type: ignore[attr-defined]
         run.fencepost_setup = setup  # type: ignore[attr-defined]
         return run
 

@@ -78,7 +78,7 @@ class SimulatedHistories:
 
 def _constructor(role: str, real: Method) -> Method:
     """Keep the settings for which aiokafka has no public getter."""
-    defaults = {name: one.default for name, one in inspect.signature(real).parameters.items()}
+    defaults = {name: parameter.default for name, parameter in inspect.signature(real).parameters.items()}
 
     @wraps(real)
     def initialize(client: Any, /, *topics: str, **options: Any) -> None:

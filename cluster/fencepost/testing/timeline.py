@@ -77,7 +77,9 @@ class NotableEvents:
         """Return the faults, then the latest events, with times relative to `since_us`."""
         internal = Counter(entry.text for entry in self._internal_elections if entry.time_us >= since_us)
         shown = []
-        for text, same in groupby((one for one in self._events if one.time_us >= since_us), lambda one: one.text):
+        for text, same in groupby(
+            (event for event in self._events if event.time_us >= since_us), lambda event: event.text
+        ):
             first, *repeats = same  # a retrying client gets the same error repeatedly
             shown.append(TimelineEntry(first.time_us, f"{text} ({len(repeats) + 1} times)") if repeats else first)
         omitted = [count(len(shown) - _EVENTS_SHOWN_MAX, "earlier event")] if len(shown) > _EVENTS_SHOWN_MAX else []

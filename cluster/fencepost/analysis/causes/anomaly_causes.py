@@ -205,11 +205,13 @@ class Causes:
     @cached_property
     def _attempts(self) -> Mapping[tuple[str, TopicPartition], list[Attempt]]:
         """The batches that each client sent to each partition, in order of arrival."""
-        found = defaultdict(list)
+        by_producer = defaultdict(list)
         attempts: list[Attempt] = [*self._writes.batches, *self._writes.rejections]
         for attempt in sorted(attempts, key=lambda attempt: attempt.arrived_us):
-            found[attempt.event.client, TopicPartition(attempt.event.topic, attempt.event.partition)].append(attempt)
-        return found
+            by_producer[attempt.event.client, TopicPartition(attempt.event.topic, attempt.event.partition)].append(
+                attempt
+            )
+        return by_producer
 
     @cached_property
     def _last_cleaned_append_us(self) -> Mapping[tuple[str, TopicPartition], int]:
@@ -221,11 +223,11 @@ class Causes:
         """Explain why the record at an offset cannot be read: an election dropped it, or it is deleted or hidden."""
         for batch in self._batches(finding, offset):
             if batch.survives:
-                found = self._deleted_or_hidden(finding, batch, offset)
+                cause = self._deleted_or_hidden(finding, batch, offset)
             else:
-                found = self._producers.dropped(batch, offset)
-            if found is not None:
-                return found
+                cause = self._producers.dropped(batch, offset)
+            if cause is not None:
+                return cause
         return None
 
     def _deleted_or_hidden(self, finding: Finding, batch: LedgerBatch, offset: int) -> PermittedAnomaly | None:
@@ -237,8 +239,8 @@ class Causes:
         # it is missing. The exception is the anomaly "removed", which is about the deletion itself.
         if finding.anomaly == "removed" or not lacks_commit_marker:
             deleted = self._losses.deleted(batch, offset, self._evidence.time_us)
-            if found := deleted or self._compacted_without_key(batch, offset):
-                return found
+            if cause := deleted or self._compacted_without_key(batch, offset):
+                return cause
         is_behind_open_transaction = offset >= self._evidence.stable_offsets.get(batch.log.key, offset + 1)
         # If a read_committed consumer could have read it, nothing explains that it is missing.
         if is_visible and not is_behind_open_transaction:
@@ -250,11 +252,11 @@ class Causes:
 
     def _compacted_without_key(self, batch: LedgerBatch, offset: int) -> PermittedAnomaly | None:
         """Explain a record without a key, in a topic that was changed to compaction afterwards."""
-        partition, found = batch.log.key, batch.compaction_without_key(offset)
-        if found is None:
+        partition, compaction = batch.log.key, batch.compaction_without_key(offset)
+        if compaction is None:
             return None
-        when = self._losses.at(found.time_us, KeylessRecordsCompacted, node=found.node, **partition._asdict())
-        return contract.KEYLESS_COMPACTED.because(facts.Compacted(when, partition, found.below))
+        when = self._losses.at(compaction.time_us, KeylessRecordsCompacted, node=compaction.node, **partition._asdict())
+        return contract.KEYLESS_COMPACTED.because(facts.Compacted(when, partition, compaction.below))
 
     def _blocked(self, finding: Finding) -> PermittedAnomaly | None:
         """Explain records that read_committed consumers cannot reach, because an earlier transaction is open.

@@ -126,13 +126,13 @@ class ConsumerCauses(ABC):
         """Explain why a group processed a record again, by the position change that took it back to that record."""
         if change.cause == "committed-offset":
             return self._redelivered(finding, cursor, change)
-        found = self._moved(finding, cursor, change)
+        cause = self._moved(finding, cursor, change)
         # Nothing shows why the coordinator lacked the last commit. But the result is only a repeat, which
         # at-least-once delivery allows.
-        if found is None and change.cause == "offset-lost":
+        if cause is None and change.cause == "offset-lost":
             committed = self.events.last_commit(cursor, change.cause_us)
             return contract.STALE_OFFSET.because(committed, self.events.positioned(cursor, change))
-        return found
+        return cause
 
     def _redelivered(self, finding: Finding, cursor: ReadCursor, change: PositionChange) -> PermittedAnomaly:
         """Explain why a record was processed again after the group returned to its committed offset.
@@ -191,11 +191,11 @@ class ConsumerCauses(ABC):
         response = self.events.stale_offset(cursor, change)
         if response is None:
             return None
-        found = contract.STALE_OFFSET
+        anomaly = contract.STALE_OFFSET
         if response.offset < 0:  # it returned no offset at all, so the consumer reset its position
-            found = replace(self._reset(cursor, change, _COORDINATOR_BEHIND), code=found.code)
+            anomaly = replace(self._reset(cursor, change, _COORDINATOR_BEHIND), code=anomaly.code)
         committed, resumed = self.events.last_commit(cursor, change.cause_us), self.events.positioned(cursor, change)
-        return found.because(committed, response, resumed)
+        return anomaly.because(committed, response, resumed)
 
     def _position_outside_log(
         self, finding: Finding, cursor: ReadCursor, change: PositionChange
@@ -262,12 +262,12 @@ class ConsumerCauses(ABC):
         return PermittedAnomaly(change.cause, reason, contract.RESET_TO_LATEST.source)
 
     def _with_position(
-        self, found: PermittedAnomaly, cursor: ReadCursor, event: PositionChange | LedgerCommit | None
+        self, anomaly: PermittedAnomaly, cursor: ReadCursor, event: PositionChange | LedgerCommit | None
     ) -> PermittedAnomaly:
         """Return a cause with the consumer's resulting position added to its proof, if the event shows one."""
         if isinstance(event, PositionChange) and event.client:
-            return found.because(self.events.positioned(cursor, event))
-        return found
+            return anomaly.because(self.events.positioned(cursor, event))
+        return anomaly
 
     # --- commits -----------------------------------------------------------------------------------
 

@@ -120,8 +120,8 @@ class LossCauses:
                     leader.began_us <= until_us and not has_record
                     for leader, has_record in log.possession(appender, offset)
                 )
-                if is_gone and log.was_committed(appender, offset) and (found := self.dropped(log, appender, offset)):
-                    return found
+                if is_gone and log.was_committed(appender, offset) and (cause := self.dropped(log, appender, offset)):
+                    return cause
         return None
 
     def state_lost(
@@ -129,7 +129,7 @@ class LossCauses:
     ) -> PermittedAnomaly | None:
         """Explain why some partitions, such as those of a coordinator, lost committed records in a period."""
         logs = [log for key, logs in self._timeline.logs.items() if key in partitions for log in logs]
-        return first_permission(found for log in logs for found in self._committed_losses(log, since_us, until_us))
+        return first_permission(loss for log in logs for loss in self._committed_losses(log, since_us, until_us))
 
     def _committed_losses(self, log: PartitionLog, since_us: int, until_us: float) -> Iterator[PermittedAnomaly | None]:
         """Yield the cause of each loss of committed records that may have happened in a period."""
@@ -233,8 +233,8 @@ class LossCauses:
             )
             when = self.at(at_us, PartitionMetadataApplied, node=after.node, **log.key._asdict())
             election = ElectedUncleanly(when, leader)
-            if found := permission(COMMITTED_LOST, Circumstances(STRICT_CLIENT, topic, Setting(), DiskFault())):
-                return found.because(election)
+            if permitted := permission(COMMITTED_LOST, Circumstances(STRICT_CLIENT, topic, Setting(), DiskFault())):
+                return permitted.because(election)
             leader_faults = [fault for fault in faults if fault.node == leader]
             # The registration that removes the last ELR member also elects the leader.
             is_elr_empty = all(self._registered_at(broker, after.state.metadata_offset) for broker in before.state.elr)
@@ -245,7 +245,9 @@ class LossCauses:
 
     def _registered_at(self, broker: int, metadata_offset: int) -> bool:
         states = self._timeline.broker_states.get(broker, ())
-        return any((one.event.state, one.event.metadata_offset) == ("registered", metadata_offset) for one in states)
+        return any(
+            (change.event.state, change.event.metadata_offset) == ("registered", metadata_offset) for change in states
+        )
 
     def _least_durable_setting(self, log: PartitionLog, node: str, since_us: int, until_us: int) -> TopicSetting:
         """Return the least durable replication settings that a partition had in a period.

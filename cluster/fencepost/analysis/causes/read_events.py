@@ -144,10 +144,10 @@ class ReadEvents:
     @cached_property
     def _disconnects_us(self) -> Mapping[tuple[str, ClientDisconnected], list[int]]:
         """When each connection was closed, by broker and event. A broker reuses connection numbers."""
-        found = defaultdict(list)
+        times_us = defaultdict(list)
         for traced in select(self._trace, ClientDisconnected):
-            found[traced.node, traced.event].append(traced.time_us)
-        return found
+            times_us[traced.node, traced.event].append(traced.time_us)
+        return times_us
 
     def fetches(self, partition: TopicPartition, offset: int, clients: Collection[str], until_us: int) -> list[Fetch]:
         """Return the responses in which some clients got an offset."""
@@ -183,10 +183,12 @@ class ReadEvents:
     @cached_property
     def _connections(self) -> Mapping[tuple[str, int, str], list[tuple[int, str]]]:
         """The time and the client's host of each new connection, by broker, connection number and client ID."""
-        found = defaultdict(list)
+        by_connection = defaultdict(list)
         for traced in select(self._trace, ClientConnected):
-            found[traced.node, traced.event.connection, traced.event.client].append((traced.time_us, traced.event.host))
-        return found
+            by_connection[traced.node, traced.event.connection, traced.event.client].append(
+                (traced.time_us, traced.event.host)
+            )
+        return by_connection
 
     def earlier_report(self, cursor: ReadCursor, offset: int, until_us: int) -> facts.Processed | None:
         """Return the second to last report, by a time, that a group's application processed a record.
@@ -213,19 +215,19 @@ class ReadEvents:
     @cached_property
     def _consumed(self) -> Mapping[tuple[str, int, int], list[Traced[RecordConsumed]]]:
         """The events in which a built-in workload consumed a record, by topic, partition and offset."""
-        found = defaultdict(list)
+        by_record = defaultdict(list)
         for traced in select(self._trace, RecordConsumed):
-            found[traced.event.topic, traced.event.partition, traced.event.offset].append(traced)
-        return found
+            by_record[traced.event.topic, traced.event.partition, traced.event.offset].append(traced)
+        return by_record
 
     @cached_property
     def _reports(self) -> Mapping[RecordProcessed, list[Traced[RecordProcessed]]]:
         """The reports that a record was processed, by group, topic, partition and offset. The group may be empty."""
-        found = defaultdict(list)
+        by_record = defaultdict(list)
         for traced in select(self._trace, RecordProcessed):
             event = traced.event
-            found[RecordProcessed(event.group, event.topic, event.partition, event.offset)].append(traced)
-        return found
+            by_record[RecordProcessed(event.group, event.topic, event.partition, event.offset)].append(traced)
+        return by_record
 
     def reassignment(self, cursor: ReadCursor, clients: Collection[str], until_us: int) -> facts.Assigned | None:
         """Return the last assignment, up to a time, that moved a group's partition from one member to another.
@@ -233,7 +235,7 @@ class ReadEvents:
         Only members with one of the client IDs in `clients` are considered. Two members differ if their member IDs,
         client IDs or hosts do.
         """
-        found: facts.Assigned | None = None
+        assigned: facts.Assigned | None = None
         owner: tuple[str, str, str] | None = None
         for traced in select(self._trace, GroupAssigned, ConsumerAssigned):
             event = traced.event
@@ -242,8 +244,8 @@ class ReadEvents:
             if is_relevant and str(cursor.key) in event.partitions:
                 previous, owner = owner, (event.member, event.client, self._host(traced, event))
                 if previous not in (None, owner):
-                    found = facts.Assigned(self._refer(traced, member=event.member), event.client, cursor.key)
-        return found
+                    assigned = facts.Assigned(self._refer(traced, member=event.member), event.client, cursor.key)
+        return assigned
 
     def injected_error(self, client: str, error: str, since_us: int, until_us: int) -> facts.ErrorSent | None:
         """Return the first time in a period that a fault sent a client an error."""

@@ -50,7 +50,12 @@ def ignored_replica(
     for broker in after.state.replicas:
         node = timeline.model.name(broker)
         follower = next(
-            (one for one in log.followers if one.node == node and one.epoch >= after.state.leader_epoch), None
+            (
+                following
+                for following in log.followers
+                if following.node == node and following.epoch >= after.state.leader_epoch
+            ),
+            None,
         )
         if follower is None or node in corrupt or not _has_record(log, follower, appender, offset):
             continue
@@ -124,8 +129,8 @@ def _was_in_time(
     timeline: Timeline, broker: int, follower: FollowerLog, elected: MetadataVersion, wait_began_us: int | None
 ) -> bool:
     """Whether a follower's process was unfenced at the election, or registered while the election had to wait."""
-    states = [one for one in timeline.broker_states.get(broker, ()) if one.time_us >= follower.started_us]
-    earlier = [one.event.state for one in states if one.event.metadata_offset < elected.state.metadata_offset]
+    states = [change for change in timeline.broker_states.get(broker, ()) if change.time_us >= follower.started_us]
+    earlier = [change.event.state for change in states if change.event.metadata_offset < elected.state.metadata_offset]
     if earlier[-1:] == ["unfenced"]:
         return True
     is_clock_skewed = any(voter in timeline.clock_faults for voter in timeline.setting.voters)

@@ -67,8 +67,10 @@ class ShareCauses:
         """
         for traced, event in self._acquisitions(finding):
             if event.isolation != "read_committed":
-                found = contract.SHARE_READ_UNCOMMITTED
-                return (found if event.isolation else found.unproven()).because(self._delivered(finding, traced, event))
+                anomaly = contract.SHARE_READ_UNCOMMITTED
+                return (anomaly if event.isolation else anomaly.unproven()).because(
+                    self._delivered(finding, traced, event)
+                )
         return None
 
     # --- records that were not processed -----------------------------------------------------------
@@ -83,8 +85,8 @@ class ShareCauses:
 
     def _removed(self, finding: Finding) -> PermittedAnomaly:
         """Explain an unfinished record by its deletion."""
-        found = finding.batch and self._losses.deleted(finding.batch, finding.offset, self._evidence.time_us)
-        return found or contract.UNPROCESSED
+        cause = finding.batch and self._losses.deleted(finding.batch, finding.offset, self._evidence.time_us)
+        return cause or contract.UNPROCESSED
 
     def _unprocessed(self, finding: Finding) -> PermittedAnomaly:
         """Explain a record that was never processed, by the acknowledgement that accepted it anyway."""
@@ -136,8 +138,8 @@ class ShareCauses:
         was_passed_before_append = passing.time_us < appended_us
         if not was_passed_before_append and not had_earlier_record:
             return None
-        found = self._losses.rewritten(finding.partition, finding.offset, appended_us)
-        return found and replace(found, code="truncation")
+        cause = self._losses.rewritten(finding.partition, finding.offset, appended_us)
+        return cause and replace(cause, code="truncation")
 
     def _may_have_untraced_reason(self, finding: Finding) -> bool:
         """Whether the trace may not show why a leader moved past a record, so that the skip need not be a bug.
@@ -283,11 +285,11 @@ class ShareCauses:
     @cached_property
     def _events(self) -> Mapping[tuple[str, str, int], _Events]:
         """The events of share groups, by group, topic and partition."""
-        found: defaultdict[tuple[str, str, int], _Events] = defaultdict(_Events)
+        by_partition: defaultdict[tuple[str, str, int], _Events] = defaultdict(_Events)
         for traced in select(self._evidence.trace, *_PARTITION_EVENTS, *_RECORD_EVENTS):
             event = traced.event
             assert isinstance(event, (*_PARTITION_EVENTS, *_RECORD_EVENTS))
-            events = found[event.group, event.topic, event.partition]
+            events = by_partition[event.group, event.topic, event.partition]
             if isinstance(event, ShareRecordsAcquired | ShareRecordsAcknowledged):
                 for offset in range(event.first_offset, event.last_offset + 1):
                     events.records[offset].append(traced)
@@ -295,7 +297,7 @@ class ShareCauses:
                 events.records[event.offset].append(traced)
             else:
                 events.partition.append(traced)
-        return found
+        return by_partition
 
     def _events_of(self, finding: Finding) -> _Events:
         return self._events[finding.consumer_group, *finding.partition]

@@ -30,7 +30,9 @@ def _observed(state: ClusterState, name: str) -> list[ObservedClient]:
 def _counted(state: ClusterState, name: str) -> list[ObservedClient]:
     """Return the same client IDs, or none if the name may also mean one whose counts have been evicted."""
     clients = _observed(state, name)
-    may_mean_evicted = bool(state.evicted_counts) and any(one.may_lack_counts or one.name != name for one in clients)
+    may_mean_evicted = bool(state.evicted_counts) and any(
+        client.may_lack_counts or client.name != name for client in clients
+    )
     return [] if may_mean_evicted else clients
 
 

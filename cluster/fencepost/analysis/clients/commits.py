@@ -59,10 +59,10 @@ class GroupCursors:
     def cursor(self, group: str, topic: str, partition: int) -> ReadCursor:
         """Return a group's cursor in a partition."""
         key = partition_key(topic, partition)
-        known = self.cursors[key].get(group)
-        if known is None:
-            known = self.cursors[key][group] = ReadCursor(group, key)
-        return known
+        existing = self.cursors[key].get(group)
+        if existing is None:
+            existing = self.cursors[key][group] = ReadCursor(group, key)
+        return existing
 
     def _log(self, key: TopicPartition, node: str = "") -> PartitionLog | None:
         """Return the log that a node leads or has led in a partition, or else the partition's latest log."""

@@ -125,7 +125,11 @@ class TraceModel:
         nodes, known_by = self.state.nodes, self.state.incarnations.known_by
         still_held = {known_by(name, key.topic) for name, node in nodes.items() for key in node.beliefs}
         with_losses = self.ledger.acknowledgements.deleted_topics_with_losses()
-        return frozenset(one for one in deleted - still_held if (one.topic, one.number) not in with_losses)
+        return frozenset(
+            incarnation
+            for incarnation in deleted - still_held
+            if (incarnation.topic, incarnation.number) not in with_losses
+        )
 
 
 def _unwrapped(kind: str, handler: Handler) -> Handler:

@@ -116,10 +116,10 @@ class ClusterView:
     # --- entities, created on first use -------------------------------------------------------------
 
     def node(self, name: str) -> ObservedNode:
-        known = self.nodes.get(name)
-        if known is None:
-            known = self.nodes[name] = ObservedNode(name)
-        return known
+        observed = self.nodes.get(name)
+        if observed is None:
+            observed = self.nodes[name] = ObservedNode(name)
+        return observed
 
     def partition(self, topic: str, number: int) -> ObservedPartition:
         # A plain tuple is an equal key, and much cheaper to build for every event.
@@ -145,12 +145,12 @@ class ClusterView:
 
     def observed_client(self, client_id: str) -> ObservedClient:
         """Return the brokers' view of a client, and mark the client as active."""
-        known = self.observed.get(client_id)
-        if known is None:
-            known = self.observed[client_id] = ObservedClient(client_id, is_verifier=self.is_verifying)
-            known.may_lack_counts = bool(self.evicted_counts)
-        known.is_current, known.active_us = True, self.now_us
-        return known
+        client = self.observed.get(client_id)
+        if client is None:
+            client = self.observed[client_id] = ObservedClient(client_id, is_verifier=self.is_verifying)
+            client.may_lack_counts = bool(self.evicted_counts)
+        client.is_current, client.active_us = True, self.now_us
+        return client
 
     def compact_clients(self, idle_max: int) -> None:
         """Release the details of idle client IDs, and evict all but the latest `idle_max`. Totals do not change."""
@@ -179,10 +179,10 @@ class ClusterView:
                 meters[node, FORGOTTEN_TOPICS].add(meters.pop((node, topic)))
 
     def group(self, name: str) -> ObservedGroup:
-        known = self.groups.get(name)
-        if known is None:
-            known = self.groups[name] = ObservedGroup(name)
-        return known
+        observed = self.groups.get(name)
+        if observed is None:
+            observed = self.groups[name] = ObservedGroup(name)
+        return observed
 
     def mark(self, metric: str, *labels: str, amount: int = 1) -> None:
         """Count an occurrence in a meter."""
@@ -208,13 +208,15 @@ class ClusterView:
 
     def replica_key(self, controller: str) -> tuple[str, str]:
         """A controller's name and directory ID, which identify a voter. The ID is empty in a static quorum."""
-        known = self.nodes[controller].voter.voter_set if controller in self.nodes else None
-        return controller, "" if known is None else known.directory
+        voter_set = self.nodes[controller].voter.voter_set if controller in self.nodes else None
+        return controller, "" if voter_set is None else voter_set.directory
 
     def voter_keys(self, controller: str) -> list[tuple[str, str]] | None:
         """The voters according to one controller's log, as in `replica_key`. None in a static quorum."""
-        known = self.nodes[controller].voter.voter_set if controller in self.nodes else None
-        return None if known is None else list(zip(self.named(known.voters), known.directories, strict=True))
+        voter_set = self.nodes[controller].voter.voter_set if controller in self.nodes else None
+        return (
+            None if voter_set is None else list(zip(self.named(voter_set.voters), voter_set.directories, strict=True))
+        )
 
     def observers(self) -> tuple[str, ...]:
         """The controllers that cannot vote with their current disk."""
@@ -222,7 +224,11 @@ class ClusterView:
             return ()
         own = {name: node.voter.voter_set for name, node in self.nodes.items()}
         return tuple(
-            sorted(name for name, known in own.items() if known and known.directory not in self.voter_set.directories)
+            sorted(
+                name
+                for name, voter_set in own.items()
+                if voter_set and voter_set.directory not in self.voter_set.directories
+            )
         )
 
     def controller_epoch(self) -> int | None:
@@ -244,7 +250,7 @@ class ClusterView:
 
     def all_partitions_led(self) -> bool:
         """Whether every known partition has a running leader that has completed its transition to leader."""
-        existing = (key for key, known in self.partitions.items() if known.metadata)
+        existing = (key for key, partition in self.partitions.items() if partition.metadata)
         return all(self.acting_leader(key) is not None or self._is_being_created(key) for key in existing)
 
     def _is_being_created(self, key: TopicPartition) -> bool:
@@ -254,31 +260,31 @@ class ClusterView:
 
     def isr_full(self) -> bool:
         """Whether every replica of every known partition is in sync."""
-        known = [partition.metadata for partition in self.partitions.values() if partition.metadata]
-        return all(len(metadata.isr) == len(metadata.replicas) for metadata in known)
+        states = [partition.metadata for partition in self.partitions.values() if partition.metadata]
+        return all(len(metadata.isr) == len(metadata.replicas) for metadata in states)
 
     def partition_count(self, topic: str) -> int:
         """How many partitions of a topic are known."""
-        return sum(key.topic == topic and known.metadata is not None for key, known in self.partitions.items())
+        return sum(key.topic == topic and partition.metadata is not None for key, partition in self.partitions.items())
 
     # --- partition queries --------------------------------------------------------------------------
 
     def metadata(self, partition: TopicPartition) -> PartitionMetadataApplied | None:
         """The newest committed metadata of a partition, or None if no node has applied any."""
-        known = self.partitions.get(partition)
-        return None if known is None else known.metadata
+        observed = self.partitions.get(partition)
+        return None if observed is None else observed.metadata
 
     def leader(self, partition: TopicPartition) -> str | None:
         """The leader in the newest committed metadata, if it is running.
 
         A restarted broker stays the elected leader until its old session expires, but serves no requests meanwhile.
         """
-        known = self.metadata(partition)
-        if known is None or known.leader == NO_NODE:
+        metadata = self.metadata(partition)
+        if metadata is None or metadata.leader == NO_NODE:
             return None
-        name = self.name(known.leader)
+        name = self.name(metadata.leader)
         node = self.node(name)
-        if node.is_restarting and known.leader not in self.partitions[partition].members:
+        if node.is_restarting and metadata.leader not in self.partitions[partition].members:
             return None
         return name if node.is_running else None
 
@@ -297,32 +303,32 @@ class ClusterView:
 
     def leader_epoch(self, partition: TopicPartition) -> int | None:
         """The newest committed leader epoch."""
-        known = self.metadata(partition)
-        return None if known is None else known.leader_epoch
+        metadata = self.metadata(partition)
+        return None if metadata is None else metadata.leader_epoch
 
     def replicas(self, partition: TopicPartition) -> tuple[str, ...]:
         """The assigned replicas, preferred leader first."""
-        known = self.metadata(partition)
-        return () if known is None else self.named(known.replicas)
+        metadata = self.metadata(partition)
+        return () if metadata is None else self.named(metadata.replicas)
 
     def isr(self, partition: TopicPartition) -> tuple[str, ...]:
         """The in-sync replicas in the newest committed metadata."""
-        known = self.metadata(partition)
-        return () if known is None else self.named(known.isr)
+        metadata = self.metadata(partition)
+        return () if metadata is None else self.named(metadata.isr)
 
     def elr(self, partition: TopicPartition) -> tuple[str, ...]:
         """The eligible leader replicas (KIP-966) in the newest committed metadata."""
-        known = self.metadata(partition)
-        return () if known is None else self.named(known.elr)
+        metadata = self.metadata(partition)
+        return () if metadata is None else self.named(metadata.elr)
 
     def replica(self, node: str, partition: TopicPartition) -> ObservedReplica | None:
         """A replica as its own node reports it, or None if that node has reported nothing about it."""
-        known = self.partitions.get(partition)
-        return None if known is None else known.replicas.get(node)
+        observed = self.partitions.get(partition)
+        return None if observed is None else observed.replicas.get(node)
 
     def _replicas_of(self, partition: TopicPartition) -> Iterable[ObservedReplica]:
-        known = self.partitions.get(partition)
-        return () if known is None else known.replicas.values()
+        observed = self.partitions.get(partition)
+        return () if observed is None else observed.replicas.values()
 
     def compacting(self, partition: TopicPartition) -> tuple[str, ...]:
         """The running nodes that are currently compacting their replica."""
@@ -345,19 +351,19 @@ class ClusterView:
 
     def believed_leader(self, node: str, partition: TopicPartition) -> str | None:
         """The leader according to the metadata that one node has applied."""
-        known = self.nodes[node].beliefs.get(partition)
-        return None if known is None or known.leader == NO_NODE else self.name(known.leader)
+        belief = self.nodes[node].beliefs.get(partition)
+        return None if belief is None or belief.leader == NO_NODE else self.name(belief.leader)
 
     def zombie_leader(self, partition: TopicPartition) -> str | None:
         """The first running node that still acts as leader in a stale leader epoch, or None."""
-        known = self.metadata(partition)
-        if known is None:
+        metadata = self.metadata(partition)
+        if metadata is None:
             return None
         replicas = self._replicas_of(partition)
         zombies = [
             replica.node
             for replica in replicas
-            if replica.role == "leader" and replica.leader_epoch < known.leader_epoch
+            if replica.role == "leader" and replica.leader_epoch < metadata.leader_epoch
         ]
         if not zombies:
             return None
@@ -376,17 +382,19 @@ class ClusterView:
         """Record whether a replica's broker is running and has loaded the log."""
         if replica.is_open != is_open:
             replica.is_open = is_open
-            known = partition.replicas
+            replicas = partition.replicas
             partition.members = {
-                number: known[name] for number, name in self.names.items() if name in known and known[name].is_open
+                number: replicas[name]
+                for number, name in self.names.items()
+                if name in replicas and replicas[name].is_open
             }
 
     def min_isr(self, node: str, topic: str, replica_count: int) -> int:
         """The effective min.insync.replicas as one node sees it, capped at the number of replicas."""
-        known = self.nodes.get(node)
-        configured = None if known is None else known.min_isr.get(topic)
-        if configured is None and known is not None and known.static_configs is not None:
-            configured = int(known.config("min.insync.replicas") or 1)
+        observed = self.nodes.get(node)
+        configured = None if observed is None else observed.min_isr.get(topic)
+        if configured is None and observed is not None and observed.static_configs is not None:
+            configured = int(observed.config("min.insync.replicas") or 1)
         if configured is None:
             configured = self.setting.topic(topic).min_insync_replicas
         return min(configured, replica_count)
@@ -423,14 +431,14 @@ class ClusterView:
 
     def group_lags(self, group: str) -> dict[TopicPartition, int]:
         """The committed records beyond a group's offset in each partition; empty before its first commit."""
-        known = self.groups.get(group)
-        if known is None or not known.committed:
+        observed = self.groups.get(group)
+        if observed is None or not observed.committed:
             return {}
-        keys = known.ever_assigned | known.committed
-        for topic, last in dict(sorted(known.ever_assigned)).items():  # a subscription includes added partitions
+        keys = observed.ever_assigned | observed.committed
+        for topic, last in dict(sorted(observed.ever_assigned)).items():  # a subscription includes added partitions
             added = (TopicPartition(topic, number) for number in count(last + 1))
             keys |= dict.fromkeys(takewhile(self.partitions.__contains__, added))
-        offsets = known.committed
+        offsets = observed.committed
         if len(keys) > len(offsets):  # the records before a new group's first position are not its backlog
             members = [client for client in self.observed.values() if group in client.groups]
             offsets = {key: _first_offset(members, key) for key in keys} | offsets
@@ -461,8 +469,8 @@ class ClusterView:
 
     def transaction_state(self, transactional_id: str) -> str | None:
         """The state of a transactional ID, as last reported by its coordinator."""
-        known = self.transactions.get(transactional_id)
-        return None if known is None else known.state
+        transaction = self.transactions.get(transactional_id)
+        return None if transaction is None else transaction.state
 
 
 def _first_offset(clients: Sequence[ObservedClient], key: TopicPartition) -> int:

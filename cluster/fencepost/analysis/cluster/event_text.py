@@ -170,7 +170,7 @@ def _faulted(subject: str, state: str, reason: str = "") -> Phrase:
 
 def entry_text(event: events.RaftAppended, name: Name) -> str:
     """Return what an entry of the metadata log does, with the names of its nodes."""
-    return re.sub(r"#(\d+)", lambda found: name(int(found[1])), event.summary)
+    return re.sub(r"#(\d+)", lambda match: name(int(match[1])), event.summary)
 
 
 def _entry_appended(event: events.RaftAppended, name: Name) -> Phrase | None:

@@ -18,9 +18,9 @@ def sides_of(event: StepFired) -> list[list[str]]:
     return list(sides.values())
 
 
-def are_separated(faults: Iterable[StepFired], one: str, other: str) -> bool:
+def are_separated(faults: Iterable[StepFired], party: str, other: str) -> bool:
     """Whether a network partition or an isolation blocks all requests between two nodes or clients."""
-    return one != other and any(_separates(fault, one, other) for fault in faults)
+    return party != other and any(_separates(fault, party, other) for fault in faults)
 
 
 def affects_traffic_of(faults: Iterable[StepFired], name: str) -> bool:
@@ -32,11 +32,11 @@ def affects_traffic_of(faults: Iterable[StepFired], name: str) -> bool:
     return False
 
 
-def _separates(fault: StepFired, one: str, other: str) -> bool:
+def _separates(fault: StepFired, party: str, other: str) -> bool:
     if fault.action in ("isolate", "disconnect"):
-        return one in fault.targets or other in fault.targets
+        return party in fault.targets or other in fault.targets
     if fault.action != "partition":
         return False
     sides = sides_of(fault)
-    are_placed = any(one in side for side in sides) and any(other in side for side in sides)
-    return are_placed and not any(one in side and other in side for side in sides)
+    are_placed = any(party in side for side in sides) and any(other in side for side in sides)
+    return are_placed and not any(party in side and other in side for side in sides)

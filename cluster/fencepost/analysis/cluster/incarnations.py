@@ -134,18 +134,28 @@ class Incarnations:
 
     def all_deleted(self) -> list[Incarnation]:
         """Return the deleted topics, including those whose names are in use again."""
-        return [one for topic in self.deleted for one in self._by_name[topic] if one.deletion is not None]
+        return [
+            incarnation
+            for topic in self.deleted
+            for incarnation in self._by_name[topic]
+            if incarnation.deletion is not None
+        ]
 
     def forgettable(self, unneeded: frozenset[Incarnation]) -> tuple[frozenset[str], dict[tuple[str, int], int]]:
         """Return the `topics` and `replaced` of `DeletedNames` for some deleted topics.
 
         A name that stays keeps its latest incarnation, and those without IDs. They identify replayed metadata.
         """
-        names = frozenset(one.topic for one in unneeded if unneeded.issuperset(self._by_name[one.topic]))
+        names = frozenset(
+            incarnation.topic for incarnation in unneeded if unneeded.issuperset(self._by_name[incarnation.topic])
+        )
         replaced = {
-            (one.topic, one.number): one.deletion.event.metadata_offset
-            for one in unneeded
-            if one.deletion and one.topic not in names and one.topic_id and one is not self.latest(one.topic)
+            (incarnation.topic, incarnation.number): incarnation.deletion.event.metadata_offset
+            for incarnation in unneeded
+            if incarnation.deletion
+            and incarnation.topic not in names
+            and incarnation.topic_id
+            and incarnation is not self.latest(incarnation.topic)
         }
         return names, replaced
 
@@ -294,18 +304,18 @@ class Incarnations:
         latest, by_offset = self.latest(event.topic), self.at_offset(event.topic, event.metadata_offset)
         if event.topic_id and latest.topic_id:
             is_newer = event.metadata_offset > latest.known_at_offset
-            found = self._existing(event.topic) if is_newer else self._add_earlier(traced)
+            incarnation = self._existing(event.topic) if is_newer else self._add_earlier(traced)
         elif by_offset.deletion is not None and event.metadata_offset <= by_offset.deletion.event.metadata_offset:
-            found = by_offset
+            incarnation = by_offset
         else:
-            found = self._existing(event.topic)
+            incarnation = self._existing(event.topic)
         if event.topic_id:
-            found.topic_id, found.known_at_offset = event.topic_id, event.metadata_offset
-            self._by_id[event.topic_id] = found
+            incarnation.topic_id, incarnation.known_at_offset = event.topic_id, event.metadata_offset
+            self._by_id[event.topic_id] = incarnation
             if event.metadata_offset < self._forgotten_offset:  # a restarted node replays a forgotten topic
                 deletion = TopicDeleted(event.topic, event.metadata_offset, event.topic_id)
                 self._on_deleted(Traced(traced.time_us, traced.node, deletion))
-        return found
+        return incarnation
 
     def _add_earlier(self, traced: Traced[Any]) -> Incarnation:
         """Add a topic that was deleted before the trace showed it. The event stands in for that deletion."""
@@ -323,8 +333,8 @@ class Incarnations:
             incarnation = self._by_id.get(event.topic_id) or self._add_earlier(traced)
         else:
             # A node that sees the deletion in a snapshot reports the snapshot's offset, so what it knew comes first.
-            known = self._of_node.pop((traced.node, event.topic), None)
-            incarnation = known or self.at_offset(event.topic, event.metadata_offset)
+            previous = self._of_node.pop((traced.node, event.topic), None)
+            incarnation = previous or self.at_offset(event.topic, event.metadata_offset)
         if incarnation.deletion is None:
             incarnation.deletion = traced
             self.deleted.setdefault(event.topic, incarnation)

@@ -46,5 +46,5 @@ class ObservedDirectories:
 
     def may_hold_metadata(self, directory: str) -> bool:
         """Whether a directory has the metadata log. It is True unless the trace shows otherwise."""
-        known = [directories[directory] for directories in self.of_broker.values() if directory in directories]
-        return not known or any(state.holds_metadata for state in known)
+        reports = [directories[directory] for directories in self.of_broker.values() if directory in directories]
+        return not reports or any(state.holds_metadata for state in reports)

@@ -22,10 +22,10 @@ class Ranges:
     @classmethod
     def of(cls, offsets: Iterable[int]) -> Ranges:
         """Build a set from individual offsets."""
-        found = cls()
+        ranges = cls()
         for offset in offsets:
-            found.add(offset, offset + 1)
-        return found
+            ranges.add(offset, offset + 1)
+        return ranges
 
     def add(self, first: int, end: int) -> None:
         """Add the offsets from `first` up to `end`, exclusive."""
@@ -46,11 +46,11 @@ class Ranges:
 
     def within(self, first: int, end: int = END_OF_LOG) -> Ranges:
         """Return the offsets from `first` up to `end`, exclusive."""
-        found = Ranges()
+        overlap = Ranges()
         if self._bounds and first < end:
             left, right = bisect_right(self._bounds, first), bisect_left(self._bounds, end)
-            found._bounds = [first] * (left % 2) + self._bounds[left:right] + [end] * (right % 2)
-        return found
+            overlap._bounds = [first] * (left % 2) + self._bounds[left:right] + [end] * (right % 2)
+        return overlap
 
     def below(self, end: int) -> Ranges:
         """Return the offsets below `end`."""
@@ -74,20 +74,20 @@ class Ranges:
         return self._bounds[-1] if self._bounds else 0
 
     def __or__(self, other: Ranges) -> Ranges:
-        found = Ranges()
-        found._bounds = self._bounds.copy()
+        union = Ranges()
+        union._bounds = self._bounds.copy()
         if other._bounds:
             for span in other:
-                found.add(span.start, span.stop)
-        return found
+                union.add(span.start, span.stop)
+        return union
 
     def __sub__(self, other: Ranges) -> Ranges:
-        found = Ranges()
-        found._bounds = self._bounds.copy()
+        difference = Ranges()
+        difference._bounds = self._bounds.copy()
         if self._bounds and other._bounds:
             for span in other.within(self.first, self.end):
-                found.remove(span.start, span.stop)
-        return found
+                difference.remove(span.start, span.stop)
+        return difference
 
     def __and__(self, other: Ranges) -> Ranges:
         return self - (self - other)

@@ -201,10 +201,10 @@ def setting_to_json(setting: Setting) -> dict[str, Any]:
 
 
 def _named(setting: ClientSetting | TopicSetting, names: Mapping[str, str]) -> dict[str, Any]:
-    found = {name: getattr(setting, attribute) for name, attribute in names.items()}
+    by_name = {name: getattr(setting, attribute) for name, attribute in names.items()}
     if isinstance(setting, ClientSetting) and not setting.group:
-        del found["group.id"], found["commit"]
-    return {name: value for name, value in found.items() if value is not None}
+        del by_name["group.id"], by_name["commit"]
+    return {name: value for name, value in by_name.items() if value is not None}
 
 
 def _client(where: str, given: object) -> ClientSetting:

@@ -188,7 +188,10 @@ def markdown() -> str:
     """Return the tables of docs/reference/invariants.md."""
     lines = ["## On applications", "", "| Checked on request | Requires that | Evidence |", "| --- | --- | --- |"]
     on_applications = [invariant for invariant in _NAMED if invariant not in (ClientsRecover, *_ABOUT_BROKERS)]
-    lines += [f"| `{each.name}` | {_requirement(each)} | {each.subject.noun}s |" for each in on_applications]
+    lines += [
+        f"| `{invariant.name}` | {_requirement(invariant)} | {invariant.subject.noun}s |"
+        for invariant in on_applications
+    ]
     lines += ["", "## On brokers and controllers"]
     tables: dict[str, tuple[type[Invariant], ...]] = {
         "Checked in every run": _WHITE_BOX,

@@ -45,8 +45,8 @@ class Subject(Struct, frozen=True):
     def count(self, evidence: Evidence, start_us: int | None = None, end_us: int | None = None) -> int:
         """Return the number of items in a time window. Items that persist count from the start of the trace."""
         first_us = 0 if self.persists else max(start_us or 0, evidence.since_us)
-        found = self.observations(evidence)
-        return sum(number for at, number in found if first_us <= at and (end_us is None or at <= end_us))
+        observations = self.observations(evidence)
+        return sum(number for at, number in observations if first_us <= at and (end_us is None or at <= end_us))
 
     def describe(self, count: int) -> str:
         """Describe a count, such as `3,000 acknowledged records checked`."""

@@ -63,20 +63,22 @@ class _Recent(Generic[A]):
         its latest attempts remain. And if there are too many keys, the oldest is dropped.
         """
         if key in self._by_key:
-            found = self._by_key[key]
-            found.append(attempt)
+            attempts = self._by_key[key]
+            attempts.append(attempt)
         else:
-            found = self._by_key[key] = [attempt]
+            attempts = self._by_key[key] = [attempt]
         if self._limit is not None:
-            del found[RETRYABLE_BATCHES_MAX:-RETRYABLE_BATCHES_MAX]
+            del attempts[RETRYABLE_BATCHES_MAX:-RETRYABLE_BATCHES_MAX]
             if len(self._by_key) > self._limit:
                 del self._by_key[next(iter(self._by_key))]
-        return found
+        return attempts
 
     def forget(self, gone: DeletedNames) -> None:
         """Remove the batches of deleted topics. The lists change in place, because later batches share them."""
         for attempts in self._by_key.values():
-            attempts[:] = [one for one in attempts if not (isinstance(one, LedgerBatch) and one.log.is_among(gone))]
+            attempts[:] = [
+                attempt for attempt in attempts if not (isinstance(attempt, LedgerBatch) and attempt.log.is_among(gone))
+            ]
         drop_keys(lambda key: not self._by_key[key], self._by_key)
 
 
@@ -217,13 +219,13 @@ def attempts_without_response(retry: Attempt) -> list[LedgerBatch]:
     A retry does not prove that if the producer's history has the response, if the client sends equal records on
     purpose, or if a leader has since acknowledged the batch again, as an idempotent duplicate.
     """
-    found = []
+    batches = []
     for batch in appended_attempts(retry):
         was_answered_since = batch.deduplicated_us >= retry.arrived_us
         may_be_answered = batch.is_confirmed or batch.has_deliberate_duplicate or was_answered_since
         if not may_be_answered and _is_followed_on_other_route(batch, retry) and includes_all(batch.event, retry.event):
-            found.append(batch)
-    return found
+            batches.append(batch)
+    return batches
 
 
 def _is_followed_on_other_route(batch: LedgerBatch, retry: Attempt) -> bool:

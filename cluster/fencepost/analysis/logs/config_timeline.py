@@ -82,7 +82,9 @@ class ConfigTimeline:
 
     def forget(self, gone: DeletedNames) -> None:
         """Remove the configs of deleted topics, and the versions that changed nothing else."""
-        versions = [{key: values for key, values in each.items() if key not in gone.topics} for each in self._versions]
+        versions = [
+            {key: values for key, values in version.items() if key not in gone.topics} for version in self._versions
+        ]
         for (topic, _), deleted_at_offset in gone.replaced.items():
             # The version that was current after the deletion may already describe the next topic with that name.
             for version in versions[: bisect_right(self._offsets, deleted_at_offset) - 1]:

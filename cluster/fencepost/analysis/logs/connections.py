@@ -64,10 +64,10 @@ class Connections:
 
     def get(self, node: str, number: int, client: str) -> ObservedConnection:
         """Return a connection. One that was opened before the trace began has no host."""
-        known = self._latest.get((node, number, client))
-        if known is None:
-            known = self._latest[node, number, client] = ObservedConnection(node, client)
-        return known
+        connection = self._latest.get((node, number, client))
+        if connection is None:
+            connection = self._latest[node, number, client] = ObservedConnection(node, client)
+        return connection
 
     def names(self, connection: ObservedConnection) -> tuple[str, ...]:
         """Return the names by which a fault or a check can refer to a connection's client."""

@@ -179,11 +179,11 @@ class PartitionLog(Struct, eq=False):
         appended the offsets from the end of the log that it inherited. That inherited log has the epoch of the record
         just before them, which identifies the previous leader, and so on.
         """
-        found = []
+        parts = []
         for leader in reversed(self.leaders):
             start = max(first, leader.inherited.end)
             if leader.epoch <= last_epoch and start < end:
-                found.append((leader, range(start, end)))
+                parts.append((leader, range(start, end)))
                 end = start
                 if end == first:
                     break
@@ -191,8 +191,8 @@ class PartitionLog(Struct, eq=False):
                 if inherited_epoch >= 0:  # it is negative if the trace does not show it
                     last_epoch = inherited_epoch
         if first < end and self.leaders:  # they were appended before the trace began
-            found.append((self.leaders[0], range(first, end)))
-        return found[::-1]
+            parts.append((self.leaders[0], range(first, end)))
+        return parts[::-1]
 
     def holdings(self, appender: Leadership, offsets: Ranges) -> Iterator[tuple[Leadership, Ranges]]:
         """Yield the leader that appended some records and every later one, each with those that it has."""
@@ -401,7 +401,7 @@ class Timeline:
 
         Faults in sequence lose nothing if each replica catches up before the next one is hit (KIP-966).
         """
-        found = []
+        faults = []
         for fault in self.disk_events:
             # Damage other than a wipe is latent: it may surface at any later time. So it also affects a replica that is
             # placed on the disk after the fault.
@@ -418,23 +418,23 @@ class Timeline:
                 and fault.time_us <= time_us
                 and not self._is_repaired(log, fault, time_us)
             ):
-                found.append(fault)
-        return found
+                faults.append(fault)
+        return faults
 
     def damaged_voters(self, time_us: int) -> list[DiskEvent]:
         """Return the damage to controllers' disks up to a time.
 
         A dynamic quorum stays safe when disks are wiped, unless all are: then it starts again from an empty log.
         """
-        found = [
+        damages = [
             fault
             for fault in self.disk_events
             if fault.is_damage and fault.time_us <= time_us and fault.node in self.setting.voters
             if self.model.directories.may_hold_metadata(fault.directory)
         ]
-        if self.setting.has_dynamic_quorum and {fault.node for fault in found} != set(self.setting.voters):
-            return [fault for fault in found if fault.action != "wipe"]
-        return found
+        if self.setting.has_dynamic_quorum and {fault.node for fault in damages} != set(self.setting.voters):
+            return [fault for fault in damages if fault.action != "wipe"]
+        return damages
 
     def count(self, faults: list[DiskEvent], time_us: int) -> DiskFault:
         """Count the replicas that some faults affected, and the controllers that were damaged by a time."""

@@ -140,7 +140,7 @@ class Findings:
     def add_inconclusive(self, anomaly: str, inconclusive: InconclusiveReason) -> None:
         """Record why an anomaly cannot be ruled out. The first reason for each topic, client and group is enough."""
         reasons = self.inconclusive.setdefault(anomaly, [])
-        has_same_scope = any(replace(known, reason=inconclusive.reason) == inconclusive for known in reasons)
+        has_same_scope = any(replace(earlier, reason=inconclusive.reason) == inconclusive for earlier in reasons)
         if not has_same_scope:
             reasons.append(inconclusive)
 

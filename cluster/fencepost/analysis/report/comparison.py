@@ -46,23 +46,23 @@ class Difference(Struct, frozen=True):
 
 def differences(results: Sequence[RunResult]) -> tuple[Difference, ...]:
     """Return what differs between runs of one variant on several targets."""
-    found = check_differences(results)
+    differing = check_differences(results)
     for what, anomalies in _ABOUT_RECORDS.items():
         counts = tuple((result.target, str(getattr(result, what))) for result in results)
         if len({count for _, count in counts}) > 1:
-            found.append(Difference(f"{what} records", counts, _permission(results, anomalies)))
-    return tuple(found)
+            differing.append(Difference(f"{what} records", counts, _permission(results, anomalies)))
+    return tuple(differing)
 
 
 def check_differences(results: Sequence[RunResult]) -> list[Difference]:
     """Return the checks whose outcomes differ between the targets that can observe them."""
-    found = []
+    differences = []
     for check_id in _check_ids(results):
         outcomes = ((result.target, _outcome(_check(result, check_id))) for result in results)
         values = tuple((target, outcome) for target, outcome in outcomes if outcome != _UNSEEN)
         if len({"holds" if outcome == _UNLISTED else outcome for _, outcome in values}) > 1:
-            found.append(Difference(check_id, values, _reason(check_id, results)))
-    return found
+            differences.append(Difference(check_id, values, _reason(check_id, results)))
+    return differences
 
 
 def comparison_text(results: Sequence[RunResult]) -> str:
@@ -109,7 +109,7 @@ def _reason(check_id: str, results: Sequence[RunResult]) -> str:
 
 def _permission(results: Sequence[RunResult], anomalies: Sequence[str]) -> str:
     """Return the reason that the anomalies are permitted, or an empty string unless all of them are."""
-    found = [anomaly for result in results for anomaly in result.anomalies if anomaly.name in anomalies]
-    if not found or not all(anomaly.permitted for anomaly in found):
+    matching = [anomaly for result in results for anomaly in result.anomalies if anomaly.name in anomalies]
+    if not matching or not all(anomaly.permitted for anomaly in matching):
         return ""
-    return f"the configuration permits it: {found[0].reason}"
+    return f"the configuration permits it: {matching[0].reason}"

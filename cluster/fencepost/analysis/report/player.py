@@ -156,14 +156,14 @@ def import_map() -> str:
 
 def _data_url(name: str) -> str:
     folder = posixpath.dirname(name)
-    source = _IMPORT.sub(lambda found: f'from "{posixpath.normpath(posixpath.join(folder, found[1]))}";', asset(name))
+    source = _IMPORT.sub(lambda match: f'from "{posixpath.normpath(posixpath.join(folder, match[1]))}";', asset(name))
     source = _JSDOC.sub("", _INDENTATION_AND_COMMENT.sub("\n", f"\n{source}")[1:])
     return f"data:text/javascript;base64,{base64.b64encode(source.encode()).decode()}"
 
 
 def page_shell() -> str:
     """Return the UI's page with its styles inline. The import map and the data still have to be inserted."""
-    page = _STYLESHEET.sub(lambda found: f"<style>\n{asset(found[1])}</style>", _ICON.sub("", asset("index.html")))
+    page = _STYLESHEET.sub(lambda match: f"<style>\n{asset(match[1])}</style>", _ICON.sub("", asset("index.html")))
     return page.replace(' src="static/main.js">', '>import "main.js";')
 
 

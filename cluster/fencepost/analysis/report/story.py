@@ -284,16 +284,16 @@ class _StoryBuilder:
 
     def _on_metadata(self, traced: Traced, event: PartitionMetadataApplied) -> None:
         """Show a reassignment when the first node applies it. It changes which brokers have the record."""
-        known = self._metadata
+        previous = self._metadata
         if (event.topic, event.partition) != self._partition or (
-            known and event.metadata_offset <= known.metadata_offset
+            previous and event.metadata_offset <= previous.metadata_offset
         ):
             return
         self._metadata = event
         if (
-            known
+            previous
             and self._entries
-            and (known.is_reassigning, {*known.replicas}) != (event.is_reassigning, {*event.replicas})
+            and (previous.is_reassigning, {*previous.replicas}) != (event.is_reassigning, {*event.replicas})
         ):
             verb = "begins" if event.is_reassigning else "ends"
             self._entries.append(

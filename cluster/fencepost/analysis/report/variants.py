@@ -105,7 +105,9 @@ def verdict_label(result: RunResult) -> str:
         return "failed as expected"
     durations = [duration for duration in result.fault_durations if not duration.is_tried]
     remarks = ["loss permitted"] if has_loss(result) else []
-    remarks += dict.fromkeys("fault cut short" if one.is_cut_short else "fault prolonged" for one in durations)
+    remarks += dict.fromkeys(
+        "fault cut short" if duration.is_cut_short else "fault prolonged" for duration in durations
+    )
     changed = [change.partition("=")[0] for change in result.changes]
     label = "not tried" if any(is_among(duration.path, changed) for duration in durations) else PASS.label
     return f"{label} ({', '.join(remarks)})" if remarks else label

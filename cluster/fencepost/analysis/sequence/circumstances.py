@@ -81,7 +81,7 @@ class Circumstances:
         active = latest(select(self._controllers, ControllerActivated), time_us)
         if active is None:
             return False
-        last = latest((one for one in self._controllers if one.node == active.node), time_us)
+        last = latest((change for change in self._controllers if change.node == active.node), time_us)
         return last is not active or bool(self.absence(active.node, time_us))
 
     def leader_problem(self, time_us: int) -> str:
@@ -99,11 +99,11 @@ class Circumstances:
 
     def _has_restarted(self, name: str, time_us: int) -> bool:
         """Whether a broker has started again, and has no role in the partition yet. The metadata may still name it."""
-        starts = (one for one in select(self._processes, NodeFaulted) if one.event.state == "started")
-        if (start := latest((one for one in starts if one.event.target == name), time_us)) is None:
+        starts = (fault for fault in select(self._processes, NodeFaulted) if fault.event.state == "started")
+        if (start := latest((start for start in starts if start.event.target == name), time_us)) is None:
             return False
         roles = self._conversation.events(start.time_us, time_us, PartitionRoleChanged)
-        return not any(one.node == name and partition_of(one.event) == self._partition for one in roles)
+        return not any(role.node == name and partition_of(role.event) == self._partition for role in roles)
 
     def _is_leading(self, path: RecordPath, time_us: int) -> bool:
         """Whether the last leader that had a record still acts as one. A deposed leader does until it finds out."""
@@ -111,7 +111,11 @@ class Circumstances:
         if self.absence(name, time_us) == "down" or self._has_restarted(name, time_us):
             return False
         roles = self._conversation.events(path.append.time_us, time_us, PartitionRoleChanged)
-        own = [one.event.role for one in roles if one.node == name and partition_of(one.event) == self._partition]
+        own = [
+            change.event.role
+            for change in roles
+            if change.node == name and partition_of(change.event) == self._partition
+        ]
         return not own or own[-1] == "leader"
 
     def overload(self, time_us: int) -> str:
@@ -157,7 +161,7 @@ class Circumstances:
             for old, new in pairwise(self.states)
             if (old.event.leader, old.event.isr) != (new.event.leader, new.event.isr)
         ]
-        events: Events = [one for one in (*self._controllers, *states) if start_us <= one.time_us <= end_us]
+        events: Events = [change for change in (*self._controllers, *states) if start_us <= change.time_us <= end_us]
         kinds = DiskFailed, LogDirectoryChanged, BrokerPhaseBegan, RegistrationRejected
         for traced in self._conversation.events(start_us, end_us, *kinds):
             is_healthy = isinstance(traced.event, LogDirectoryChanged) and traced.event.is_online

@@ -47,7 +47,7 @@ class Conversation:
         self.has_fields = has_fields
         self.limitation = limitation
         if zero_us is None:
-            zero_us = next((one.time_us for one in select(trace, PhaseBegan) if one.event.phase == "faults"), 0)
+            zero_us = next((began.time_us for began in select(trace, PhaseBegan) if began.event.phase == "faults"), 0)
         self.zero_us = zero_us
         self.nodes = {started.event.node_id: started.node for started in select(trace, NodeStarted)}
 
@@ -84,7 +84,7 @@ class Conversation:
 
     def fault_that_stopped(self, node: str, time_us: int) -> str:
         """Return the step because of which a node is down at a time, or an empty string."""
-        states = [one.event.state for one in self.events(0, time_us, NodeFaulted) if one.event.target == node]
+        states = [fault.event.state for fault in self.events(0, time_us, NodeFaulted) if fault.event.target == node]
         if not states or states[-1] not in ("killed", "powered-off", "stopped"):
             return ""
         for fired in reversed(self.faults):

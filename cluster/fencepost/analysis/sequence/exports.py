@@ -57,13 +57,13 @@ def mermaid_lines(diagram: SequenceDiagram, limit: int | None = None) -> Iterato
 
 
 def _mermaid_text(text: str) -> str:
-    return _MERMAID_SYNTAX.sub(lambda found: f"#{ord(found[0])};", " ".join(text.split())) or "(no name)"
+    return _MERMAID_SYNTAX.sub(lambda match: f"#{ord(match[0])};", " ".join(text.split())) or "(no name)"
 
 
 def _choices(queries: list[Query]) -> list[dict[str, str]]:
     """Return the buttons in a fixed order, so that they stay in place while a run continues."""
     ordered = sorted(dict.fromkeys(queries), key=lambda query: KINDS.index(query.kind))
-    return [{"query": str(one), "kind": one.kind, "subject": one.subject} for one in ordered]
+    return [{"query": str(query), "kind": query.kind, "subject": query.subject} for query in ordered]
 
 
 def _view_row(row: SequenceRow, conversation: Conversation) -> dict[str, Any]:
@@ -88,7 +88,7 @@ def view_json(conversation: Conversation, text: str) -> dict[str, Any]:
     rest = ""
     if len(rows) > _VIEW_ROWS_MAX:
         rest = str(replace(diagram.query, from_us=round(rows.pop().at_s * US_PER_SECOND)))
-    heals = (one.time_us for one in select(conversation.trace, PhaseBegan) if one.event.phase == "heal")
+    heals = (began.time_us for began in select(conversation.trace, PhaseBegan) if began.event.phase == "heal")
     return {
         **shared,
         "faults_end_s": next(map(conversation.seconds, heals), None),

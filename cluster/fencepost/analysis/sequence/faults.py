@@ -34,7 +34,9 @@ def faults_in_the_way(
         chosen += [step for step in relevant if step.action == "create-topic"]
     events = [traced for traced in conversation.events(start_us, end_us, *FAULT_EVENTS) if not _is_marker(traced)]
     for step in chosen:
-        events += (one for one in conversation.events(step.fired_us, start_us, *FAULT_EVENTS) if _is_of(one, step))
+        events += (
+            traced for traced in conversation.events(step.fired_us, start_us, *FAULT_EVENTS) if _is_of(traced, step)
+        )
     return events
 
 

@@ -101,5 +101,8 @@ def _was_reported_for(send: Send, copy: RecordPath) -> bool:
     if copy.produced is None or copy.produced.client != send.producer.name:
         return False
     if send.is_acknowledged and copy.produced.acks != 0:
-        return any(one.event.is_acknowledged and one.time_us <= send.ended_us for one in copy.events("completed"))
+        return any(
+            completion.event.is_acknowledged and completion.time_us <= send.ended_us
+            for completion in copy.events("completed")
+        )
     return copy.loss is None  # a consumer reported the offset

@@ -52,7 +52,9 @@ def _without_split_vote(rows: list[SequenceRow]) -> list[SequenceRow]:
         len(candidates) > 1 and len({*candidates.values()}) == 1 and all(role.role != "leader" for _, role in roles)
     )
     has_fault = any(row.event and isinstance(row.event.event, FAULT_EVENTS) for row in rows)
-    has_lost_vote = any(one.outcome != DELIVERED and {one.source, one.target} <= voters for one in messages)
+    has_lost_vote = any(
+        message.outcome != DELIVERED and {message.source, message.target} <= voters for message in messages
+    )
     if not is_split or has_fault or has_lost_vote:
         return rows
     votes = f"{listed(sorted(candidates))} voted for themselves, and rejected each other"
@@ -107,7 +109,7 @@ def _by_broadcast(rows: Iterable[SequenceRow], controllers: Collection[str]) -> 
             groups.append(open_groups[key])
         if (role := _role(row)) and role.role == "leader":
             # A vote that arrives from now on did not count, so it must not be drawn above this row.
-            open_groups = {key: one for key, one in open_groups.items() if not _is_response(one[0])}
+            open_groups = {key: group for key, group in open_groups.items() if not _is_response(group[0])}
     return map(_one_row, groups)
 
 

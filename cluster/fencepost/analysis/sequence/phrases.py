@@ -30,8 +30,10 @@ def row_phrase(conversation: Conversation, traced: Traced, partition: str) -> Ph
         case events.RecordUnknown() if event.error in events.CLIENT_EXITS:
             return Phrase(f"exits without an outcome for {event.value}", tone="bad")
         case events.StepFired() if step := phrase(event, name):
-            operations = (one.event for one in select(conversation.trace, waits.OperationRequested))
-            details = next((one.arguments for one in operations if one.step == event.step), event.options)
+            operations = (traced.event for traced in select(conversation.trace, waits.OperationRequested))
+            details = next(
+                (operation.arguments for operation in operations if operation.step == event.step), event.options
+            )
             return replace(step, verb=f"{step.verb} {details}".rstrip())
     return _TEXTS.get(type(event), phrase)(event, name)
 

@@ -39,8 +39,10 @@ class SequenceRow:
 
 def rows_of(conversation: Conversation, episode: Episode, query: Query) -> Iterator[SequenceRow]:
     """Yield the rows that pass a query's filters. At one instant, arrivals precede events, and sends follow them."""
-    messages = ((one.time_us, 2 if one.sent_us == one.time_us else 0, one) for one in episode.messages())
-    events = ((one.time_us, 1, one) for one in episode.events())
+    messages = (
+        (message.time_us, 2 if message.sent_us == message.time_us else 0, message) for message in episode.messages()
+    )
+    events = ((traced.time_us, 1, traced) for traced in episode.events())
     items: Iterable[tuple[int, int, CapturedMessage | Traced]] = merge(messages, events, key=itemgetter(0, 1))
     for time_us, _, item in items:
         since_zero_us = time_us - conversation.zero_us

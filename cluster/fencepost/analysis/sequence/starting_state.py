@@ -28,14 +28,14 @@ def starting_state(events: Iterable[Traced]) -> list[Traced]:
             case NodeStarted():
                 nodes[traced.node] = traced
             case TopicDeleted() if incarnations.is_first_report(traced):
-                leaders = {key: one for key, one in leaders.items() if one.event.topic != event.topic}
+                leaders = {key: leader for key, leader in leaders.items() if leader.event.topic != event.topic}
             case PartitionRoleChanged(role="leader"):
-                known = leaders.get((event.topic, event.partition))
-                if known is None or event.leader_epoch >= known.event.leader_epoch:
+                previous = leaders.get((event.topic, event.partition))
+                if previous is None or event.leader_epoch >= previous.event.leader_epoch:
                     leaders[event.topic, event.partition] = traced
             case BatchAppended(role="leader"):
-                known = leaders.get((event.topic, event.partition))
-                if known is not None and known.node == traced.node:
-                    role = replace(known.event, log_end_offset=event.last_offset + 1)
-                    leaders[event.topic, event.partition] = replace(known, event=role)
+                previous = leaders.get((event.topic, event.partition))
+                if previous is not None and previous.node == traced.node:
+                    role = replace(previous.event, log_end_offset=event.last_offset + 1)
+                    leaders[event.topic, event.partition] = replace(previous, event=role)
     return sorted((*nodes.values(), *leaders.values()), key=attrgetter("time_us"))

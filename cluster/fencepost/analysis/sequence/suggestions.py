@@ -23,16 +23,16 @@ def suggestions(conversation: Conversation) -> list[Query]:
     voters = {traced.node for traced in select(conversation.trace, RaftRoleChanged)}
     episodes: dict[str, dict[str, list[Events]]] = {
         "election": {"": elections(conversation) if len(voters) > 1 else []},
-        "failover": {name: found for name, found in failovers(conversation).items() if not name.startswith("__")},
+        "failover": {name: episodes for name, episodes in failovers(conversation).items() if not name.startswith("__")},
         "transaction": transactions(conversation),
         "group": rebalances(conversation),
     }
     notable: list[Query] = []
     routine: list[Query] = []
     for kind, by_subject in episodes.items():
-        for subject, found in by_subject.items():
-            if found:
-                is_notable = kind == "transaction" or follows_fault(conversation, found[-1])
+        for subject, of_subject in by_subject.items():
+            if of_subject:
+                is_notable = kind == "transaction" or follows_fault(conversation, of_subject[-1])
                 (notable if is_notable else routine).append(Query(kind, subject))
     by_kind = {"harm": Query("harm")} if conversation.harm else {}
     for query in (*_lost_records(conversation), *notable, *_first_record(conversation), *routine, Query("all")):

@@ -141,7 +141,9 @@ def _sync(fields: Fields, _: Name) -> str:
 def _partition_lists(topics: object) -> str:
     """Describe structs that have a topic and a list of partition numbers."""
     structs = (struct for struct in structs_in(topics) if "partitions" in struct)
-    lists = (f"{one.get('topic') or one.get('name') or one.get('topic_id')} {one['partitions']}" for one in structs)
+    lists = (
+        f"{topic.get('topic') or topic.get('name') or topic.get('topic_id')} {topic['partitions']}" for topic in structs
+    )
     return _few(lists) or "nothing"
 
 
@@ -174,7 +176,7 @@ _OF_PARTITION: _Summaries = {
     ("Produce", True): lambda part, _: f"stored at offset {part['base_offset']}",
     ("Fetch", False): lambda part, _: f"offset {part['fetch_offset']}" if "fetch_offset" in part else "removed",
     ("Fetch", True): _fetched,
-    ("AlterPartition", False): lambda part, name: _isr((one["broker_id"] for one in part["new_isr"]), name),
+    ("AlterPartition", False): lambda part, name: _isr((member["broker_id"] for member in part["new_isr"]), name),
     ("AlterPartition", True): lambda part, name: _isr(part["isr"], name),
     ("FollowMetadata", True): _partition_change,
     ("Metadata", True): lambda part, name: _leader(part["leader_id"], name),

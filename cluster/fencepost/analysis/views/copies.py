@@ -17,9 +17,9 @@ _log_end_of = attrgetter("log.end")
 def alone_ranges(partition: ObservedPartition, acknowledgements: Acknowledgements) -> dict[str, list[int]]:
     """Return [first offset, end offset, acknowledged count] for each replica with records that no other has."""
     replicas = sorted(partition.replicas.values(), key=_log_end_of, reverse=True)
-    found: dict[str, list[int]] = {}
+    by_node: dict[str, list[int]] = {}
     if len(replicas) < 2:
-        return found
+        return by_node
     for replica in replicas:
         log, first = replica.log, 0
         for other in replicas:
@@ -28,25 +28,25 @@ def alone_ranges(partition: ObservedPartition, acknowledgements: Acknowledgement
             if other is not replica and (shared := shared_end(log, other.log)) > first:
                 first = shared
         if first < log.end:
-            found[replica.node] = [first, log.end, acknowledgements.held_by(partition.key, log, first)]
-    return found
+            by_node[replica.node] = [first, log.end, acknowledgements.held_by(partition.key, log, first)]
+    return by_node
 
 
 def doomed_ranges(partition: ObservedPartition, leader: ObservedReplica | None) -> dict[str, list[int]]:
     """Return [first offset, end offset] for each replica with records that the leader lacks, which it will truncate."""
-    found: dict[str, list[int]] = {}
+    by_node: dict[str, list[int]] = {}
     if leader is None:
-        return found
+        return by_node
     for name, replica in partition.replicas.items():
         if replica is not leader and (first := shared_end(replica.log, leader.log)) < replica.log.end:
-            found[name] = [first, replica.log.end]
-    return found
+            by_node[name] = [first, replica.log.end]
+    return by_node
 
 
-def shared_end(one: EpochRuns, other: EpochRuns) -> int:
+def shared_end(log: EpochRuns, other: EpochRuns) -> int:
     """Return the end offset of the common prefix of two logs."""
-    end = one.end if one.end < other.end else other.end
-    if one.starts and other.starts and one.starts[-1] == other.starts[-1] and one.epochs[-1] == other.epochs[-1]:
+    end = log.end if log.end < other.end else other.end
+    if log.starts and other.starts and log.starts[-1] == other.starts[-1] and log.epochs[-1] == other.epochs[-1]:
         return end
-    different = one.first_difference(other, end)
+    different = log.first_difference(other, end)
     return end if different is None else different

@@ -151,8 +151,8 @@ class _StoredBatches:
 
     def add(self, first: int, last: int, now_us: int) -> None:
         """Record a batch, replacing anything that an earlier leader appended from its first offset on."""
-        known = bisect_left(self._firsts, first)
-        del self._firsts[known:], self._lasts[known:], self._times_us[known:]
+        position = bisect_left(self._firsts, first)
+        del self._firsts[position:], self._lasts[position:], self._times_us[position:]
         self._firsts.append(first)
         self._lasts.append(last)
         self._times_us.append(now_us)

@@ -26,8 +26,12 @@ _GIVEN = "it is set for each node at startup"
 _KAFKA = (
     *read_table(config_table.EFFECTIVE),
     *read_table(config_table.GIVEN, Basis.GIVEN, _GIVEN),
-    *(each for reason, text in config_table.ABSENT.items() for each in read_table(text, Basis.ABSENT, reason)),
-    *(each for reason, text in config_table.IDLE.items() for each in read_table(text, Basis.IDLE, reason)),
+    *(
+        definition
+        for reason, text in config_table.ABSENT.items()
+        for definition in read_table(text, Basis.ABSENT, reason)
+    ),
+    *(definition for reason, text in config_table.IDLE.items() for definition in read_table(text, Basis.IDLE, reason)),
 )
 _OWN = tuple(read_table(config_table.OWN))
 _ALL = {definition.name: definition for definition in (*_KAFKA, *_OWN)}

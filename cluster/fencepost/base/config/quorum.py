@@ -19,13 +19,17 @@ FAULT_TOLERANT_VOTERS = 3
 
 def initial_voters(configs: Mapping[str, str], controllers: Collection[NodeId]) -> tuple[NodeId, ...]:
     """Return the first voters in order, or nothing for a static quorum. Raises KafkaError(INVALID_CONFIG)."""
-    known = {str(node_id): node_id for node_id in controllers}
+    ids_by_text = {str(node_id): node_id for node_id in controllers}
     listed = [word.strip() for word in configs.get(INITIAL_VOTERS, "").split(",") if word.strip()]
     for word in listed:
-        if word not in known or listed.count(word) > 1:
-            problem = f"lists {word} twice" if word in known else f"lists {word!r}, which is no controller's node ID"
-            raise KafkaError(ErrorCode.INVALID_CONFIG, f"{INITIAL_VOTERS} {problem}; choose from {', '.join(known)}")
-    return tuple(sorted(known[word] for word in listed))
+        if word not in ids_by_text or listed.count(word) > 1:
+            problem = (
+                f"lists {word} twice" if word in ids_by_text else f"lists {word!r}, which is no controller's node ID"
+            )
+            raise KafkaError(
+                ErrorCode.INVALID_CONFIG, f"{INITIAL_VOTERS} {problem}; choose from {', '.join(ids_by_text)}"
+            )
+    return tuple(sorted(ids_by_text[word] for word in listed))
 
 
 def controller_ports(configs: Mapping[str, str], controllers: Collection[NodeId]) -> dict[NodeId, int]:

@@ -22,7 +22,8 @@ ADDED_IN = {name: release for release, names in release_changes.ADDED.items() fo
 REMOVED_IN = {name: release for release, names in release_changes.REMOVED.items() for name in names.split()}
 
 _REPLACED = {
-    release: {each.name: each for each in read_table(text)} for release, text in release_changes.BEFORE.items()
+    release: {definition.name: definition for definition in read_table(text)}
+    for release, text in release_changes.BEFORE.items()
 }
 
 CHANGED_NAMES = frozenset(name for replaced in _REPLACED.values() for name in replaced)
@@ -42,7 +43,9 @@ class ConfigTable(dict[str, ConfigDefinition]):
         """Return the configs that a `config_release` has, as it defines them."""
         if release not in self._by_release:
             self._by_release[release] = {
-                name: defined_in(release, each) for name, each in self.items() if not why_missing(name, release)
+                name: defined_in(release, definition)
+                for name, definition in self.items()
+                if not why_missing(name, release)
             }
         return self._by_release[release]
 

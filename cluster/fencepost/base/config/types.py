@@ -163,7 +163,7 @@ class ConfigDefinition(Struct, frozen=True):
             return
         if not ranges or (in_lab and self.lab_least is not None and number >= self.lab_least):
             return
-        allowed = [*self.words, *(range_text(each) for each in ranges)]
+        allowed = [*self.words, *(range_text(bounds) for bounds in ranges)]
         raise _invalid(f"{name} must be {' or '.join(allowed)}, not {value}")
 
     def _check_list(self, name: str, value: str) -> None:
@@ -335,8 +335,8 @@ def _read_line(line: str, basis: Basis, documentation: str) -> ConfigDefinition:
             facts[{"topic": "topic_name", "group": "group_name", "as": "special"}[key]] = value
         else:
             accepted = mark.split("|")
-            facts["words"] = tuple(each for each in accepted if ".." not in each)
-            facts["ranges"] = tuple(_read_range(each) for each in accepted if ".." in each)
+            facts["words"] = tuple(choice for choice in accepted if ".." not in choice)
+            facts["ranges"] = tuple(_read_range(choice) for choice in accepted if ".." in choice)
     text = "" if default in ("null", '""') else default
     return ConfigDefinition(name, ConfigType[kind.upper()], text, documentation, otherwise=tuple(otherwise), **facts)
 

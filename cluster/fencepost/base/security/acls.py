@@ -175,5 +175,5 @@ def _is_covered(allowed: Acl, denied: Iterable[Acl]) -> bool:
     )
 
 
-def _same_name(one: Acl, other: Acl) -> bool:
-    return (one.pattern, one.name) == (other.pattern, other.name)
+def _same_name(acl: Acl, other: Acl) -> bool:
+    return (acl.pattern, acl.name) == (other.pattern, other.name)

@@ -82,19 +82,23 @@ def parse_listeners(
             raise ValueError(f"unknown listener {name}; the listeners are {', '.join(named) or 'none'}")
     if len({port for _, port in named.values()}) < len(named):
         raise ValueError("two listeners have the same port")
-    found = []
+    parsed = []
     for name, (host, port) in named.items():
         protocol = by_name.get(name, name if name in PROTOCOLS else otherwise)
-        found.append(Listener(name, port, protocol, *advertised_addresses.get(name, ("", 0)), host=host))
-    return tuple(found)
+        parsed.append(Listener(name, port, protocol, *advertised_addresses.get(name, ("", 0)), host=host))
+    return tuple(parsed)
 
 
 def listener_configs(listeners: Sequence[Listener], host: str) -> Mapping[str, str]:
     """Format a node's listeners as Kafka configs."""
     return {
-        "listeners": ",".join(f"{each.name}://{host_and_port(each.host or host, each.port)}" for each in listeners),
-        "advertised.listeners": ",".join(f"{one.name}://{host_and_port(*one.advertised(host))}" for one in listeners),
-        "listener.security.protocol.map": ",".join(f"{each.name}:{each.protocol}" for each in listeners),
+        "listeners": ",".join(
+            f"{listener.name}://{host_and_port(listener.host or host, listener.port)}" for listener in listeners
+        ),
+        "advertised.listeners": ",".join(
+            f"{listener.name}://{host_and_port(*listener.advertised(host))}" for listener in listeners
+        ),
+        "listener.security.protocol.map": ",".join(f"{listener.name}:{listener.protocol}" for listener in listeners),
     }
 
 

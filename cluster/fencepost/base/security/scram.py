@@ -29,7 +29,7 @@ class ScramMechanism(IntEnum):
         return self.name.removeprefix("SCRAM_").replace("_", "").lower()
 
 
-SCRAM_BY_NAME: Mapping[str, ScramMechanism] = {each.sasl_name: each for each in ScramMechanism}
+SCRAM_BY_NAME: Mapping[str, ScramMechanism] = {mechanism.sasl_name: mechanism for mechanism in ScramMechanism}
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,7 +77,7 @@ def is_proof(mechanism: ScramMechanism, credential: ScramCredential, auth_messag
     signature = _mac(mechanism, credential.stored_key, auth_message)
     if len(proof) != len(signature):
         return False
-    client_key = bytes(one ^ other for one, other in zip(proof, signature, strict=True))
+    client_key = bytes(byte ^ other for byte, other in zip(proof, signature, strict=True))
     return hmac.compare_digest(hashlib.new(mechanism.hash_name, client_key).digest(), credential.stored_key)
 
 
@@ -85,7 +85,7 @@ def client_proof(mechanism: ScramMechanism, salted: bytes, auth_message: bytes) 
     """Compute the ClientProof over the AuthMessage."""
     client_key = _mac(mechanism, salted, b"Client Key")
     signature = _mac(mechanism, hashlib.new(mechanism.hash_name, client_key).digest(), auth_message)
-    return bytes(one ^ other for one, other in zip(client_key, signature, strict=True))
+    return bytes(byte ^ other for byte, other in zip(client_key, signature, strict=True))
 
 
 def server_signature(mechanism: ScramMechanism, credential: ScramCredential, auth_message: bytes) -> bytes:

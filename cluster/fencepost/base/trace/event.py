@@ -21,7 +21,10 @@ class _DataclassFields:
 
 @cache
 def _dataclass_fields(struct: Any) -> Any:
-    specs = [(one.name, one.type) if one.required else (one.name, one.type, one.default) for one in fields(struct)]
+    specs = [
+        (field.name, field.type) if field.required else (field.name, field.type, field.default)
+        for field in fields(struct)
+    ]
     return vars(make_dataclass(struct.__name__, specs))["__dataclass_fields__"]
 
 

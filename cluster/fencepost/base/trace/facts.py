@@ -29,10 +29,10 @@ class Reference(Struct, frozen=True):
     def find(self, trace: Iterable[Traced]) -> list[Traced]:
         """Return the events. There are none if they precede the part of the trace that was kept."""
         return [
-            one
-            for one in select(trace, *self.kinds)
-            if one.time_us == self.time_us and self.node in ("", one.node)
-            if all(getattr(one.event, name, value) == value for name, value in self.fields)
+            traced
+            for traced in select(trace, *self.kinds)
+            if traced.time_us == self.time_us and self.node in ("", traced.node)
+            if all(getattr(traced.event, name, value) == value for name, value in self.fields)
         ]
 
 

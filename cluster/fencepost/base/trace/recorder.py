@@ -66,10 +66,10 @@ def checksum_of_data(key: object, value: object) -> int:
 def _serialized(*parts: object) -> list[bytes | bytearray | None] | None:
     """Return plain data as UTF-8 or JSON, or None if some of it is not plain."""
     try:
-        texts = [one if isinstance(one, str | bytes | bytearray | None) else json.dumps(one) for one in parts]
+        texts = [part if isinstance(part, str | bytes | bytearray | None) else json.dumps(part) for part in parts]
     except (TypeError, ValueError, RecursionError):
         return None
-    return [one.encode(errors="replace") if isinstance(one, str) else one for one in texts]
+    return [text.encode(errors="replace") if isinstance(text, str) else text for text in texts]
 
 
 def _latin_1(part: object) -> str:
@@ -161,7 +161,7 @@ class Recorder:
 
     def polled(self, records: Iterable[PolledRecord]) -> None:
         """Record what a poll returned, before the application gets it."""
-        for (topic, partition), same in groupby(records, key=lambda one: one[:2]):
+        for (topic, partition), same in groupby(records, key=lambda record: record[:2]):
             _, _, offsets, timestamps, checksums = zip(*same, strict=True)
             self._emit(histories.RecordsPolled(topic, partition, offsets, timestamps, checksums))
 

@@ -37,15 +37,15 @@ def logs(
         if node not in files:
             raise LabError(f"{name} has no node called {node}.", f"It has {', '.join(files) or 'none'}.", USAGE)
         files = {node: files[node]}
-    width = max((len(each) for each in files), default=0)
+    width = max((len(node_name) for node_name in files), default=0)
     positions = dict.fromkeys(files, 0)
     is_attached = is_running(name) and "attachment" in send_command(name, "ps")
     while True:
         if is_attached:
             send_command(name, "fetch-logs")
-        for each, path in files.items():
-            prefix = "" if node is not None else f"{each.ljust(width)} | "
-            positions[each] = _print_from(path, positions[each], prefix, show_all=show_all)
+        for source, path in files.items():
+            prefix = "" if node is not None else f"{source.ljust(width)} | "
+            positions[source] = _print_from(path, positions[source], prefix, show_all=show_all)
         if not follow:
             return
         time.sleep(_POLL_S)
@@ -55,10 +55,10 @@ def _files(name: str) -> dict[str, Path]:
     """Return each node's log file, even if the cluster is stopped."""
     if is_running(name):
         return {node["name"]: Path(node["directory"]) / _LOG_FILE for node in send_command(name, "ps")["nodes"]}
-    found = {path.parent.name: path for path in sorted(last_data_directory(name).glob(f"*/{_LOG_FILE}"))}
-    if not found:
+    by_node = {path.parent.name: path for path in sorted(last_data_directory(name).glob(f"*/{_LOG_FILE}"))}
+    if not by_node:
         send_command(name, "ps")  # raises an error that lists the running clusters
-    return found
+    return by_node
 
 
 def _print_from(path: Path, position: int, prefix: str, *, show_all: bool) -> int:

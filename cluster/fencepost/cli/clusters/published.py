@@ -43,8 +43,8 @@ def with_published(listeners: Sequence[Listener], text: str, brokers: int) -> tu
     addresses = published_addresses(text)
     if len(addresses) != brokers:
         raise LabError(f"Published addresses: {len(addresses)}; brokers: {brokers}.", _REMEDY, USAGE)
-    each = tuple(
+    per_broker = tuple(
         replace(listeners[-1].with_port_offset(number), advertised_host=host, advertised_port=port)
         for number, (host, port) in enumerate(addresses)
     )
-    return (*listeners[:-1], _PublishedListener(**asdict(each[0]), brokers=each))
+    return (*listeners[:-1], _PublishedListener(**asdict(per_broker[0]), brokers=per_broker))

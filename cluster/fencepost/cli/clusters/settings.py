@@ -49,7 +49,9 @@ class ClusterSettings:
         if "listeners" in given:
             base = replace(self, advertised_listeners="")
         elif "port" in given and self.listeners:  # the port replaces the listeners, but not their authentication
-            protocols = [one.protocol for one in read_listeners(self.listeners, "") if one.protocol != PLAINTEXT]
+            protocols = [
+                listener.protocol for listener in read_listeners(self.listeners, "") if listener.protocol != PLAINTEXT
+            ]
             security = security_option(protocols[0]) if protocols and self.security == NO_SECURITY else self.security
             base = replace(self, security=security, listeners="", advertised_listeners="")
         replaced = self.environment_configs.split(",") if "environment_configs" in given else []
@@ -69,12 +71,12 @@ class ClusterSettings:
         return texts
 
 
-STORED_OPTIONS = tuple(one.name for one in fields(ClusterSettings))
+STORED_OPTIONS = tuple(field.name for field in fields(ClusterSettings))
 
 
 def security_option(protocol: str) -> str:
     """Return the value of `--security` that gives listeners a protocol."""
-    return next((option for option, known in SECURITY.items() if known == protocol), NO_SECURITY)
+    return next((option for option, candidate in SECURITY.items() if candidate == protocol), NO_SECURITY)
 
 
 def notices(stored: ClusterSettings, used: ClusterSettings, given: Mapping[str, Any]) -> Iterator[str]:

@@ -117,9 +117,9 @@ def remove(
 
 def require_topic(topic: str, partitions: list[dict[str, Any]]) -> None:
     """Raise LabError (usage) unless one of the rows of `topic-describe` belongs to a topic."""
-    known = [row["topic"] for row in partitions]
-    if topic not in known:
-        raise LabError(f"There is no topic called {topic}.", topic_remedy(topic, known, "fencepost topic ls"), USAGE)
+    topics = [row["topic"] for row in partitions]
+    if topic not in topics:
+        raise LabError(f"There is no topic called {topic}.", topic_remedy(topic, topics, "fencepost topic ls"), USAGE)
 
 
 def _chosen(argument: str | None, flag: str | None) -> str | None:

@@ -99,7 +99,7 @@ def _explain_release(settings: ClusterSettings, stored: ClusterSettings | None) 
             f"--as-version changes only which requests brokers accept. They replicate as Kafka {DEFAULT_VERSION} does. "
             "To change that too, use --kafka-version."
         )
-    before, after = (one.kafka_version or DEFAULT_VERSION for one in (stored or settings, settings))
+    before, after = (source.kafka_version or DEFAULT_VERSION for source in (stored or settings, settings))
     if before in RELEASES and not is_at_least(after, before):
         say(f"As in Kafka, the cluster keeps its feature levels. Brokers of {after} start only if they support them.")
     elif before != after:
@@ -233,7 +233,7 @@ def _with_settings(cluster: ClusterSpec, settings: ClusterSettings, given: Mappi
     topics = (*cluster.topics, *map(TopicSpec.parse, given.get("topic", ())))
     return replace(
         cluster,
-        brokers=tuple(replace(one, rack=racks[index % len(racks)]) for index, one in enumerate(cluster.brokers)),
+        brokers=tuple(replace(broker, rack=racks[index % len(racks)]) for index, broker in enumerate(cluster.brokers)),
         rack_cycle=settings.rack,
         profile=settings.profile,
         properties={SAFEGUARDS: "true", **cluster.properties, **configs, **version},

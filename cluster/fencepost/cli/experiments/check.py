@@ -112,7 +112,7 @@ def _verdict(report: HistoryReport, summaries: tuple[AnomalySummary, ...]) -> tu
     """Return the verdict and its reason. A history without a final read, or without records, is inconclusive."""
     from fencepost.analysis.verdicts import FAIL, INCONCLUSIVE, PASS
 
-    if forbidden := dict.fromkeys(one.anomaly for one in summaries if not one.permitted):
+    if forbidden := dict.fromkeys(summary.anomaly for summary in summaries if not summary.permitted):
         return FAIL, f"the configuration does not permit {', '.join(forbidden)}."
     if not (report.has_final_reading and (report.acked or report.read)):
         return INCONCLUSIVE, "the history has too little evidence."

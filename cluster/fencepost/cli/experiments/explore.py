@@ -190,9 +190,9 @@ class _Reporter:
 def _shrink(exploration: Exploration, trial: Trial, failure: Failure) -> None:
     _clear()
     typer.echo(f"shrinking seed {trial.seed} ({failure}) …", err=True)
-    found = exploration.shrink(trial, failure)
-    typer.echo(f"{found.shrinking} {found.steps} steps are left: {found.path}", err=True)
-    typer.echo(f"replay: fencepost replay {found.path}", err=True)
+    shrunk = exploration.shrink(trial, failure)
+    typer.echo(f"{shrunk.shrinking} {shrunk.steps} steps are left: {shrunk.path}", err=True)
+    typer.echo(f"replay: fencepost replay {shrunk.path}", err=True)
 
 
 def _replay(command: Sequence[str], seed: int) -> str:

@@ -134,13 +134,13 @@ def _copy(source: str, name: str) -> str:
     from fencepost.scenario.library import known_scenario
 
     try:
-        known = known_scenario(source)
+        bundled = known_scenario(source)
     except ScenarioError as error:
         raise LabError(f"--from: {error}.", "Without --from you get a commented template.", USAGE) from None
-    text = re.sub(r"^name: .*$", f"name: {name}", known.path.read_text(), count=1, flags=re.MULTILINE)
+    text = re.sub(r"^name: .*$", f"name: {name}", bundled.path.read_text(), count=1, flags=re.MULTILINE)
     # An exercise's lesson section contains the solution.
     return (
         re.sub(r"^lesson:\n(?:[ \n].*\n?)+", "", text, flags=re.MULTILINE)
-        if known.is_exercise or known.is_mission
+        if bundled.is_exercise or bundled.is_mission
         else text
     )

@@ -81,7 +81,7 @@ def _of_folder(path: Path) -> _Recorded:
     try:
         result = json.loads((path / "result.json").read_text())
     except (OSError, ValueError) as error:
-        inner = sorted(str(found.parent) for found in path.glob("*/result.json"))
+        inner = sorted(str(result_file.parent) for result_file in path.glob("*/result.json"))
         hint = f"; it holds the runs {', '.join(inner)}" if inner else ""
         raise ScenarioError([f"this folder is not a saved run: cannot read result.json ({error}){hint}"]) from None
     if not isinstance(result, dict) or not result.keys() >= _NEEDED:

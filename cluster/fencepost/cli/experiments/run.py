@@ -165,7 +165,7 @@ def run(
         plans = make_all_plans(document, overrides) if all_variants else [make_plan(document, variant, overrides)]
         stated = plans[0].scenario.sweep
         if sweep and stated and stated.variants and variant is None and not all_variants:
-            plans = [make_plan(document, one, overrides) for one in dict.fromkeys(stated.variants)]
+            plans = [make_plan(document, variant, overrides) for variant in dict.fromkeys(stated.variants)]
         if (records or scheduler) and any(plan.programs for plan in plans):
             raise typer.BadParameter("--records and --scheduler need built-in clients, but the scenario runs programs.")
         if stated and not (is_sweep or overrides):

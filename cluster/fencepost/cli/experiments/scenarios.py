@@ -32,9 +32,11 @@ def scenarios(as_json: JsonOption = False) -> None:
     from fencepost.scenario.library import known_scenarios
 
     rows = []
-    for known in known_scenarios():
-        shows = check_schema(read_document(known.path.read_text(encoding="utf-8"))).summary
-        rows.append({"name": known.name, "lesson": known.number or None, "shows": shows, "file": str(known.path)})
+    for scenario in known_scenarios():
+        shows = check_schema(read_document(scenario.path.read_text(encoding="utf-8"))).summary
+        rows.append(
+            {"name": scenario.name, "lesson": scenario.number or None, "shows": shows, "file": str(scenario.path)}
+        )
     if as_json:
         show_json(rows)
         return

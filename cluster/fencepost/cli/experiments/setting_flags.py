@@ -19,7 +19,7 @@ _TYPES: Mapping[str, Any] = {
     "paths": list[Path] | None,
     **dict.fromkeys(("names", "texts", "pairs"), list[str] | None),
 }
-_FLAGS = {each.name.replace("-", "_"): each for each in SETTINGS.values() if each.kind != "data"}
+_FLAGS = {setting.name.replace("-", "_"): setting for setting in SETTINGS.values() if setting.kind != "data"}
 _NOT_REPEATED = ("quick", "only", "include", "skip", "report")
 
 
@@ -28,7 +28,7 @@ class GroupedCommand(TyperCommand):
 
     def format_options(self, ctx: Any, formatter: Any) -> None:
         """Write the sections."""
-        titles = {each: title for title, group in GROUPS.items() for each in group}
+        titles = {setting: title for title, group in GROUPS.items() for setting in group}
         sections: dict[str, list[tuple[str, str]]] = {title: [] for title in ("Options", *GROUPS, "Help")}
         for parameter in self.get_params(ctx):
             if record := parameter.get_help_record(ctx):
@@ -66,8 +66,8 @@ def repeatable_flags(flags: Mapping[str, Any]) -> list[str]:
         if setting.kind == "switch":
             words.append(f"--{setting.name}" if value else _opposite(setting))
         else:
-            for each in value if isinstance(value, list) else [value]:
-                words += [f"--{setting.name}", str(each)]
+            for argument in value if isinstance(value, list) else [value]:
+                words += [f"--{setting.name}", str(argument)]
     return words
 
 

@@ -137,7 +137,7 @@ def test(
     if on == "kafka":
         service = options.on_kafka(service, selected[0], kafka_directory(kafka, fetch_kafka, starts_kafka=True))
     repeated = [*cluster_flags, *(["--config", str(config)] if config else []), *repeatable_flags(flags)]
-    unselected = [each.name for each in available if each not in selected]
+    unselected = [schedule.name for schedule in available if schedule not in selected]
     raise typer.Exit(
         _run(
             service,
@@ -200,7 +200,9 @@ def _run(
     scope = f"{counted(len(selected), 'schedule')} {cluster_text(release, service.kafka_version)}".rstrip()
     say(fitted(f"Testing {service.name} for {verify.guarantee} delivery with {scope}."))
     unfinished = ServiceResult(inconclusive="the test ended before this schedule did")
-    outcomes = {each.name: ScheduleOutcome(each.name, each.description, unfinished) for each in selected}
+    outcomes = {
+        schedule.name: ScheduleOutcome(schedule.name, schedule.description, unfinished) for schedule in selected
+    }
     try:
         with closing(SuiteRunner(service, directory, screen).run(selected, jobs)) as running:
             for outcome in running:

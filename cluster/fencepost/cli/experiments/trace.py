@@ -101,7 +101,7 @@ def trace(
 
 
 def _scenario_options(seed: int | None, variant: str | None, overrides: tuple[str, ...]) -> list[str]:
-    options = [("--seed", seed), ("--variant", variant), *(("--set", one) for one in overrides)]
+    options = [("--seed", seed), ("--variant", variant), *(("--set", override) for override in overrides)]
     return [word for name, value in options if value is not None for word in (name, str(value))]
 
 

@@ -39,7 +39,7 @@ def assignment(
     from fencepost.scenario.errors import ScenarioError
 
     if name is None:
-        show_table(("NAME", "TASK"), [(one.name, one.title) for one in ASSIGNMENTS])
+        show_table(("NAME", "TASK"), [(assignment.name, assignment.title) for assignment in ASSIGNMENTS])
         say(f"Start with: fencepost assignment {ASSIGNMENTS[0].name}")
         return
     try:
@@ -86,7 +86,9 @@ def _test(chosen: ProgrammingAssignment, path: Path, seeds: int, timeout_s: int,
         show_lines(["", *map(fitted, explanation(outcome.diagnosis, source, str(path)))])
         hints = HINTS[outcome.diagnosis.call.rule] if outcome.diagnosis.call else ()
         if hints:
-            show_lines(["", *(fitted(f"Hint: {one}") for one in hints)] if shows_hints else ["", "--hint shows hints."])
+            show_lines(
+                ["", *(fitted(f"Hint: {hint}") for hint in hints)] if shows_hints else ["", "--hint shows hints."]
+            )
     verdict = BY_NAME[outcome.verdict]
     typer.echo(f"\n{passed} of {len(chosen.titles)} tests pass.")
     typer.echo(verdict.closing_line(f"the assignment is {'not solved yet' if verdict.exit_code else 'solved'}."))

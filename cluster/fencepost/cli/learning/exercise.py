@@ -20,27 +20,27 @@ if TYPE_CHECKING:
     from fencepost.scenario.library import KnownScenario
 
 
-def task(known: KnownScenario, exercise: Exercise, hints: int = 0) -> list[str]:
+def task(scenario: KnownScenario, exercise: Exercise, hints: int = 0) -> list[str]:
     """Return the page that describes the exercise, with its first `hints` hints."""
     from fencepost.course.exercises import commands, conditions, step_syntax
 
-    rules = [*conditions(load(known.path), exercise), *step_syntax(exercise)]
+    rules = [*conditions(load(scenario.path), exercise), *step_syntax(exercise)]
     return [
-        f"Exercise: {known.name}",
+        f"Exercise: {scenario.name}",
         "",
         *wrapped(exercise.task),
         "",
         *(line for text in rules for line in wrapped(text, hanging="  ")),
         "",
-        *(f"  {command}" for command in commands(_argument(known), is_own=not _is_bundled(known))),
+        *(f"  {command}" for command in commands(_argument(scenario), is_own=not _is_bundled(scenario))),
         "",
         *wrapped("`fencepost run my-answer.yaml` shows a single run."),
-        *_hints(known, exercise, hints),
+        *_hints(scenario, exercise, hints),
     ]
 
 
 def grade(
-    known: KnownScenario, document: Document, lesson: Lesson, answer: Path, report: Path | None, *, hints: int = 0
+    scenario: KnownScenario, document: Document, lesson: Lesson, answer: Path, report: Path | None, *, hints: int = 0
 ) -> int:
     """Run an answer, print the grade, and return the exit code. Without `report` no run is kept."""
     from fencepost.analysis.verdicts import FAIL, PASS
@@ -62,30 +62,30 @@ def grade(
         print(f"✖ Not yet: it did not happen in any of {exercise.runs} runs.")
     else:
         print("✖ Not yet: this run did not meet the goal.")
-    _save_progress(known, editable_parts(merged, exercise.yours), is_solved=graded.solved)
+    _save_progress(scenario, editable_parts(merged, exercise.yours), is_solved=graded.solved)
     if exercise.breaks or not graded.solved:
         print("\n".join(_summary(merged, graded, report)))
-    for line in ["", *wrapped(lesson.explains)] if graded.solved else _hints(known, exercise, hints):
+    for line in ["", *wrapped(lesson.explains)] if graded.solved else _hints(scenario, exercise, hints):
         print(line)
     verdict = PASS if graded.solved else FAIL
     print(verdict.closing_line(f"the exercise is {'solved' if graded.solved else 'not solved yet'}."))
     return verdict.exit_code
 
 
-def _argument(known: KnownScenario) -> str:
-    return known.name if _is_bundled(known) else str(known.path)
+def _argument(scenario: KnownScenario) -> str:
+    return scenario.name if _is_bundled(scenario) else str(scenario.path)
 
 
-def _is_bundled(known: KnownScenario) -> bool:
-    return known.is_exercise or known.is_mission
+def _is_bundled(scenario: KnownScenario) -> bool:
+    return scenario.is_exercise or scenario.is_mission
 
 
-def _hints(known: KnownScenario, exercise: Exercise, count: int) -> list[str]:
+def _hints(scenario: KnownScenario, exercise: Exercise, count: int) -> list[str]:
     lines = [
         line for n, text in enumerate(exercise.hints[:count], 1) for line in wrapped(f"Hint {n}: {text}", "", "  ")
     ]
     if count < len(exercise.hints):
-        lines.append(f"For a hint: fencepost learn {shlex.quote(_argument(known))} --hint {count + 1}")
+        lines.append(f"For a hint: fencepost learn {shlex.quote(_argument(scenario))} --hint {count + 1}")
     return ["", *lines] if lines else []
 
 
@@ -109,10 +109,10 @@ def _summary(document: Document, graded: Grade, report: Path | None) -> list[str
     return lines
 
 
-def _save_progress(known: KnownScenario, parts: dict[str, str], *, is_solved: bool) -> None:
+def _save_progress(scenario: KnownScenario, parts: dict[str, str], *, is_solved: bool) -> None:
     from fencepost.course.progress import save_attempt
 
     try:
-        save_attempt(known.name, parts, is_solved=is_solved, is_bundled=_is_bundled(known))
+        save_attempt(scenario.name, parts, is_solved=is_solved, is_bundled=_is_bundled(scenario))
     except OSError as error:
         typer.echo(f"Could not save your progress: {error.strerror}: {error.filename}.", err=True)

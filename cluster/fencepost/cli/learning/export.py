@@ -52,7 +52,7 @@ def export(
     from fencepost.ui.course.site import CourseLesson, write_course
     from fencepost.ui.runs.plans import require_contained
 
-    lessons = [CourseLesson(known.path, known.name, known.number) for known in _chosen(only or ())]
+    lessons = [CourseLesson(lesson.path, lesson.name, lesson.number) for lesson in _chosen(only or ())]
     for path in files or ():
         try:
             for plan in make_all_plans(load(path)):
@@ -85,11 +85,11 @@ def _chosen(only: Sequence[str]) -> list[KnownScenario]:
     """Return the lessons and exercises that were named, or all. Raises LabError (usage)."""
     from fencepost.scenario.library import known_scenarios
 
-    course = [known for known in known_scenarios() if known.is_lesson or known.is_exercise]
-    names = [known.name for known in course]
+    course = [scenario for scenario in known_scenarios() if scenario.is_lesson or scenario.is_exercise]
+    names = [lesson.name for lesson in course]
     for name in only:
         if name not in (*names, NOTHING):
             raise LabError(
                 f"There is no lesson {name!r}{did_you_mean(name, names)}", "`fencepost learn` lists them.", USAGE
             )
-    return [known for known in course if not only or known.name in only]
+    return [lesson for lesson in course if not only or lesson.name in only]

@@ -58,7 +58,7 @@ def grade(
             except LabError as error:
                 row = {"problems": f"{error.cause} {error.remedy}"}
             rows.append(row | {"file": path.relative_to(directory).as_posix()})
-    missions = [name for name, one in course.items() if (one["lesson"].get("exercise") or {}).get("mission")]
+    missions = [name for name, document in course.items() if (document["lesson"].get("exercise") or {}).get("mission")]
     rows = _with_missions_last(rows, missions)
     if output is None:
         sys.stdout.write(as_csv(rows))
@@ -111,7 +111,7 @@ def _course(files: Sequence[Path]) -> dict[str, Document]:
     from fencepost.scenario.library import known_scenarios
 
     documents = {entry.name: load(entry.path) for chapter in chapters() for entry in chapter.entries}
-    documents |= {known.name: load(known.path) for known in known_scenarios() if known.is_mission}
+    documents |= {scenario.name: load(scenario.path) for scenario in known_scenarios() if scenario.is_mission}
     for path in files:
         try:
             documents[path.stem] = load(path)

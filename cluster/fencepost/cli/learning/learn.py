@@ -118,7 +118,7 @@ def find_lessons() -> tuple[KnownScenario, ...]:
     """Return the lessons in course order, then the exercises."""
     from fencepost.scenario.library import known_scenarios
 
-    return tuple(known for known in known_scenarios() if known.is_lesson or known.is_exercise)
+    return tuple(scenario for scenario in known_scenarios() if scenario.is_lesson or scenario.is_exercise)
 
 
 def _course_order() -> list[KnownScenario]:
@@ -194,7 +194,7 @@ def _first_unfinished(lessons: Sequence[KnownScenario]) -> KnownScenario:
     from fencepost.course.progress import learned
 
     done = learned()
-    return next((one for one in _course_order() if one.name not in done), lessons[0])
+    return next((lesson for lesson in _course_order() if lesson.name not in done), lessons[0])
 
 
 def _next(after: KnownScenario) -> KnownScenario | None:

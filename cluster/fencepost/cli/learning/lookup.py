@@ -33,12 +33,15 @@ def look_up(words: str) -> Answer | None:
 def print_answer(answer: Answer) -> None:
     """Print the results, each with the command that opens it."""
     blocks = [wrapped(f"Not found: {', '.join(answer.unknown)}.")] if answer.unknown else []
-    blocks += [[one.name, *wrapped(one.text, "  "), *wrapped(one.remark, "  ")] for one in answer.definitions]
+    blocks += [
+        [definition.name, *wrapped(definition.text, "  "), *wrapped(definition.remark, "  ")]
+        for definition in answer.definitions
+    ]
     for page in answer.pages:
         if page.link is not None:
             blocks.append([*wrapped(page.title), *wrapped(page.summary), f"  Watch it: {page.link.command}"])
             continue
-        remarks = filter(None, (one.shown_in.get(page.name) for one in answer.definitions))
+        remarks = filter(None, (definition.shown_in.get(page.name) for definition in answer.definitions))
         command = f"learn {page.name}" if page.kind == "lesson" else f"run {page.name} --all-variants"
         blocks.append([page.title, *wrapped(" ".join([page.summary, *remarks]), "  "), f"  $ fencepost {command}"])
     for _ in answer.pages[_PAGES_MIN:]:

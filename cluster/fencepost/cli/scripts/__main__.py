@@ -57,7 +57,9 @@ def _with_full_options(words: Sequence[str], command: Any) -> list[str]:
 
     That parser also ignores stray words, such as the blank that a backslash leaves in a folded YAML string.
     """
-    has_only_options = not hasattr(command, "commands") and all(each.opts[0][0] == "-" for each in command.params)
+    has_only_options = not hasattr(command, "commands") and all(
+        parameter.opts[0][0] == "-" for parameter in command.params
+    )
     options = {name: option for option in command.params for name in option.opts if name.startswith("-")}
     valued = {"--zookeeper", *(name for name, option in options.items() if not option.is_flag)}
     expanded: list[str] = []

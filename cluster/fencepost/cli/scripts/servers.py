@@ -40,7 +40,7 @@ class _Format:
 
     def add_user(self, text: str, name: str = "") -> None:
         match = _SCRAM.fullmatch(text)
-        fields = dict(each.strip().partition("=")[::2] for each in match[2].split(",")) if match else {}
+        fields = dict(pair.strip().partition("=")[::2] for pair in match[2].split(",")) if match else {}
         name = fields.get("name", name)
         if not match or not name or not fields.get("password"):
             remedy = "Write SCRAM-SHA-512=[name=alice,password=secret]."
@@ -89,7 +89,7 @@ def format_storage(
         load_properties(config)
     if features:
         say(f"Warning: no effect (features have their default levels): {', '.join(features)}")
-    voters = ",".join(each.rpartition(":")[0] for each in controllers.split(","))
+    voters = ",".join(controller.rpartition(":")[0] for controller in controllers.split(","))
     saved = _Format(cluster_id, voters, _saved_format().users)
     for text in scram or ():
         saved.add_user(text)

@@ -84,7 +84,7 @@ def cluster_options(environment: Mapping[str, str]) -> list[str]:
     options = ["--environment-configs", ",".join(names)]
     for name, option in _ALL_OPTIONS.items():
         if value := environment.get(name):
-            options += [f"{option}={one}" for one in (value.split() if option in _REPEATABLE else [value])]
+            options += [f"{option}={word}" for word in (value.split() if option in _REPEATABLE else [value])]
     return options
 
 

@@ -143,8 +143,8 @@ def node(
     protocol, given = security_protocol(security), node_configs(config or []) | version_config(kafka_version)
     has_clients = "broker" in wanted or CONTROLLER_PORT in given
     broker_listeners = read_listeners(listeners, advertised_listeners, protocol) if has_clients else ()
-    advertised = [host, advertised_host, *(each.advertised_host for each in broker_listeners)]
-    access = _access(protocol, security_dir, given, name or f"n{node_id}", [each for each in advertised if each])
+    advertised = [host, advertised_host, *(listener.advertised_host for listener in broker_listeners)]
+    access = _access(protocol, security_dir, given, name or f"n{node_id}", [host for host in advertised if host])
     node_config = NodeConfig(
         cluster_id=cluster_id,
         node_id=NodeId(node_id),
@@ -164,11 +164,11 @@ def node(
         listeners=broker_listeners,
         protocol=protocol,
     )
-    known = {NodeId(number): called for number, called in _names(names).items()}
+    names_by_id = {NodeId(number): called for number, called in _names(names).items()}
     spec = LaunchSpec(
         node_config,
         str(data_dir),
-        names=known,
+        names=names_by_id,
         trace=trace,
         is_watched=True,
         bind_host=bind_host,

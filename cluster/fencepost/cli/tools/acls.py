@@ -103,8 +103,8 @@ def acls(
     ) as client:
         if list_:
             filters = [AclFilter(resource, pattern, name) for resource, name in resources] or [AclFilter()]
-            found = [acl for acl in acl_calls.find(client, filters) if not principal or acl.principal in principal]
-            show_lines(acl_calls.lines("Current", found))
+            matching = [acl for acl in acl_calls.find(client, filters) if not principal or acl.principal in principal]
+            show_lines(acl_calls.lines("Current", matching))
             return
         operations = _operations(operation, producer=producer, consumer=consumer, idempotent=idempotent)
         if add:
@@ -113,19 +113,19 @@ def acls(
             acl_calls.create(client, entries)
             return
         filters = _filters(resources, pattern, grants, operations)
-        found = acl_calls.find(client, filters)
-        show_lines(acl_calls.lines("Removing", found))
-        if found and (force or typer.confirm("Are you sure you want to remove these ACLs?")):
+        matching = acl_calls.find(client, filters)
+        show_lines(acl_calls.lines("Removing", matching))
+        if matching and (force or typer.confirm("Are you sure you want to remove these ACLs?")):
             acl_calls.delete(client, filters)
 
 
 def _pattern(text: str, *, is_new: bool) -> Pattern:
     from fencepost.base.security.acls import Pattern
 
-    found = Pattern.__members__.get(text.upper())
-    if found is None or (is_new and found not in (Pattern.LITERAL, Pattern.PREFIXED)):
+    pattern = Pattern.__members__.get(text.upper())
+    if pattern is None or (is_new and pattern not in (Pattern.LITERAL, Pattern.PREFIXED)):
         raise usage(f"Invalid --resource-pattern-type {text}.", "Write literal or prefixed.")
-    return found
+    return pattern
 
 
 def _operations(
@@ -137,13 +137,13 @@ def _operations(
 
     if producer or consumer:
         roles = (PRODUCER, producer), (IDEMPOTENT, idempotent), (CONSUMER, consumer)
-        return [each for each, is_requested in roles if is_requested]
-    by_name = {each.name.replace("_", ""): each for each in Operation if each is not Operation.ANY}
+        return [role for role, is_requested in roles if is_requested]
+    by_name = {operation.name.replace("_", ""): operation for operation in Operation if operation is not Operation.ANY}
     for text in texts or ():
         if text.replace("_", "").upper() not in by_name:
             raise usage(f"Unknown operation {text}.", "Read, Write, Create, Delete, Alter, Describe, All, ...")
-    found = [by_name[text.replace("_", "").upper()] for text in texts or ["All"]]
-    return [dict.fromkeys(Resource, found)]
+    operations = [by_name[text.replace("_", "").upper()] for text in texts or ["All"]]
+    return [dict.fromkeys(Resource, operations)]
 
 
 def _includes(
@@ -151,7 +151,9 @@ def _includes(
 ) -> bool:
     """Whether the roles have the named operations on every resource. Raises LabError (usage)."""
     (named,) = _operations(texts, producer=False, consumer=False, idempotent=False)
-    return all(any(each in role.get(kind, ()) for role in roles) for kind, _ in resources for each in named[kind])
+    return all(
+        any(operation in role.get(kind, ()) for role in roles) for kind, _ in resources for operation in named[kind]
+    )
 
 
 def _entries(
@@ -165,9 +167,9 @@ def _entries(
 
     entries: dict[Acl, None] = {}
     for resource, name in resources:
-        for operation in [each for table in operations for each in table.get(resource, ())]:
+        for operation in [operation for table in operations for operation in table.get(resource, ())]:
             if operation not in (Operation.ALL, *SUPPORTED[resource]):
-                names = ", ".join(each.name for each in SUPPORTED[resource])
+                names = ", ".join(operation.name for operation in SUPPORTED[resource])
                 raise usage(f"Resources of type {resource.name} have no operation {operation.name}.", f"{names}, ALL.")
             own = Pattern.LITERAL if resource is Resource.CLUSTER and pattern is Pattern.PREFIXED else pattern
             entries |= {

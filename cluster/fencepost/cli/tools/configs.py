@@ -131,8 +131,8 @@ def _checking_topic(client: ProtocolClient, chosen: Chosen, added: Mapping[str, 
     try:
         yield
     except LabError as error:
-        if topic and not isinstance(error, NoResponse) and topic not in (known := client.topics()):
-            raise LabError(error.cause, topic_remedy(topic, known), error.exit_code) from None
+        if topic and not isinstance(error, NoResponse) and topic not in (topics := client.topics()):
+            raise LabError(error.cause, topic_remedy(topic, topics), error.exit_code) from None
         raise
     if topic and MIN_ISR in added:
         note_capped_min_isr(topic, added, replica_count(client, topic))
@@ -145,7 +145,7 @@ def _configs(
     from fencepost.tools.admin.configs import Entity, describe_entity
 
     kind, name = chosen
-    entities = [Entity(kind, each) for each in (calls.names(kind) if name is None else [name])]
+    entities = [Entity(kind, entity_name) for entity_name in (calls.names(kind) if name is None else [name])]
     if added or deleted:
         calls.alter(entities[0], added, deleted)
         return

@@ -135,13 +135,13 @@ def _list(calls: GroupCalls, types: str | None, states: str | None) -> None:
 
     wanted_types = group_commands.listed_words(types, "type", TYPES)
     wanted_states = group_commands.listed_words(states, "state", STATES)
-    found = [
+    listings = [
         listing
         for listing in calls.listings()
         if (not wanted_types or listing.type.lower() in wanted_types)
         and (not wanted_states or listing.state.lower() in wanted_states)
     ]
-    show_lines(list_groups(found, with_type=types is not None, with_state=states is not None))
+    show_lines(list_groups(listings, with_type=types is not None, with_state=states is not None))
 
 
 def _describe(calls: GroupCalls, names: list[str], table: str, verbose: bool) -> None:

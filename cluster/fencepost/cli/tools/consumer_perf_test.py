@@ -131,8 +131,8 @@ def _consume(
         last_ms = reported_ms = _now_ms()
         while statistics.count < count:
             polled = interrupts.call(consumer.consume, _BATCH, _POLL_S)
-            records = [each for each in polled if each.error() is None]
-            for error in [each.error() for each in polled if each.error() is not None]:
+            records = [message for message in polled if message.error() is None]
+            for error in [message.error() for message in polled if message.error() is not None]:
                 report_error(error, reported, say)
             now_ms = _now_ms()
             for record in records[: count - statistics.count]:

@@ -56,12 +56,12 @@ def features(
         bootstrap_server, command_config, command_property, timeout, is_strict=False, controllers=bootstrap_controller
     ) as client:
         if action == "describe":
-            for each in describe_features(client):
-                text_of = metadata_level_name if each.name == METADATA_FEATURE else str
-                oldest, newest, finalized = map(text_of, (each.oldest, each.newest, each.level))
+            for described in describe_features(client):
+                text_of = metadata_level_name if described.name == METADATA_FEATURE else str
+                oldest, newest, finalized = map(text_of, (described.oldest, described.newest, described.level))
                 typer.echo(
-                    f"Feature: {each.name}\tSupportedMinVersion: {oldest}\tSupportedMaxVersion: {newest}\t"
-                    f"FinalizedVersionLevel: {finalized}\tEpoch: {each.epoch}"
+                    f"Feature: {described.name}\tSupportedMinVersion: {oldest}\tSupportedMaxVersion: {newest}\t"
+                    f"FinalizedVersionLevel: {finalized}\tEpoch: {described.epoch}"
                 )
             return
         downgrade = UNSAFE_DOWNGRADE if unsafe else SAFE_DOWNGRADE

@@ -59,11 +59,11 @@ def get_offsets(
                 "Could not match any topic-partitions with the specified filters",
                 topic_remedy(topic or "", {key.topic for key in leaders} - {topic}),
             )
-        found = find_offsets(client, {key: leaders[key] for key in chosen}, wanted)
-    for key, reason in found.failed.items():
+        offsets = find_offsets(client, {key: leaders[key] for key in chosen}, wanted)
+    for key, reason in offsets.failed.items():
         say(f"Skip getting offsets for topic-partition {key} due to error: {reason}")
-    for key in sorted(found.offsets, key=str):
-        typer.echo(f"{key.topic}:{key.partition}:{found.offsets[key]}")
+    for key in sorted(offsets.offsets, key=str):
+        typer.echo(f"{key.topic}:{key.partition}:{offsets.offsets[key]}")
 
 
 def _rules(topic: str | None, partitions: str | None, topic_partitions: str | None) -> list[PartitionRule]:

@@ -38,7 +38,7 @@ def check_reset_scope(topics: Sequence[str] | None, *, all_topics: bool) -> None
 def listed_words(text: str | None, noun: str, valid: Sequence[str]) -> list[str]:
     """Parse a filter such as `Stable,Empty` into lower-case words. Raises LabError (usage) for an invalid one."""
     words = [word.strip().lower() for word in (text or "").split(",") if word.strip()]
-    if not {*words} <= {each.lower() for each in valid}:
+    if not {*words} <= {choice.lower() for choice in valid}:
         raise usage(f"Invalid {noun} list '{text}'.", f"Valid {noun}s are: {', '.join(valid)}.")
     return words
 

@@ -163,18 +163,18 @@ def client_properties(files: Sequence[Path | None], texts: Mapping[str, Sequence
     return merged
 
 
-def warn_of_unknown(properties: Mapping[str, str], known: Sequence[str], client: str) -> None:
+def warn_of_unknown(properties: Mapping[str, str], supported: Sequence[str], client: str) -> None:
     """Warn about an unknown `--property`, which Kafka's tools ignore silently. `client` is producer or consumer."""
     from difflib import get_close_matches
 
-    for name in (name for name in properties if name not in known):
+    for name in (name for name in properties if name not in supported):
         from fencepost.client.consumer.config import ConsumerConfig
         from fencepost.client.producer.config import ProducerConfig
 
         if name in (ProducerConfig if client == "producer" else ConsumerConfig).names():
             flag = f"--{client}-property {shlex.quote(f'{name}={properties[name]}')}"
             say(f"--property {name} has no effect. It is a config of the {client}: write {flag}")
-        elif close := get_close_matches(name, known, 1):
+        elif close := get_close_matches(name, supported, 1):
             say(f"--property {name} has no effect; did you mean {close[0]}?")
         else:
             say(f"--property {name} has no effect. A config of the {client} belongs in --{client}-property.")

@@ -52,16 +52,16 @@ def leader_election(
     with kafka_options.admin_client(
         bootstrap_server, command_config, command_property, timeout, is_strict=False
     ) as client:
-        found = elect_leaders(client, unclean=kind == "UNCLEAN", partitions=partitions)
-    if found.elected:
-        typer.echo(f"Successfully completed leader election ({kind}) for partitions {_names(found.elected)}")
-    if found.not_needed:
-        typer.echo(f"Valid replica already elected for partitions {_names(found.not_needed)}")
-    for key, reason in sorted(found.failed.items()):
+        outcomes = elect_leaders(client, unclean=kind == "UNCLEAN", partitions=partitions)
+    if outcomes.elected:
+        typer.echo(f"Successfully completed leader election ({kind}) for partitions {_names(outcomes.elected)}")
+    if outcomes.not_needed:
+        typer.echo(f"Valid replica already elected for partitions {_names(outcomes.not_needed)}")
+    for key, reason in sorted(outcomes.failed.items()):
         typer.echo(f"Error completing leader election ({kind}) for partition: {key}: {reason}")
-    if found.failed:
+    if outcomes.failed:
         raise failure(
-            f"{len(found.failed)} replica(s) could not be elected",
+            f"{len(outcomes.failed)} replica(s) could not be elected",
             "`fencepost topics --describe` shows the in-sync replicas.",
         )
 
@@ -87,10 +87,10 @@ def _partitions(
     file = ListFile(
         "list of partitions", "partitions", 'Expected format: {"partitions":[{"topic":"orders","partition":0}]}.'
     )
-    found = [TopicPartition(*file.partition(row)) for row in file.rows(path)]
-    if len({*found}) < len(found):
+    partitions = [TopicPartition(*file.partition(row)) for row in file.rows(path)]
+    if len({*partitions}) < len(partitions):
         raise usage(f"{path} names a partition twice.", "List each partition once.")
-    return found
+    return partitions
 
 
 def _names(partitions: tuple[TopicPartition, ...]) -> str:

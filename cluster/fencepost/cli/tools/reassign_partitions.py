@@ -184,7 +184,9 @@ def _cancel_moves(client: ProtocolClient, directories: Directories, timeout_s: f
     if not directories:
         return
     layout = _layout(client, directories)
-    active = {each: path for each, path in layout.current.items() if each in directories and each in layout.future}
+    active = {
+        replica: path for replica, path in layout.current.items() if replica in directories and replica in layout.future
+    }
     if cancelled := [str(replica) for replica in start_moves(client, active, timeout_s)]:
         moves = noun_for(len(cancelled), "move")
         typer.echo(f"Successfully cancelled the log directory {moves} for: {','.join(cancelled)}")

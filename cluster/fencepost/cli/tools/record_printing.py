@@ -78,7 +78,9 @@ def make_printer(
     properties = {**load_properties(config), **chosen, **parse_pairs(given or [], "--property")}
     formatter = (class_name or "DefaultMessageFormatter").rpartition(".")[2]
     if formatter not in FORMATTERS:
-        formats = [f"the format {one.format}" for one in serialisations if one.format != "string"]
+        formats = [
+            f"the format {serialisation.format}" for serialisation in serialisations if serialisation.format != "string"
+        ]
         return _internal_printer(class_name or "", ignored=[*properties, *formats])
     prefixes = tuple(f"{side}.deserializer." for side in ("key", "value", "headers"))
     named = {name: value for name, value in properties.items() if not name.startswith(prefixes)}

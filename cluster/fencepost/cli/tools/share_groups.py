@@ -115,8 +115,8 @@ def _list(calls: ShareGroupCalls, states: str | None) -> None:
     from fencepost.tools.admin.share_group_text import STATES, list_lines
 
     wanted = group_commands.listed_words(states, "state", STATES)
-    found = [listing for listing in calls.listings() if not wanted or listing.state.lower() in wanted]
-    show_lines(list_lines(found, with_state=states is not None))
+    listings = [listing for listing in calls.listings() if not wanted or listing.state.lower() in wanted]
+    show_lines(list_lines(listings, with_state=states is not None))
 
 
 def _describe(calls: ShareGroupCalls, names: list[str], table: str, verbose: bool) -> None:

@@ -128,10 +128,10 @@ def topics(
         }
         kafka_options.reject_with("--replica-assignment", contradicts)
 
-    def chosen(known: list[str]) -> list[str]:
-        names = matching(known, topic, exclude_internal=exclude_internal)
+    def chosen(existing: list[str]) -> list[str]:
+        names = matching(existing, topic, exclude_internal=exclude_internal)
         if topic is not None and not names and not if_exists and not list_:
-            raise failure(f"{ERROR_PREFIX}: Topic '{topic}' does not exist as expected", topic_remedy(topic, known))
+            raise failure(f"{ERROR_PREFIX}: Topic '{topic}' does not exist as expected", topic_remedy(topic, existing))
         return names
 
     with kafka_options.admin_client(

@@ -96,7 +96,7 @@ def transactions(
         elif action == "find-hanging":
             partitions = calls.partitions_to_search(broker_id, topic, partition)
             hanging = calls.hanging(partitions, broker_id, max_transaction_timeout * 60_000)
-            show_lines(table(HANGING_COLUMNS, [hanging_row(*each, now_ms) for each in hanging]))
+            show_lines(table(HANGING_COLUMNS, [hanging_row(*transaction, now_ms) for transaction in hanging]))
         else:
             assert topic is not None and partition is not None, "the options were validated above"
             given = None
@@ -140,5 +140,5 @@ def _one_id(action: str, calls: TransactionCalls, transactional_id: str) -> None
 def _producers(calls: TransactionCalls, topic: str, partition: int, broker_id: int | None) -> None:
     from fencepost.tools.admin.transactions import PRODUCER_COLUMNS, producer_row, table
 
-    rows = [producer_row(each) for each in calls.producers(topic, partition, broker_id)]
+    rows = [producer_row(producer) for producer in calls.producers(topic, partition, broker_id)]
     show_lines(table(PRODUCER_COLUMNS, rows))

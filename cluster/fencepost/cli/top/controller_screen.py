@@ -43,11 +43,13 @@ def quorum_headline(state: State) -> tuple[str, Tone]:
         return "No controller has reported its state.", "bad"
     size = len(state.get("voters") or controllers)
     majority = f"{size // 2 + 1} of {count(size, 'voter')}"
-    leaders = sorted((one for one in controllers if one.leads), key=lambda one: -one.term)
+    leaders = sorted(
+        (controller for controller in controllers if controller.leads), key=lambda controller: -controller.term
+    )
     if not leaders:
         return f"No controller is known to lead. An election needs {majority}.", "bad"
     newest, *stale = leaders
     leads = f"{newest.name} leads term {newest.term}."
     if stale:
-        return f"{leads} Still leading an older term: {listed([one.name for one in stale])}.", "bad"
+        return f"{leads} Still leading an older term: {listed([controller.name for controller in stale])}.", "bad"
     return f"{leads} A commit needs {majority}.", "bold"

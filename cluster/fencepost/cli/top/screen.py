@@ -193,13 +193,13 @@ def _record_lines(watch: ClusterWatch, partition: str) -> list[Line]:
     """Show a record that was lost, and one of the leader's newest."""
     state, lines = watch.state, []
     for first, _, epoch, _ in (state.get(f"partition/{partition}/lost") or [])[-1:]:
-        if (found := watch.value_at(partition, first, epoch)) and found[0] == first and found[1]:
-            lines.append([Span(f"  lost {first}: {found[1]}", "bad")])
+        if (record := watch.value_at(partition, first, epoch)) and record[0] == first and record[1]:
+            lines.append([Span(f"  lost {first}: {record[1]}", "bad")])
     log = f"replica/{partition}/{state.get(f'partition/{partition}/leader')}"
     if epochs := state.get(f"{log}/epochs"):
-        found = watch.value_at(partition, state[f"{log}/end"] - 1, epochs[-1][1])
-        if found and found[1] and found[0] >= state[f"{log}/start"]:
-            lines.append([Span(f"  record {found[0]}: {found[1]}", "dim")])
+        record = watch.value_at(partition, state[f"{log}/end"] - 1, epochs[-1][1])
+        if record and record[1] and record[0] >= state[f"{log}/start"]:
+            lines.append([Span(f"  record {record[0]}: {record[1]}", "dim")])
     return lines
 
 

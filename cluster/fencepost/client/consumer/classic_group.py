@@ -100,7 +100,7 @@ class ClassicMembership(Membership):
                 return None
             self._start_heartbeats()
             if members:
-                topics = sorted({topic for one in members for topic in one.topics})
+                topics = sorted({topic for member in members for topic in member.topics})
                 metadata.set_topics([*self._topics, *topics])
                 if metadata.is_update_requested:
                     await self._background.refresh_metadata()

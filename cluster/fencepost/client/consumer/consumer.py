@@ -233,12 +233,12 @@ class Consumer:
         self, timestamp: int, partitions: Collection[TopicPartition], timeout_ms: int | None
     ) -> dict[TopicPartition, int]:
         metadata, topics = self._metadata, sorted({partition.topic for partition in partitions})
-        found: dict[TopicPartition, int] = {}
+        offsets: dict[TopicPartition, int] = {}
 
         async def list_at(leader: BrokerEndpoint, led: list[TopicPartition]) -> None:
             try:
                 response = await self._list_offsets(leader, dict.fromkeys(led, timestamp))
-                found.update((partition, position.offset) for partition, position in listed_offsets(response))
+                offsets.update((partition, position.offset) for partition, position in listed_offsets(response))
             except ClientError as error:
                 if not error.is_retriable:
                     raise
@@ -249,11 +249,11 @@ class Consumer:
                 metadata.raise_errors(topics)
                 by_leader: dict[BrokerEndpoint, list[TopicPartition]] = {}
                 for partition in partitions:
-                    if partition not in found and (leader := metadata.leader(partition)) is not None:
+                    if partition not in offsets and (leader := metadata.leader(partition)) is not None:
                         by_leader.setdefault(leader, []).append(partition)
                 await asyncio.gather(*(list_at(leader, led) for leader, led in by_leader.items()))
-                if all(partition in found for partition in partitions):
-                    return found
+                if all(partition in offsets for partition in partitions):
+                    return offsets
                 await self._background.refresh_metadata()
 
 

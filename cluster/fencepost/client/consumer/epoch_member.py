@@ -86,9 +86,9 @@ class EpochMember:
         self._is_in_flight, self._sent_ms = True, now_ms
         if self.state is EpochMemberState.ACKNOWLEDGING:
             self.state = EpochMemberState.STABLE if self.owned == self.target else EpochMemberState.RECONCILING
-        fields, known = self._description(), {} if self.state is EpochMemberState.JOINING else self._sent
+        fields, last_sent = self._description(), {} if self.state is EpochMemberState.JOINING else self._sent
         self._sent = fields
-        return {**self._identity(), **{name: value for name, value in fields.items() if known.get(name) != value}}
+        return {**self._identity(), **{name: value for name, value in fields.items() if last_sent.get(name) != value}}
 
     def on_response(self, response: Message, now_ms: int) -> None:
         """Apply the response to a heartbeat. Raises BrokerError for an error that the application must see."""
@@ -110,7 +110,7 @@ class EpochMember:
             self._failures = self._retry_ms = 0
             if response.assignment is not None:
                 topics = response.assignment.topic_partitions
-                self.target = tuple(sorted((one.topic_id, number) for one in topics for number in one.partitions))
+                self.target = tuple(sorted((topic.topic_id, number) for topic in topics for number in topic.partitions))
                 if self.target != self.owned:
                     self.state = EpochMemberState.RECONCILING
                 elif self.state is EpochMemberState.RECONCILING:

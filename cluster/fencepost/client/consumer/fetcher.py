@@ -122,7 +122,11 @@ class Fetcher:
                     self._positions.changed[partition] = None
                 if data.records or data.error_code:
                     transactions = data.aborted_transactions if self._reads_committed else None
-                    aborted = [(one.producer_id, one.first_offset) for one in transactions] if transactions else []
+                    aborted = (
+                        [(transaction.producer_id, transaction.first_offset) for transaction in transactions]
+                        if transactions
+                        else []
+                    )
                     check_crcs = self._config.check_crcs
                     reader = RecordReader(partition, data.records or b"", sent.offset, aborted, check_crcs=check_crcs)
                     self.buffer.append(_Buffered(session, partition, data.error_code, reader, iter(reader)))

@@ -89,15 +89,17 @@ class Membership:
 
         response = await self.coordinator.request(ApiKey.OFFSET_FETCH, build, max_version=_LAST_VERSION_WITH_NAMES)
         result = response.groups[0] if hasattr(response, "groups") else response
-        entries = [(topic.name, one) for topic in result.topics for one in topic.partitions]
-        if code := result.error_code or next((one.error_code for _, one in entries if one.error_code), None):
+        entries = [(topic.name, entry) for topic in result.topics for entry in topic.partitions]
+        if code := result.error_code or next((entry.error_code for _, entry in entries if entry.error_code), None):
             if code in COORDINATOR_MOVED:
                 self.coordinator.mark_unknown()
             raise error_for(code, *_EXPECTED)
         return {
-            TopicPartition(topic, one.partition_index): FetchPosition(one.committed_offset, one.committed_leader_epoch)
-            for topic, one in entries
-            if one.committed_offset >= 0
+            TopicPartition(topic, entry.partition_index): FetchPosition(
+                entry.committed_offset, entry.committed_leader_epoch
+            )
+            for topic, entry in entries
+            if entry.committed_offset >= 0
         }
 
     async def with_retries(self, attempt: Callable[[], Awaitable[T]], *, retries_stale_epoch: bool = True) -> T:
@@ -194,10 +196,12 @@ class Membership:
             "generation_id_or_member_epoch": sent.id,
             "member_id": sent.member_id,
             "group_instance_id": self._config.group_instance_id if sent.member_id else None,
-            "topics": by_topic(((topic, {**one, "committed_metadata": ""}) for topic, one in entries), "name"),
+            "topics": by_topic(((topic, {**entry, "committed_metadata": ""}) for topic, entry in entries), "name"),
         }
         response = await self.coordinator.request(ApiKey.OFFSET_COMMIT, request, max_version=_LAST_VERSION_WITH_NAMES)
-        if code := next((one.error_code for t in response.topics for one in t.partitions if one.error_code), None):
+        if code := next(
+            (partition.error_code for t in response.topics for partition in t.partitions if partition.error_code), None
+        ):
             if code in (*COORDINATOR_MOVED, ErrorCode.REQUEST_TIMED_OUT):
                 self.coordinator.mark_unknown()
             raise self._membership_error(sent, code) or error_for(code, *_EXPECTED)

@@ -127,7 +127,7 @@ class Positions:
 
     def consumed(self) -> dict[TopicPartition, FetchPosition]:
         """Return all valid positions."""
-        return {partition: one.position for partition, one in self.states.items() if one.has_valid_position}
+        return {partition: state.position for partition, state in self.states.items() if state.has_valid_position}
 
     def on_committed(self, offsets: Mapping[TopicPartition, FetchPosition]) -> None:
         """Note a successful commit."""
@@ -256,10 +256,10 @@ class Positions:
 def listed_offsets(response: Message) -> Iterator[tuple[TopicPartition, FetchPosition]]:
     """Yield the offsets that a ListOffsets response has found."""
     for topic in response.topics:
-        for one in topic.partitions:
-            partition = TopicPartition(topic.name, one.partition_index)
-            if _has_succeeded(partition, one.error_code) and one.offset != NO_OFFSET:
-                yield partition, FetchPosition(one.offset, getattr(one, "leader_epoch", NO_EPOCH))
+        for entry in topic.partitions:
+            partition = TopicPartition(topic.name, entry.partition_index)
+            if _has_succeeded(partition, entry.error_code) and entry.offset != NO_OFFSET:
+                yield partition, FetchPosition(entry.offset, getattr(entry, "leader_epoch", NO_EPOCH))
 
 
 def _has_succeeded(partition: TopicPartition, code: ErrorCode) -> bool:

@@ -59,11 +59,18 @@ class RecordReader:
                     raise Kafka(f"the batch at {self._partition}@{header.base_offset} has a wrong checksum")
                 epoch = self.leader_epoch = header.leader_epoch
                 if self._is_visible(start, header):
-                    for one in read_batch_records(self._data, start, header):
-                        if one.offset >= self.next_offset:  # a batch can begin before the requested offset
-                            self.next_offset = one.offset + 1
+                    for record in read_batch_records(self._data, start, header):
+                        if record.offset >= self.next_offset:  # a batch can begin before the requested offset
+                            self.next_offset = record.offset + 1
                             yield ConsumerRecord(
-                                topic, number, one.offset, one.timestamp, one.key, one.value, one.headers, epoch
+                                topic,
+                                number,
+                                record.offset,
+                                record.timestamp,
+                                record.key,
+                                record.value,
+                                record.headers,
+                                epoch,
                             )
                 self.next_offset = max(self.next_offset, header.next_offset)
         except KafkaError as error:

@@ -124,7 +124,7 @@ class ShareConsumer:
         self._queue_decisions()
         self._errors, sessions = {}, self._sessions.values()
         self._start_commit()
-        await self._background.changed.wait_for(lambda: not any(one.is_committing for one in sessions))
+        await self._background.changed.wait_for(lambda: not any(session.is_committing for session in sessions))
         return self._errors
 
     async def start_offsets(self, partitions: Iterable[TopicPartition]) -> dict[TopicPartition, tuple[int, int]]:
@@ -138,10 +138,10 @@ class ShareConsumer:
         if group.error_code:
             raise BrokerError(group.error_code, group.error_message)
         return {
-            TopicPartition(topic.topic_name, one.partition_index): (one.start_offset, getattr(one, "lag", -1))
+            TopicPartition(topic.topic_name, entry.partition_index): (entry.start_offset, getattr(entry, "lag", -1))
             for topic in group.topics
-            for one in topic.partitions
-            if not one.error_code
+            for entry in topic.partitions
+            if not entry.error_code
         }
 
     async def offset_reset(self) -> str:
@@ -206,8 +206,10 @@ class ShareConsumer:
             for offset in range(acquired.first_offset, acquired.last_offset + 1)
         }
         reader = RecordReader(partition.name, data.records or b"", min(counts), check_crcs=self._config.check_crcs)
-        records = [replace(one, delivery_count=counts.pop(one.offset)) for one in reader if one.offset in counts]
-        self._in_flight |= {(*partition.name, one.offset): (session, partition) for one in records}
+        records = [
+            replace(record, delivery_count=counts.pop(record.offset)) for record in reader if record.offset in counts
+        ]
+        self._in_flight |= {(*partition.name, record.offset): (session, partition) for record in records}
         if counts:
             session.unsent.setdefault(partition, {}).update(dict.fromkeys(counts, AcknowledgeType.GAP))
         return records

@@ -163,6 +163,6 @@ class ShareSessionHandler:
 def _batches(acknowledgements: Acknowledgements) -> Iterator[Fields]:
     """Yield each run of consecutive offsets that have the same type."""
     numbered = enumerate(sorted(acknowledgements.items()))
-    for (_, kind), run in groupby(numbered, lambda each: (each[1][0] - each[0], each[1][1])):
+    for (_, kind), run in groupby(numbered, lambda entry: (entry[1][0] - entry[0], entry[1][1])):
         offsets = [offset for _, (offset, _) in run]
         yield {"first_offset": offsets[0], "last_offset": offsets[-1], "acknowledge_types": [kind]}

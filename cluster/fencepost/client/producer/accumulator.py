@@ -163,7 +163,7 @@ class Accumulator:
 
     def abort(self, error: ClientError, condition: Callable[[ProducerBatch], bool] = lambda _: True) -> None:
         """Fail batches because their transaction or the producer has ended."""
-        for batch in [each for each in self.incomplete if condition(each)]:
+        for batch in [batch for batch in self.incomplete if condition(batch)]:
             error.is_never_stored = False  # it may be the rejection of another batch, while this one is in flight
             self._dequeue(batch)
             self._release(batch)
@@ -207,7 +207,7 @@ class Accumulator:
         parts = batch.split(capacity_bytes, self._expected_ratio(batch.partition.topic))
         self.sequences.replace(batch, parts)
         self._release(batch)
-        self.incomplete = dict.fromkeys(sorted([*self.incomplete, *parts], key=lambda each: each.created_ms))
+        self.incomplete = dict.fromkeys(sorted([*self.incomplete, *parts], key=lambda batch: batch.created_ms))
         for part in reversed(parts):
             self._requeue(part)
 

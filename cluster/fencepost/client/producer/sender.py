@@ -128,12 +128,12 @@ class Sender:
             return
         for topic in response.responses:
             key = topic.name if hasattr(topic, "name") else (topic.topic_id or NO_TOPIC_ID).int
-            for each in topic.partition_responses:
-                if found := sent.get((key, each.index)):
-                    if each.error_code:
-                        self._on_partition_error(found, each, getattr(response, "node_endpoints", ()))
+            for entry in topic.partition_responses:
+                if sent_batch := sent.get((key, entry.index)):
+                    if entry.error_code:
+                        self._on_partition_error(sent_batch, entry, getattr(response, "node_endpoints", ()))
                     else:
-                        self._accumulator.on_success(found, each.base_offset)
+                        self._accumulator.on_success(sent_batch, entry.base_offset)
 
     def _on_partition_error(self, batch: ProducerBatch, response: Message, endpoints: Any) -> None:
         error = BrokerError(response.error_code, getattr(response, "error_message", None))

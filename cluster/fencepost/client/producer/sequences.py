@@ -133,7 +133,7 @@ class Sequences:
     def resolve(self) -> bool:
         """Bump the epoch if that is due. Return True if a transactional producer has a gap, and so must abort."""
         has_gap = False
-        for partition in [each for each in self._unresolved if not self._partitions[each].batches]:
+        for partition in [partition for partition in self._unresolved if not self._partitions[partition].batches]:
             del self._unresolved[partition]
             state = self._partitions[partition]
             if state.next_sequence != state.acknowledged_sequence:  # a later acknowledgement would prove the write

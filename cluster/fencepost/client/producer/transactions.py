@@ -179,7 +179,10 @@ class Transactions:
         self.raise_error()
         self._require_transaction()
         topics = [
-            {"name": topic, "partitions": [_offset_fields(each, offsets[TopicPartition(topic, each)]) for each in some]}
+            {
+                "name": topic,
+                "partitions": [_offset_fields(number, offsets[TopicPartition(topic, number)]) for number in some],
+            }
             for topic, some in _by_topic(offsets).items()
         ]
         commit = self._request(ApiKey.TXN_OFFSET_COMMIT, {**self._identity(), **group, "topics": topics})
@@ -376,12 +379,12 @@ def _offset_fields(partition: int, offset: int) -> Fields:
 def _error_of(response: Message) -> ErrorCode:
     """Return the error that decides what happens to a request. One that cannot be retried takes precedence."""
     if hasattr(response, "topics"):
-        codes = [each.error_code for topic in response.topics for each in topic.partitions]
+        codes = [partition.error_code for topic in response.topics for partition in topic.partitions]
     elif hasattr(response, "error_code"):
         codes = [response.error_code]
     else:
         topics = getattr(response, "results_by_topic_v3_and_below", ())
-        codes = [each.partition_error_code for topic in topics for each in topic.results_by_partition]
+        codes = [partition.partition_error_code for topic in topics for partition in topic.results_by_partition]
     errors: list[ErrorCode] = [code for code in codes if code]
     errors.sort(key=lambda code: (code == ErrorCode.OPERATION_NOT_ATTEMPTED, code in RETRIABLE))
     return errors[0] if errors else ErrorCode.NONE

@@ -327,14 +327,14 @@ def assignment_entries() -> list[dict[str, object]]:
     """Describe the assignments for the page."""
     return [
         {
-            "name": one.name,
-            "title": one.title,
-            "task": one.task,
-            "starter": one.starter,
-            "tests": one.titles,
-            "rules": {rule: {"parameters": PARAMETERS[rule], "hints": HINTS[rule]} for rule in one.rules},
+            "name": assignment.name,
+            "title": assignment.title,
+            "task": assignment.task,
+            "starter": assignment.starter,
+            "tests": assignment.titles,
+            "rules": {rule: {"parameters": PARAMETERS[rule], "hints": HINTS[rule]} for rule in assignment.rules},
         }
-        for one in ASSIGNMENTS
+        for assignment in ASSIGNMENTS
     ]
 
 
@@ -343,4 +343,6 @@ def find_assignment(name: str) -> ProgrammingAssignment:
     for assignment in ASSIGNMENTS:
         if assignment.name == name:
             return assignment
-    raise ScenarioError([f"no assignment is called {name!r}{did_you_mean(name, [one.name for one in ASSIGNMENTS])}"])
+    raise ScenarioError(
+        [f"no assignment is called {name!r}{did_you_mean(name, [assignment.name for assignment in ASSIGNMENTS])}"]
+    )

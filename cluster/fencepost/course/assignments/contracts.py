@@ -190,7 +190,7 @@ def risks(call: Call) -> list[Risk]:
 
 
 def _commit_risks(call: Call) -> list[Risk]:
-    given, found = call.arguments, []
+    given, risks = call.arguments, []
     for replica, end in given["log_ends"].items():
         if (end or 0) >= call.result:
             continue
@@ -204,5 +204,5 @@ def _commit_risks(call: Call) -> list[Risk]:
             )
         else:
             continue
-        found.append(Risk(replica, max(end or 0, given["current"]), call.result, reason))
-    return found
+        risks.append(Risk(replica, max(end or 0, given["current"]), call.result, reason))
+    return risks

@@ -107,12 +107,14 @@ def lost_records(recording: RunRecorder, loss: Loss) -> Diagnosis | None:
     missing = offsets(offset, loss.records[-1][0] + 1)
     harm = f"{loss.leader} becomes leader without {missing}: {lost} {'is' if number == 1 else 'are'} lost."
     faults = [
-        one for one in recording.faults.values() if one.stops_node and call.time_us <= one.start_us <= loss.time_us
+        fault
+        for fault in recording.faults.values()
+        if fault.stops_node and call.time_us <= fault.start_us <= loss.time_us
     ]
     steps = [ExplanationLine(call.time_us, "call", "this call", _unsafe_effect(call, risk))]
     steps += [
-        ExplanationLine(one.start_us, "fault", f"{listed(one.nodes)} {one.label}", f"{one.text}.")
-        for one in faults[-_FAULT_STEPS_MAX:]
+        ExplanationLine(fault.start_us, "fault", f"{listed(fault.nodes)} {fault.label}", f"{fault.text}.")
+        for fault in faults[-_FAULT_STEPS_MAX:]
     ]
     if faults:
         last = steps.pop()
@@ -184,7 +186,7 @@ def stall(recording: RunRecorder) -> Diagnosis | None:
 def _stalled(recording: RunRecorder, latest: Call) -> Diagnosis:
     """Return a diagnosis that starts at the first of the identical calls that end with `latest`."""
     call = latest
-    for earlier in reversed([one for one in recording.calls if _subject(one) == _subject(latest)]):
+    for earlier in reversed([call for call in recording.calls if _subject(call) == _subject(latest)]):
         if (earlier.arguments, earlier.result) != (latest.arguments, latest.result):
             break
         call = earlier
@@ -241,7 +243,9 @@ def _is_diverged(recording: RunRecorder, node: str) -> bool:
 
 
 def _is_complete_outsider(recording: RunRecorder, node: str) -> bool:
-    has_failed = any(one.stops_node and one.end_us is None and node in one.nodes for one in recording.faults.values())
+    has_failed = any(
+        fault.stops_node and fault.end_us is None and node in fault.nodes for fault in recording.faults.values()
+    )
     has_all = all(recording.logs[node][offset : offset + 1] == [epoch] for offset, epoch in recording.commits)
     return has_all and not has_failed and node not in recording.metadata.isr
 

@@ -13,12 +13,13 @@ def assignment_cells(
     sources: Mapping[str, str], *, allows_exec: bool, timeout_s: int
 ) -> tuple[dict[str, str], list[str]]:
     """Return a cell for each answer, and the problems. Code is executed only with `allows_exec`."""
-    known = [one.name for one in ASSIGNMENTS if one.name in sources]
+    submitted = [assignment.name for assignment in ASSIGNMENTS if assignment.name in sources]
     cells = {
-        f"assignment {name}": _cell(name, sources[name], timeout_s) if allows_exec else "not graded" for name in known
+        f"assignment {name}": _cell(name, sources[name], timeout_s) if allows_exec else "not graded"
+        for name in submitted
     }
-    problems = [f"there is no assignment {name}" for name in sources if name not in known]
-    if known and not allows_exec:
+    problems = [f"there is no assignment {name}" for name in sources if name not in submitted]
+    if submitted and not allows_exec:
         problems.append("assignments are graded only with --allow-exec, which runs students' code without a sandbox")
     return cells, problems
 

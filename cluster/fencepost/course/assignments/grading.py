@@ -124,17 +124,17 @@ def grade(
 
 def _with_state_note(outcome: GradedTest, source: str) -> GradedTest:
     """Add a note if the arguments alone do not explain the decisive call's result."""
-    found = outcome.diagnosis
+    finding = outcome.diagnosis
     # A call that failed in a simulation may depend on it: there, time.sleep() raises an exception.
-    if found is None or found.call is None or (outcome.replay is not None and not found.call.has_returned):
+    if finding is None or finding.call is None or (outcome.replay is not None and not finding.call.has_returned):
         return outcome
-    again = replace(found.call, result=None, has_returned=False)
+    again = replace(finding.call, result=None, has_returned=False)
     with suppress(AnswerError):  # the file loaded before, so this would not be the failure to explain
         make_call(_load(source, (again.rule,)), again)
-    if not again.has_returned or (found.call.has_returned and again.result == found.call.result):
+    if not again.has_returned or (finding.call.has_returned and again.result == finding.call.result):
         return outcome
     note = f"A fresh copy of your code returns {again.result!r} here. Does it keep state, or use random numbers?"
-    return replace(outcome, diagnosis=replace(found, context=f"{found.context} {note}"))
+    return replace(outcome, diagnosis=replace(finding, context=f"{finding.context} {note}"))
 
 
 def _outcomes(assignment: ProgrammingAssignment, source: str, random_runs: int) -> Iterator[GradedTest | None]:
@@ -179,12 +179,12 @@ def _is_off_course(run: _GradedRun) -> bool:
 
 def _evaluate(schedule: WrittenSchedule, run: _GradedRun, rules: Collection[str]) -> GradedTest:
     calls = run.recording.calls
-    found = _harm(run) or (diagnosis.first_decrease(calls) if schedule.forbids_retreat else None)
-    if found is not None:
-        return _failed(schedule.title, found, run)
+    finding = _harm(run) or (diagnosis.first_decrease(calls) if schedule.forbids_retreat else None)
+    if finding is not None:
+        return _failed(schedule.title, finding, run)
     problem = _unexplained(run)
-    if problem and (found := _unsafe_call(run)):
-        return _failed(schedule.title, found, run)
+    if problem and (finding := _unsafe_call(run)):
+        return _failed(schedule.title, finding, run)
     if not problem and not any(schedule.is_situation(call) for call in calls if call.rule in rules):
         problem = "the run did not reach the situation that it tests"
     if problem:
@@ -194,12 +194,12 @@ def _evaluate(schedule: WrittenSchedule, run: _GradedRun, rules: Collection[str]
 
 def _check_calls(runs: Sequence[_GradedRun], source: str, rules: Collection[str]) -> GradedTest:
     for run in runs:
-        if found := _unsafe_call(run):
-            return _failed(SAFETY_TITLE, found, run)
+        if finding := _unsafe_call(run):
+            return _failed(SAFETY_TITLE, finding, run)
     answer, probes = _load(source, rules), [call for rule in rules for call in probe_calls(rule)]
     for call in probes:
-        if found := _probe(answer, call):
-            return _failed(SAFETY_TITLE, found, None)
+        if finding := _probe(answer, call):
+            return _failed(SAFETY_TITLE, finding, None)
     return GradedTest(
         SAFETY_TITLE, "passed", count(len(probes) + sum(len(run.recording.calls) for run in runs), "call")
     )
@@ -211,8 +211,8 @@ def _probe(answer: Answer, call: Call) -> Diagnosis | None:
         call.result, call.has_returned = None, False
         if problem := make_call(answer, call):
             return diagnosis.failed_call(call, problem)
-        if (found := family.first_unsafe([call])) or not family.blocks_progress(call):
-            return found
+        if (finding := family.first_unsafe([call])) or not family.blocks_progress(call):
+            return finding
     return family.explain_blocked(call)
 
 
@@ -221,9 +221,9 @@ def _run_random(rules: Collection[str], source: str, runs: int) -> Iterator[Grad
     for seed in range(1, runs + _EXTRA_SEEDS_MAX + 1):
         document = family_of(rules).random_schedule(seed)
         run = _simulate(document, seed, source, rules)
-        if found := _harm(run) or _unsafe_call(run):
+        if finding := _harm(run) or _unsafe_call(run):
             yield None
-            yield _shrunk(document, seed, source, rules, _failed(RANDOM_TITLE, found, run))
+            yield _shrunk(document, seed, source, rules, _failed(RANDOM_TITLE, finding, run))
             return
         if problem := _unexplained(run):
             yield GradedTest(RANDOM_TITLE, "inconclusive", f"seed {seed}: {problem}", replay=run.replay)
@@ -245,9 +245,9 @@ def _shrunk(document: Document, seed: int, source: str, rules: Collection[str], 
         nonlocal smallest
         with suppress(ScenarioError):  # such as a step that follows a removed one
             run = _simulate(documents[0], seed, source, rules)
-            found = _harm(run) or _unsafe_call(run)
-            if found is not None and found.is_like(wanted):
-                smallest = _failed(RANDOM_TITLE, found, run)
+            finding = _harm(run) or _unsafe_call(run)
+            if finding is not None and finding.is_like(wanted):
+                smallest = _failed(RANDOM_TITLE, finding, run)
                 return 0
         return None
 
@@ -283,20 +283,20 @@ def _failed_checks(run: _GradedRun) -> list[str]:
     return [name for check in failed for name in names_of(check.id, check.violations) if name not in _KAFKA_ONLY]
 
 
-def _failed(title: str, found: Diagnosis, run: _GradedRun | None) -> GradedTest:
+def _failed(title: str, finding: Diagnosis, run: _GradedRun | None) -> GradedTest:
     if run is None:
-        return GradedTest(title, "failed", found.summary, found)
-    return GradedTest(title, "failed", found.summary, _with_messages(found, run), run.replay)
+        return GradedTest(title, "failed", finding.summary, finding)
+    return GradedTest(title, "failed", finding.summary, _with_messages(finding, run), run.replay)
 
 
-def _with_messages(found: Diagnosis, run: _GradedRun) -> Diagnosis:
+def _with_messages(finding: Diagnosis, run: _GradedRun) -> Diagnosis:
     select = run.family.deciding_messages
-    if select is None or found.call is None:
-        return found
-    excerpt = excerpt_of(Conversation((), run.messages), str(select(found.call)))
+    if select is None or finding.call is None:
+        return finding
+    excerpt = excerpt_of(Conversation((), run.messages), str(select(finding.call)))
     if excerpt is None:
-        return found
-    return replace(found, messages=excerpt.to_json(), message_lines=tuple(excerpt.lines(_DIAGRAM_WIDTH)))
+        return finding
+    return replace(finding, messages=excerpt.to_json(), message_lines=tuple(excerpt.lines(_DIAGRAM_WIDTH)))
 
 
 def _load(source: str, rules: Collection[str]) -> Answer:

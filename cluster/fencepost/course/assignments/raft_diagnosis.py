@@ -76,7 +76,7 @@ def first_unsafe(calls: Iterable[Call]) -> Diagnosis | None:
 def stall(recording: RunRecorder) -> Diagnosis | None:
     """Explain why the quorum makes no progress, by a voter's latest decision. None if no call explains it."""
     latest = {(call.node, call.arguments.get("candidate")): call for call in recording.calls}
-    call = max(filter(blocks_progress, latest.values()), key=lambda one: one.index, default=None)
+    call = max(filter(blocks_progress, latest.values()), key=lambda call: call.index, default=None)
     context = f"Paused at the call that blocks progress. {recording.missed_goal}"
     return None if call is None else _no_progress(call, recording.time_us, context)
 

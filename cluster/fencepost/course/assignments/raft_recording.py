@@ -87,7 +87,7 @@ class QuorumRecorder(RunRecorder):
 
     def _on_committed(self, node: str, event: events.RaftCommitted) -> None:
         log = self.logs[node] + [event.term] * (event.index + 1 - len(self.logs[node]))
-        call = next((one for one in reversed(self.calls) if (one.rule, one.node) == (COMMIT, node)), None)
+        call = next((call for call in reversed(self.calls) if (call.rule, call.node) == (COMMIT, node)), None)
         new = [entry for entry in enumerate(log[1 : event.index + 1], 1) if entry not in self.commits]
         self.commits |= {entry: RecordedCommit(event.term, self.time_us, call) for entry in new}
         self._check_loss(new)  # a deposed leader can still commit
@@ -104,6 +104,8 @@ class QuorumRecorder(RunRecorder):
             return False
         if not self.loss.records or self.overwrite or super()._is_over():
             return True
-        down = {node for one in self.faults.values() if one.stops_node and one.end_us is None for node in one.nodes}
+        down = {
+            node for fault in self.faults.values() if fault.stops_node and fault.end_us is None for node in fault.nodes
+        }
         first_lost, _ = self.loss.records[0]
         return any(voter.high_watermark > first_lost for name, voter in self.replicas.items() if name not in down)

@@ -174,7 +174,7 @@ class RunRecorder:
                     self._check_loss(list(self.commits))
                 return f"{node} is {event.role} in leader epoch {event.leader_epoch}"
             case events.PartitionMetadataApplied() if node not in self.logs:
-                isr, elr = (tuple(sorted(self.names[one] for one in nodes)) for nodes in (event.isr, event.elr))
+                isr, elr = (tuple(sorted(self.names[node] for node in nodes)) for nodes in (event.isr, event.elr))
                 self.metadata = RecordedMetadata(self.names.get(event.leader, ""), isr, elr)
                 return f"{node}: the leader is {self.metadata.leader or 'none'}, the ISR {listed(isr)}"
             case events.RecordAcknowledged() if event.offset in self._latest_commits:

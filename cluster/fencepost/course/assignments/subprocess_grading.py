@@ -66,11 +66,11 @@ def grade_in_subprocess(
 def _kill_with_descendants(pid: int) -> None:
     """Kill a process group, and the descendants of its leader that have left it."""
     killed: set[psutil.Process] = set()
-    while found := _descendants(pid) - killed:  # one may start another before it is killed
-        for descendant in found:
+    while survivors := _descendants(pid) - killed:  # one may start another before it is killed
+        for descendant in survivors:
             with suppress(psutil.NoSuchProcess):
                 descendant.kill()
-        killed |= found
+        killed |= survivors
     with suppress(ProcessLookupError, PermissionError):  # macOS reports an ended group as PermissionError
         os.killpg(pid, signal.SIGKILL)
 

@@ -104,21 +104,24 @@ class Index:
 @cache
 def course_index() -> Index:
     """Return the index of the bundled course."""
-    return build_index(known for known in known_scenarios() if known.is_lesson)
+    return build_index(scenario for scenario in known_scenarios() if scenario.is_lesson)
 
 
 def build_index(lessons: Iterable[KnownScenario]) -> Index:
     """Index some lessons and all incidents. Pass no exercise, because its texts give away the solution."""
     bundled = known_scenarios()
-    texts = {known: read_text(known.path) for known in (*lessons, *(one for one in bundled if one.is_incident))}
-    documents = {known: read_document(text) for known, text in texts.items()}
-    index = Index([_page(known, document) for known, document in documents.items()])
+    texts = {
+        scenario: read_text(scenario.path)
+        for scenario in (*lessons, *(incident for incident in bundled if incident.is_incident))
+    }
+    documents = {scenario: read_document(text) for scenario, text in texts.items()}
+    index = Index([_page(scenario, document) for scenario, document in documents.items()])
 
-    page_texts = {known.name: text for known, text in texts.items()}
-    for known, document in documents.items():
+    page_texts = {scenario.name: text for scenario, text in texts.items()}
+    for entry, document in documents.items():
         for number, fields in enumerate((document.get("lesson") or {}).get("questions") or (), 1):
             question = Question.model_validate(fields)
-            page = question_page(known, number, question)
+            page = question_page(entry, number, question)
             index.pages.append(page)
             page_texts[page.name] = " ".join([question.ask, question.answer, *question.also])
 
@@ -130,7 +133,7 @@ def build_index(lessons: Iterable[KnownScenario]) -> Index:
     # The first definition of a name wins, so the glossary precedes the lessons' own terms.
     for term in (*glossary()["Kafka"], *glossary()["Client configs"]):
         _define_term(index, term, config_pages)
-    _define_errors(index, [known.name for known in texts if known in bundled])
+    _define_errors(index, [scenario.name for scenario in texts if scenario in bundled])
     for term in glossary()["Fencepost"]:
         index.define(Definition(plain(term.name), "product", plain(term.text), {}), term.spellings)
     for term in (*_broker_configs(), *_introduced_terms(documents)):
@@ -138,15 +141,15 @@ def build_index(lessons: Iterable[KnownScenario]) -> Index:
     return index
 
 
-def _page(known: KnownScenario, document: Document) -> Page:
+def _page(scenario: KnownScenario, document: Document) -> Page:
     kind: Literal["lesson", "incident"] = "incident" if "incident" in document else "lesson"
     section = document.get(kind) or {}
-    title = section.get("title") or known.name.replace("-", " ")
+    title = section.get("title") or scenario.name.replace("-", " ")
     summary = section.get("teaches") or section.get("symptom", "")
-    heading = _indexed([known.name, section.get("chapter", ""), section.get("title", ""), summary])
+    heading = _indexed([scenario.name, section.get("chapter", ""), section.get("title", ""), summary])
     body = _indexed(_prose({key: value for key, value in section.items() if key != "questions"}))
-    label = f"{kind.title()} {known.position}".strip()
-    return Page(known.name, kind, f"{label}: {title}", summary, heading, body)
+    label = f"{kind.title()} {scenario.position}".strip()
+    return Page(scenario.name, kind, f"{label}: {title}", summary, heading, body)
 
 
 def question_page(lesson: KnownScenario, number: int, question: Question) -> Page:
@@ -195,10 +198,10 @@ def _broker_configs() -> Iterator[Term]:
 
 
 def _introduced_terms(documents: Mapping[KnownScenario, Document]) -> Iterator[Term]:
-    for known, document in documents.items():
+    for scenario, document in documents.items():
         lesson = document.get("lesson") or {}
         for part in (lesson, *lesson.get("moments", ())):
-            yield from (Term(name, text, lesson=known.name) for name, text in part.get("terms", {}).items())
+            yield from (Term(name, text, lesson=scenario.name) for name, text in part.get("terms", {}).items())
 
 
 def _define_errors(index: Index, pages: list[str]) -> None:

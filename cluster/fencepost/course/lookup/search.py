@@ -89,7 +89,7 @@ def for_browser(index: Index) -> dict[str, Any]:
 
 def _mentions(index: Index, words: list[str]) -> list[_Mention]:
     """Find the defined names from left to right, and prefer the longest."""
-    found, start = [], 0
+    mentions, start = [], 0
     while start < len(words):
         for end in range(min(len(words), start + _LIMITS["name_words"]), start, -1):
             key = "".join(words[start:end])
@@ -100,10 +100,10 @@ def _mentions(index: Index, words: list[str]) -> list[_Mention]:
             is_whole_query = STOP_WORDS.issuperset(words[:start] + words[end:])
             is_exact = is_whole_query or definition.kind in ("error", "config")
             if is_exact or definition.kind == "term":  # Fencepost's terms, such as "check", are everyday words
-                found.append(_Mention(definition, words[start:end], is_exact))
+                mentions.append(_Mention(definition, words[start:end], is_exact))
             break
         start = end
-    return found
+    return mentions
 
 
 def _first_definitions(definitions: list[Definition]) -> list[Definition]:

@@ -139,11 +139,11 @@ def _add_only_region(inventory: Inventory, resources: Sequence[Resource]) -> Non
 
 
 def _only(resources: Sequence[Resource], kind: str) -> Resource | None:
-    found = _of_kind(resources, kind)
-    if len(found) > 1:
-        names = ", ".join(resource.title for resource in found)
+    matching = _of_kind(resources, kind)
+    if len(matching) > 1:
+        names = ", ".join(resource.title for resource in matching)
         raise usage(f"The resources belong to more than one cluster or region: {names}.", REGIONS_REMEDY)
-    return found[0] if found else None
+    return matching[0] if matching else None
 
 
 def _add_brokers(inventory: Inventory, kafka: Resource, region: str = "") -> dict[str, str]:

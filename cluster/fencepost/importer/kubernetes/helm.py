@@ -54,8 +54,13 @@ def read_workloads(inventory: Inventory, resources: Sequence[Resource]) -> list[
 
 def _add_workload(inventory: Inventory, resource: Resource, files: Mapping[str, _Values]) -> bool:
     pod, name = mapping(resource.spec, "template", "spec"), resource.name
-    mounted = (files.get(config_text(mapping(each, "configMap").get("name")), {}) for each in _items(pod, "volumes"))
-    text = next((config_text(each["server.properties"]) for each in mounted if "server.properties" in each), "")
+    mounted = (
+        files.get(config_text(mapping(volume, "configMap").get("name")), {}) for volume in _items(pod, "volumes")
+    )
+    text = next(
+        (config_text(config_map["server.properties"]) for config_map in mounted if "server.properties" in config_map),
+        "",
+    )
     for container in _items(pod, "containers"):
         reference = config_text(container.get("image"))
         image = image_of(reference)
@@ -73,7 +78,9 @@ def _add_workload(inventory: Inventory, resource: Resource, files: Mapping[str, 
     )
     if version := image.kafka_version(reference):
         inventory.set_release(version)
-    first_ids = [_environment(each).get("KAFKA_MIN_ID") for each in _items(pod, "initContainers")]  # Bitnami's chart
+    first_ids = [
+        _environment(container).get("KAFKA_MIN_ID") for container in _items(pod, "initContainers")
+    ]  # Bitnami's chart
     first_id = next(filter(None, first_ids), None)
     directories = config.get("log.dirs") or config.get("log.dir") or image.log_dir
     if not directories:
@@ -85,28 +92,32 @@ def _add_workload(inventory: Inventory, resource: Resource, files: Mapping[str, 
         number = "" if first_id is None else str(count(first_id, "KAFKA_MIN_ID", 2**30) + index)
         is_single_node = first_id is None and replicas == 1
         node = add_node(inventory, config if is_single_node else config | {"node.id": number}, resource.title)
-        node.is_ephemeral = any(_is_ephemeral(pod, container, each.strip()) for each in directories.split(",") if each)
+        node.is_ephemeral = any(
+            _is_ephemeral(pod, container, directory.strip()) for directory in directories.split(",") if directory
+        )
         node.grace_ms = pod_grace_ms(inventory.notes, {"template": {"pod": pod}}, {})
     return True
 
 
 def _is_ephemeral(pod: _Values, container: _Values, directory: str) -> bool:
     mounts = {
-        PurePosixPath(config_text(each.get("mountPath"))): each.get("name")
-        for each in _items(container, "volumeMounts")
+        PurePosixPath(config_text(mount.get("mountPath"))): mount.get("name")
+        for mount in _items(container, "volumeMounts")
     }
     path = PurePosixPath(directory)
-    volume = next((mounts[each] for each in (path, *path.parents) if each in mounts), None)
-    return volume is None or any(each.get("name") == volume and "emptyDir" in each for each in _items(pod, "volumes"))
+    volume = next((mounts[folder] for folder in (path, *path.parents) if folder in mounts), None)
+    return volume is None or any(
+        entry.get("name") == volume and "emptyDir" in entry for entry in _items(pod, "volumes")
+    )
 
 
 def _environment(container: _Values) -> dict[str, str]:
     """A value from another resource becomes a placeholder, which is reported if its config matters."""
     return {
-        config_text(each.get("name")): config_text(each.get("value", "$(valueFrom)"))
-        for each in _items(container, "env")
+        config_text(variable.get("name")): config_text(variable.get("value", "$(valueFrom)"))
+        for variable in _items(container, "env")
     }
 
 
 def _items(parent: _Values, key: str) -> list[dict[str, Any]]:
-    return [mapping(each) for each in sequence(parent.get(key))]
+    return [mapping(entry) for entry in sequence(parent.get(key))]

@@ -205,7 +205,9 @@ def _server_config(inventory: Inventory, kafka: Mapping[str, Any]) -> dict[str, 
 
 
 def _volumes(storage: Mapping[str, Any]) -> list[Mapping[str, Any]]:
-    return [mapping(each) for each in sequence(storage.get("volumes"))] if storage.get("type") == "jbod" else [storage]
+    return (
+        [mapping(volume) for volume in sequence(storage.get("volumes"))] if storage.get("type") == "jbod" else [storage]
+    )
 
 
 def _is_ephemeral(inventory: Inventory, volumes: Sequence[Mapping[str, Any]], pool: str) -> bool:

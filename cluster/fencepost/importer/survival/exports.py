@@ -19,8 +19,8 @@ from fencepost.importer.survival.summary import Summary
 
 def run_json(results: SurvivalResults, result: RunResult, column: Column) -> dict[str, Any]:
     """Return a run's JSON with every real topic. Only a simulated topic has counts of records."""
-    measured = {each.topic: each for each in result.topics}
-    rows = {name: RESULT_FIELDS.object_of(each) for name, each in measured.items()}
+    measured = {counts.topic: counts for counts in result.topics}
+    rows = {name: RESULT_FIELDS.object_of(counts) for name, counts in measured.items()}
     for name, impact in column.topics.items():
         if name in INTERNAL_TOPICS:
             continue
@@ -57,25 +57,26 @@ def findings_json(results: SurvivalResults, findings: Sequence[Finding]) -> dict
     return {
         "findings": [
             {
-                "effect": each.effect,
-                "cause": each.cause.code,
-                "topics": each.topics,
+                "effect": finding.effect,
+                "cause": finding.cause.code,
+                "topics": finding.topics,
                 "configs": {
-                    name: {"min.insync.replicas": fix.min_isr} for name, fix in each.fixes.items() if fix.min_isr
+                    name: {"min.insync.replicas": fix.min_isr} for name, fix in finding.fixes.items() if fix.min_isr
                 },
-                "uncured": each.unfixed,
-                "unknown": unknowns.of_finding(results, each),
+                "uncured": finding.unfixed,
+                "unknown": unknowns.of_finding(results, finding),
             }
-            for each in findings
+            for finding in findings
         ],
-        "failures": {each.name: {"kind": each.kind, "variant": each.variant} for each in results.columns},
+        "failures": {column.name: {"kind": column.kind, "variant": column.variant} for column in results.columns},
         "not_run": results.missing,
         "without_quorum": results.without_quorum,
         "loss_settings": results.loss_settings(),
         "assumptions": results.cluster.imported.assumptions,
         "not_understood": results.cluster.imported.not_understood,
         "topics": {
-            name: {each.name: each.topics[name].effect for each in results.columns} for name in results.cluster.topics
+            name: {column.name: column.topics[name].effect for column in results.columns}
+            for name in results.cluster.topics
         },
         "unknown": results.cluster.imported.unknown,
         "worse_seeds": results.worse_seeds,
@@ -85,9 +86,9 @@ def findings_json(results: SurvivalResults, findings: Sequence[Finding]) -> dict
 def reassignment_json(results: SurvivalResults, findings: Sequence[Finding]) -> dict[str, Any] | None:
     """Return the plan for `kafka-reassign-partitions`, or None if no topic with a known placement needs one."""
     ids = {name: name.removeprefix("b") for name in results.cluster.racks}
-    if not all(each.isdecimal() for each in ids.values()):  # the user has added or renamed a broker
+    if not all(broker_id.isdecimal() for broker_id in ids.values()):  # the user has added or renamed a broker
         return None
-    fixes = {name: fix for each in findings for name, fix in each.fixes.items() if results.can_plan(name, fix)}
+    fixes = {name: fix for finding in findings for name, fix in finding.fixes.items() if results.can_plan(name, fix)}
     partitions = [
         {"topic": name, "partition": index, "replicas": [int(ids[broker]) for broker in replicas]}
         for name in sorted(fixes)
@@ -101,17 +102,17 @@ def findings_html(results: SurvivalResults, summary: Summary) -> str:
 
     def rank(name: str) -> int:
         return -EFFECTS.index(
-            worst(each.topics[name] for each in results.columns if each.kind not in ("power", "disk")).effect
+            worst(column.topics[name] for column in results.columns if column.kind not in ("power", "disk")).effect
         )
 
     cells: dict[Impact, int] = {}  # few cells differ, so the rows refer to them by number
     rows = [
-        [name, [cells.setdefault(each.topics[name], len(cells)) for each in results.columns]]
+        [name, [cells.setdefault(column.topics[name], len(cells)) for column in results.columns]]
         for name in sorted(results.cluster.topics, key=rank)
     ]
     matrix = {
-        "failures": [each.name for each in results.columns],
-        "cells": [{"effect": each.effect, "seconds": ceil(each.unwritable_s)} for each in cells],
+        "failures": [column.name for column in results.columns],
+        "cells": [{"effect": impact.effect, "seconds": ceil(impact.unwritable_s)} for impact in cells],
         "rows": rows,
     }
     template = environment(__package__).get_template("findings.html")

@@ -56,9 +56,9 @@ class SurvivalResults:
         if seen.worse_seed is not None:
             self.worse_seeds[variant] = seen.worse_seed
         if variant in self.cluster.imported.fixes:
-            impacts = (each for own in seen.by_topic.values() for each in own)
+            impacts = (impact for own in seen.by_topic.values() for impact in own)
             name = failure_name(self.cluster, variant.removeprefix("fixed-"), seen.hits)
-            self.fixes[name] = not any(each.harms or each.is_unknown for each in impacts)
+            self.fixes[name] = not any(impact.harms or impact.is_unknown for impact in impacts)
         if variant not in self.cluster.imported.failures:
             return None
         columns = columns_of(self.cluster, variant, seen)
@@ -100,7 +100,7 @@ class SurvivalResults:
 
     def findings(self) -> list[Finding]:
         """Return the findings, worst first. A larger failure is listed only if no single broker has that effect."""
-        found: dict[tuple[Effect, Cause, bool], Finding] = {}
+        by_cause: dict[tuple[Effect, Cause, bool], Finding] = {}
         by_broker: set[tuple[str, Effect, bool]] = set()
         for column in (*self.of_kind("broker"), *self.of_kind("controller", "rack", "disk", "restart", "power")):
             for topic, index, effect in _harms(column):
@@ -111,12 +111,13 @@ class SurvivalResults:
                 elif harm in by_broker:
                     continue
                 key = (effect, self._cause(column, effect, topic, index), topic in INTERNAL_TOPICS)
-                failures = found.setdefault(key, Finding(*key)).topics.setdefault(topic, {})
+                failures = by_cause.setdefault(key, Finding(*key)).topics.setdefault(topic, {})
                 failures.setdefault(column.name, []).append(index)
         findings = sorted(
-            found.values(), key=lambda each: (-EFFECTS.index(each.effect), not each.is_internal, -len(each.topics))
+            by_cause.values(),
+            key=lambda finding: (-EFFECTS.index(finding.effect), not finding.is_internal, -len(finding.topics)),
         )
-        self._add_fixes([each for each in findings if each.cause.replicas])
+        self._add_fixes([finding for finding in findings if finding.cause.replicas])
         return findings
 
     def can_plan(self, topic: str, fix: Fix) -> bool:
@@ -149,9 +150,9 @@ class SurvivalResults:
 
     def _add_fixes(self, findings: Sequence[Finding]) -> None:
         topics, hits = self.cluster.topics, {column.name: column.hits for column in self.columns}
-        lagging = (each for topic in topics.values() for each in topic.out_of_sync.values())
+        lagging = (replicas for topic in topics.values() for replicas in topic.out_of_sync.values())
         avoided = set(self.cluster.imported.assumed_brokers).union(*lagging)
-        partitions = (each for topic in topics.values() for each in topic.partitions)
+        partitions = (replicas for topic in topics.values() for replicas in topic.partitions)
         planner = FixPlanner(self.cluster.racks, partitions, avoided)
         names = sorted({name for finding in findings for name in finding.topics})
         fixes = {name: planner.plan(topics[name].partitions, topics[name].min_isr) for name in names}
@@ -187,5 +188,5 @@ def _harms(column: Column) -> Iterator[tuple[str, int, Effect]]:
     for topic, partitions in column.harmed.items():
         for index, impact in partitions.items():
             yield from (
-                (topic, index, each) for each in impact.harms if (column.kind, each) != ("power", "loses-records")
+                (topic, index, harm) for harm in impact.harms if (column.kind, harm) != ("power", "loses-records")
             )

@@ -89,18 +89,18 @@ def observe(plan: Plan, run: Run, kind: FailureKind | None) -> Observation:
     """Read a run. The nodes that were hit come from its trace, because the user may have changed the steps."""
     clock, result = RunClock.of(run.trace), run.result
     steps = {
-        each.event.step: each.event
-        for each in select(run.trace, StepFired)
-        if kind_of(each.event.action).interrupts_process or kind_of(each.event.action).group == "disk"
+        fired.event.step: fired.event
+        for fired in select(run.trace, StepFired)
+        if kind_of(fired.event.action).interrupts_process or kind_of(fired.event.action).group == "disk"
     }
     hits = {target: step.action for step in steps.values() for target in step.targets}
     # In a restart or a power loss, nodes return at once. Only an outage that outlasts them is a finding.
     ends = (
         []
         if kind in ("restart", "power")
-        else [each for each in select(run.trace, StepEnded) if each.event.step in steps]
+        else [ended for ended in select(run.trace, StepEnded) if ended.event.step in steps]
     )
-    last_s = clock.seconds(min([clock.heal_us, *(each.time_us for each in ends)])) - _LAST_MOMENT_S
+    last_s = clock.seconds(min([clock.heal_us, *(ended.time_us for ended in ends)])) - _LAST_MOMENT_S
 
     def stays(outage: Outage) -> bool:
         return outage.ended == "never" or (kind not in ("restart", "power") and outage.start_s <= last_s < outage.end_s)
@@ -116,10 +116,10 @@ def observe(plan: Plan, run: Run, kind: FailureKind | None) -> Observation:
             impacts[outage.name].append(Impact(outage.duration_s, stays_unwritable=stays_down))
         if outage.kind == "partition" and outage.problem != "blocked" and outage.is_lower_bound:
             impacts[outage.name].append(Impact(is_unknown=not stays_down, is_lower_bound=True))
-    for each in result.topics:
-        for index in each.lost_partitions:
-            impacts[f"{each.topic}-{index}"].append(Impact(loses_records=True))
-    checked = {each.topic for each in result.topics if each.lost is not None}
+    for counts in result.topics:
+        for index in counts.lost_partitions:
+            impacts[f"{counts.topic}-{index}"].append(Impact(loses_records=True))
+    checked = {measured.topic for measured in result.topics if measured.lost is not None}
     if kind != "power":  # internal topics are not read back, and a power loss can take their records too
         checked.update(INTERNAL_TOPICS)
 
@@ -136,13 +136,15 @@ def observe(plan: Plan, run: Run, kind: FailureKind | None) -> Observation:
             if (key := class_of(settings, replicas, hits)) is not None:
                 by_class[key] = worst([impact, by_class.get(key, UNAFFECTED)])
     lasting = list(filter(stays, result.outages))
-    down = {each.name for each in lasting if each.kind == "partition" and each.problem != "blocked"}
+    down = {outage.name for outage in lasting if outage.kind == "partition" and outage.problem != "blocked"}
     return Observation(
         hits,
         by_topic,
         _with_shared_losses(by_class) if kind == "power" else by_class,
-        has_lost_quorum=any(each.kind == "controllers" for each in lasting),
-        has_stalled_clients=any(each.kind in CLIENT_KINDS and down.isdisjoint(each.partitions) for each in lasting),
+        has_lost_quorum=any(outage.kind == "controllers" for outage in lasting),
+        has_stalled_clients=any(
+            outage.kind in CLIENT_KINDS and down.isdisjoint(outage.partitions) for outage in lasting
+        ),
     )
 
 

@@ -51,15 +51,18 @@ class RealCluster:
         simulated = plan.scenario.cluster.topics
         topics = {
             name: self._topic(
-                name, [*map(tuple, each.replicas)] or [()] * each.partitions, each.config, is_simulated=True
+                name,
+                [*map(tuple, simulated_topic.replicas)] or [()] * simulated_topic.partitions,
+                simulated_topic.config,
+                is_simulated=True,
             )
-            for name, each in simulated.items()
+            for name, simulated_topic in simulated.items()
             if name not in imported.parts
         }
         for group in imported.topics:
             _check_configs(group.config, plan.cluster.config_release)
             for name, partitions in group.replicas().items():
-                if unknown := {broker for each in partitions for broker in each} - self.racks.keys():
+                if unknown := {broker for replicas in partitions for broker in replicas} - self.racks.keys():
                     raise ScenarioError(
                         [f"imported/topics: {name} is on the unknown broker {min(unknown)}: import again"]
                     )

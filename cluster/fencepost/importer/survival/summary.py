@@ -92,11 +92,11 @@ class Summary:
             lines += ["To settle what is unknown, run:", *(f"  {command}" for command in self.commands)]
         if self.paragraphs:
             lines.append("")
-        for each in self.paragraphs:
+        for paragraph in self.paragraphs:
             topics = ", ".join(
-                one.replace(" ", _NO_BREAK) if len(wrapped(f"{one},")) == 1 else one for one in each.topics
+                topic.replace(" ", _NO_BREAK) if len(wrapped(f"{topic},")) == 1 else topic for topic in paragraph.topics
             )
-            lines += [*wrapped(each.heading, 0, 4), *wrapped(topics, 2, 2), *wrapped(each.fix)]
+            lines += [*wrapped(paragraph.heading, 0, 4), *wrapped(topics, 2, 2), *wrapped(paragraph.fix)]
         lines += ["", *(line for remark in self.remarks for line in wrapped(remark, 0, 2))]
         for heading, items in self.caveats.items():
             lines += ["", f"{heading}:", *(line for item in items for line in wrapped(item, 2, 4))]
@@ -116,7 +116,7 @@ def summarize(results: SurvivalResults, findings: Sequence[Finding]) -> Summary:
             "The placement of topics with a * is assumed. For their real brokers and a "
             "reassignment plan, also import the output of kafka-topics --describe."
         )
-    unplanned = {name for each in findings for name, fix in each.fixes.items() if not results.can_plan(name, fix)}
+    unplanned = {name for finding in findings for name, fix in finding.fixes.items() if not results.can_plan(name, fix)}
     if unplanned := unplanned - results.cluster.assumed:
         remarks.append(
             f"No reassignment is planned for {_topics(len(unplanned))}, because the input lacks the ID of a broker. "
@@ -236,20 +236,20 @@ def _quorum_paragraph(results: SurvivalResults) -> Iterator[Paragraph]:
 def _other_coordinators(results: SurvivalResults, weak: set[str]) -> Iterator[str]:
     losses = [(loss, columns) for loss, columns in _losses(results) if columns[0].kind != "controller"]
     unharmed = [name for name in _DEPENDENTS if name in results.cluster.topics and name not in weak]
-    known = [
+    measured = [
         name
         for name in unharmed
         if not any(column.topics[name].is_unknown for _, columns in losses for column in columns)
     ]
-    if losses and known:
+    if losses and measured:
         names = _DEPENDENTS | (
             {"__transaction_state": "transactions that commit no offsets"} if "__consumer_offsets" in weak else {}
         )
-        clients = listed([names[name] for name in known]).capitalize()
+        clients = listed([names[name] for name in measured]).capitalize()
         claim = f"{clients} survive {' and '.join(loss for loss, _ in losses)}, if their topics do."
-        unknown = unknowns.of_internal_topics(results, known)
+        unknown = unknowns.of_internal_topics(results, measured)
         yield _qualified(claim, unknown)
-        for name in known:
+        for name in measured:
             if (topic := results.cluster.topics[name]).is_derived:
                 replicas = count(len(topic.partitions[0]), "replica")
                 yield f"That assumes {replicas} and a minimum of {topic.min_isr} in sync for {name}."
@@ -289,7 +289,7 @@ def _partitions(indexes: Sequence[int]) -> str:
 
 def _fix(finding: Finding) -> str:
     is_placement, fixes = finding.cause.code == "shared-rack", finding.fixes.values()
-    changes = [f"set min.insync.replicas={value}" for value in sorted({each.min_isr for each in fixes if each.min_isr})]
+    changes = [f"set min.insync.replicas={value}" for value in sorted({fix.min_isr for fix in fixes if fix.min_isr})]
     if moved := [replicas for fix in fixes for replicas in fix.moved.values()]:
         size = max(map(len, moved))
         where = f"to {size} replicas" if size > finding.cause.replicas else "across the racks"
@@ -329,21 +329,21 @@ def _other_topics(results: SurvivalResults, weak: set[str]) -> Iterator[str]:
         else:
             yield f"For {subject}, no interruption of writes was measured."
     has_loss = any(
-        each.loses_records for column in (*checked, *results.of_kind("disk")) for each in column.topics.values()
+        impact.loses_records for column in (*checked, *results.of_kind("disk")) for impact in column.topics.values()
     )
     if checked and not has_loss and not _unknown(checked):
         has_exception = any(
-            each.loses_records or each.is_unknown
+            impact.loses_records or impact.is_unknown
             for column in results.of_kind("power")
-            for each in column.topics.values()
+            for impact in column.topics.values()
         )
         yield f"No acknowledged record was lost{' while the cluster had power' if has_exception else ''}."
-    if any(each.is_out_of_sync and each.stays_unreadable for column in losses for each in column.topics.values()):
+    if any(impact.is_out_of_sync and impact.stays_unreadable for column in losses for impact in column.topics.values()):
         yield "An unclean election of a replica that is out of sync would lose records."
     for column in results.of_kind("disk"):
-        harmed = sum(any(each.harms for each in own) for own in column.observation.by_topic.values())
-        impacts = (each for own in column.observation.by_topic.values() for each in own)
-        longest_s = max((each.unwritable_s for each in impacts if not each.harms), default=0)
+        harmed = sum(any(impact.harms for impact in own) for own in column.observation.by_topic.values())
+        impacts = (impact for own in column.observation.by_topic.values() for impact in own)
+        longest_s = max((impact.unwritable_s for impact in impacts if not impact.harms), default=0)
         outcome = f"takes down {count(harmed, 'simulated topic') if harmed else 'no simulated topic'}"
         outcome += f". Writes to other partitions were interrupted for up to {ceil(longest_s)} s" if longest_s else ""
         yield f"Losing {column.name} {outcome}. The real disk may hold other replicas."
@@ -352,9 +352,9 @@ def _other_topics(results: SurvivalResults, weak: set[str]) -> Iterator[str]:
 def _restart(results: SurvivalResults, weak: set[str]) -> Iterator[str]:
     roll = f"{'Once all replicas are in sync, a' if results.cluster.imported.in_sync else 'A'} rolling restart"
     for column in results.of_kind("restart"):
-        down = {name: each.unwritable_s for name, each in column.topics.items() if each.unwritable_s}
-        known, others = down.keys() & weak, sorted(down.keys() - weak)
-        names = [f"{len(known):,} of the topics above"] if known else []
+        down = {name: impact.unwritable_s for name, impact in column.topics.items() if impact.unwritable_s}
+        weak_topics, others = down.keys() & weak, sorted(down.keys() - weak)
+        names = [f"{len(weak_topics):,} of the topics above"] if weak_topics else []
         is_every_topic = len(others) > _ALL_TOPICS_NAMED_MAX and down.keys() >= _user_topics(column.topics)
         interrupted = [_DEPENDENTS[name] for name, impact in column.topics.items() if impact.is_interrupted]
         if down:
@@ -368,7 +368,7 @@ def _restart(results: SurvivalResults, weak: set[str]) -> Iterator[str]:
 
 def _power_loss(results: SurvivalResults) -> Iterator[str]:
     for column in results.of_kind("power"):
-        if any(each.loses_records for each in column.topics.values()):
+        if any(impact.loses_records for impact in column.topics.values()):
             yield "If all nodes lose power, acknowledged records that are not on disk yet are lost."
         elif _unknown([column]):
             yield "Whether a power loss of all nodes loses records is unknown."
@@ -377,7 +377,7 @@ def _power_loss(results: SurvivalResults) -> Iterator[str]:
 
 
 def _unknown(columns: Iterable[Column]) -> set[str]:
-    return _user_topics(name for column in columns for name, each in column.topics.items() if each.is_unknown)
+    return _user_topics(name for column in columns for name, impact in column.topics.items() if impact.is_unknown)
 
 
 def _user_topics(names: Iterable[str]) -> set[str]:

@@ -111,9 +111,9 @@ class Scope:
         if value is None or name == "tuple":
             return value
         if name == "object":
-            types = {_key(self, key): each for key, each in map(parts, parts(parts(inner)[0]))}
-            return {key: self.convert(value.get(key), each) for key, each in types.items()}
-        converted = {key: self.convert(each, inner) for key, each in entries(value)}
+            types = {_key(self, key): type_node for key, type_node in map(parts, parts(parts(inner)[0]))}
+            return {key: self.convert(value.get(key), field_type) for key, field_type in types.items()}
+        converted = {key: self.convert(element, inner) for key, element in entries(value)}
         if name == "map":
             return converted
         return to_set(list(converted.values())) if name == "set" else list(converted.values())
@@ -143,12 +143,12 @@ def _heredoc(scope: Scope, node: Node) -> str:
 def _template(scope: Scope, text: str) -> str:
     """Interpolate a heredoc or a template file, which the parser leaves as text."""
     done = ""
-    while found := re.search(r"\$\$?\{|%%?\{", text):
-        done, text = done + text[: found.start()], text[found.end() :]
-        if found[0] in ("$${", "%%{"):
-            done += found[0][1:]
+    while marker := re.search(r"\$\$?\{|%%?\{", text):
+        done, text = done + text[: marker.start()], text[marker.end() :]
+        if marker[0] in ("$${", "%%{"):
+            done += marker[0][1:]
             continue
-        ends = (brace.start() for brace in re.finditer("}", text) if found[0] == "${")
+        ends = (brace.start() for brace in re.finditer("}", text) if marker[0] == "${")
         for end in ends:
             scope.budget.spend(end + len(done) * _CHARACTER_COST)
             if (expression := parse_expression(text[:end])) is not None:
@@ -184,7 +184,7 @@ def _step(scope: Scope, value: Any, step: Node) -> Any:
             if step.data == "attr_splat" and inner.data == "braces_index":  # unlike after [*], it indexes the result
                 return reduce(partial(_step, scope), parts(step)[at:], values)
             scope.budget.spend(len(values))
-            values = [_step(scope, each, inner) for each in values]
+            values = [_step(scope, element, inner) for element in values]
         return values
     key = to_text(scope.evaluate(parts(step)[0])) if step.data == "braces_index" else source_of(step)[1:]
     if isinstance(value, StringSet):
@@ -241,7 +241,7 @@ def _call(scope: Scope, node: Node) -> Any:
     if "..." in last.children:
         values += known(values.pop())
     if name == "coalesce":  # the arguments after its result may be unresolved
-        return [each for each in values if each not in (None, "")][0]  # noqa: RUF015 - IndexError is for try()
+        return [candidate for candidate in values if candidate not in (None, "")][0]  # noqa: RUF015 - IndexError is for try()
     values = list(map(known, values))
     if name not in _CONSTANT_TIME_FUNCTIONS:
         scope.spend_on(values)
@@ -288,7 +288,7 @@ _RULES: Mapping[str, Callable[[Scope, Node], Any]] = {
     **dict.fromkeys(("attr_splat_expr_term", "full_splat_expr_term"), _traversal),
     **dict.fromkeys(("for_tuple_expr", "for_object_expr"), _for),
     "literal_value": lambda _, node: json.loads(source_of(node)),
-    "tuple": lambda scope, node: [scope.element(each) for each in parts(node)],
+    "tuple": lambda scope, node: [scope.element(child) for child in parts(node)],
     "identifier": _name,
     "string": _string,
     "object": _object,

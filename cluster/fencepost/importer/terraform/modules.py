@@ -92,8 +92,10 @@ def unresolved_error(subject: str, unresolved: Unresolved) -> LabError:
 
 def state_resources(module: Mapping[str, Any]) -> Iterator[Resource]:
     """Yield the resources of a module in the output of `terraform show -json`."""
-    for each in map(mapping, sequence(module.get("resources"))):
-        yield Resource(config_text(each.get("type")), config_text(each.get("address")), mapping(each, "values"))
+    for resource in map(mapping, sequence(module.get("resources"))):
+        yield Resource(
+            config_text(resource.get("type")), config_text(resource.get("address")), mapping(resource, "values")
+        )
     for child in sequence(module.get("child_modules")):
         yield from state_resources(mapping(child))
 
@@ -214,7 +216,7 @@ class _Module:
                     sources["local"] |= _attributes(block, self._scope)
                 case ["resource", kind, name]:
                     sources[kind][name] = partial(self._expand, block, f"{call.prefix}{kind}.{name}")
-        roots |= {root: _LazyValues(root, each) for root, each in sources.items()}
+        roots |= {root: _LazyValues(root, source) for root, source in sources.items()}
         self._providers = dict(call.providers)
         for block in blocks:
             if block.labels[0] == "provider" and block.attributes.keys() - {"alias"}:
@@ -295,7 +297,7 @@ class _Module:
             pairs = (
                 entries(collection)
                 if isinstance(collection, Mapping)
-                else [(to_text(each), each) for each in collection]
+                else [(to_text(element), element) for element in collection]
             )
             scope.budget.spend(len(pairs) * _INSTANCE_COST)
             return {

@@ -57,22 +57,28 @@ def read_terraform(
     for state in states:
         if "values" not in state:
             raise usage("A file of Terraform's is a plan, a raw state or an empty one.", f"Instead, {FROM_STATE}")
-        found = state_resources(mapping(state, "values", "root_module"))
-        resources += [each for each in found if each.type == _CONFIGURATION or f"data.{each.type}." not in each.address]
+        all_resources = state_resources(mapping(state, "values", "root_module"))
+        resources += [
+            resource
+            for resource in all_resources
+            if resource.type == _CONFIGURATION or f"data.{resource.type}." not in resource.address
+        ]
     for resource in resources:
         _note_unread(inventory, resource)
-    clusters = [each for each in resources if each.type == _CLUSTER]
-    topics = [each for each in resources if each.type in _TOPICS]
+    clusters = [resource for resource in resources if resource.type == _CLUSTER]
+    topics = [resource for resource in resources if resource.type in _TOPICS]
     if not clusters and not topics:
         cause = f"The Terraform input has no {_CLUSTER}, {' or '.join(_TOPICS)} resource."
         raise usage(
             " ".join([cause, *inventory.notes.not_understood]), f"If a remote module creates them, {FROM_STATE}"
         )
     if len(clusters) > 1:
-        names = ", ".join(each.address for each in clusters)
+        names = ", ".join(cluster.address for cluster in clusters)
         raise usage(f"The resources belong to more than one cluster: {names}.", "Import one cluster at a time.")
     for cluster in clusters:
-        properties = _server_properties(inventory, cluster, [each for each in resources if each.type == _CONFIGURATION])
+        properties = _server_properties(
+            inventory, cluster, [resource for resource in resources if resource.type == _CONFIGURATION]
+        )
         _add_cluster(inventory, cluster, properties, rack_count)
     for name, topic in _by_name(topics).items():
         _add_topic(inventory, name, topic)
@@ -87,9 +93,9 @@ def _note_unread(inventory: Inventory, resource: Resource) -> None:
         else:
             notes.assume("Assumed that these Terraform resources change no topic or broker", resource.type)
     elif resource.provider is not None:  # a state has many computed attributes, and the values that really apply
-        known = f"{_META_ARGUMENTS} {_KNOWN_KEYS[resource.type]}".split()
+        known_keys = f"{_META_ARGUMENTS} {_KNOWN_KEYS[resource.type]}".split()
         for key in resource.values:
-            if key not in known:
+            if key not in known_keys:
                 notes.cannot_apply(f"arguments of {resource.type}", key)
         if _lookup(resource, "lifecycle", "ignore_changes") not in (None, []):
             notes.cannot_apply(
@@ -194,7 +200,11 @@ def _defaults(cluster: Resource, zones: int) -> dict[str, str]:
 def _server_properties(inventory: Inventory, cluster: Resource, configurations: Sequence[Resource]) -> dict[str, str]:
     # Before `apply`, an ARN is unresolved, and a reference to it has the same name.
     arn = _lookup(cluster, "configuration_info", "arn")
-    used = [each for each in configurations if arn is not None and str(each.values.get("arn")) == str(arn)]
+    used = [
+        configuration
+        for configuration in configurations
+        if arn is not None and str(configuration.values.get("arn")) == str(arn)
+    ]
     if arn is not None and not used:
         reason = f" Its ARN depends on {arn}." if isinstance(arn, Unresolved) else ""
         raise usage(
@@ -209,9 +219,11 @@ def _server_properties(inventory: Inventory, cluster: Resource, configurations: 
             used[0].address,
             unknown="broker-configs",
         )
-    for each in configurations:
-        if not used or each is not used[0]:
-            inventory.notes.omit("configurations that the cluster's configuration_info does not name", each.address)
+    for candidate in configurations:
+        if not used or candidate is not used[0]:
+            inventory.notes.omit(
+                "configurations that the cluster's configuration_info does not name", candidate.address
+            )
     revision = _lookup(cluster, "configuration_info", "revision")
     if used and revision is not None and str(revision) != str(used[0].values.get("latest_revision")):
         inventory.notes.assume(

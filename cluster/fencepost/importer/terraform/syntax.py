@@ -63,7 +63,7 @@ def source_of(node: Node) -> str:
 def _invisible_cause(line: str) -> str:
     if re.search(r"<<-?[\w-]+\s+$", line):
         return "Remove the spaces after the heredoc's marker."
-    hidden = [each for each in line.expandtabs() if not each.isprintable()]
+    hidden = [character for character in line.expandtabs() if not character.isprintable()]
     return f"Remove the invisible character U+{ord(hidden[0]):04X}." if hidden else ""
 
 

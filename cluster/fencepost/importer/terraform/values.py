@@ -44,7 +44,7 @@ def entries(collection: Any) -> list[tuple[Any, Any]]:
     if isinstance(known(collection), Mapping):
         return [(key, collection[key]) for key in sorted(collection)]
     if isinstance(collection, StringSet):
-        return [(each, each) for each in collection]
+        return [(element, element) for element in collection]
     if isinstance(collection, list):
         return list(enumerate(collection))
     raise TypeError("not a collection")
@@ -75,7 +75,7 @@ def to_bool(value: Any) -> bool:
 
 def to_set(values: Any) -> Any:
     """Sort strings and remove duplicates. Other elements, such as subnets that do not exist yet, stay a list."""
-    if all(isinstance(each, str) for each in values):
+    if all(isinstance(element, str) for element in values):
         return StringSet(sorted(set(values)))
     return _distinct(values)
 
@@ -85,7 +85,7 @@ def equals(left: Any, right: Any) -> bool:
 
     That is not done here, so values that differ only in their type may or may not be equal.
     """
-    if all(isinstance(each, str | int | float) for each in (left, right)):
+    if all(isinstance(operand, str | int | float) for operand in (left, right)):
         is_same_text = to_text(left) == to_text(right)
         if is_same_text and left != right:
             raise Unresolved("a comparison of a string with another type")
@@ -101,7 +101,9 @@ def to_index(value: Any) -> int:
 
 
 def _distinct(values: list[Any]) -> list[Any]:
-    return [each for at, each in enumerate(values) if isinstance(each, Unresolved) or each not in values[:at]]
+    return [
+        element for at, element in enumerate(values) if isinstance(element, Unresolved) or element not in values[:at]
+    ]
 
 
 def _lookup(values: Mapping[str, Any], key: Any, *default: Any) -> Any:
@@ -144,9 +146,9 @@ def _replace(text: str, old: str, new: str) -> str:
 
 FUNCTIONS: Mapping[str, Callable[..., Any]] = {
     "ceil": lambda value: math.ceil(to_number(value)),
-    "compact": lambda values: [to_text(each) for each in values if each not in (None, "")],
-    "concat": lambda *lists: [each for one in lists for each in one],
-    "contains": lambda values, value: any(equals(each, value) for each in fully_known(values)),
+    "compact": lambda values: [to_text(element) for element in values if element not in (None, "")],
+    "concat": lambda *lists: [element for elements in lists for element in elements],
+    "contains": lambda values, value: any(equals(element, value) for element in fully_known(values)),
     "distinct": lambda values: _distinct(fully_known(values)),
     "element": lambda values, index: values[int(to_text(index)) % len(values)],
     "flatten": lambda values: list(_flatten(values)),
@@ -160,7 +162,7 @@ FUNCTIONS: Mapping[str, Callable[..., Any]] = {
     "lookup": _lookup,
     "lower": str.lower,
     "max": lambda *values: max(map(to_number, values)),
-    "merge": lambda *maps: {key: value for one in maps for key, value in entries(one or {})},
+    "merge": lambda *maps: {key: value for mapping in maps for key, value in entries(mapping or {})},
     "min": lambda *values: min(map(to_number, values)),
     "one": _one,
     "replace": _replace,

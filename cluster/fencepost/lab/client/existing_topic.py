@@ -15,15 +15,15 @@ def is_as_requested(entry: Fields, replicas: Sequence[Sequence[int]], configs: M
 
     `replicas` has the brokers of each partition, and `configs` the values that the topic itself sets.
     """
-    assigned = [list(each["broker_ids"]) for each in entry["assignments"] or ()]
+    assigned = [list(assignment["broker_ids"]) for assignment in entry["assignments"] or ()]
     # CreatePartitions assigns only the partitions that it adds.
-    has_assignments = not assigned or [list(each) for each in replicas[-len(assigned) :]] == assigned
+    has_assignments = not assigned or [list(brokers) for brokers in replicas[-len(assigned) :]] == assigned
     if "count" in entry:
         return has_assignments and len(replicas) == entry["count"]
     has_partitions = (len(assigned) or entry["num_partitions"]) in (_DEFAULT, len(replicas))
     has_replication_factor = entry["replication_factor"] in (_DEFAULT, len(replicas[0]))
     has_configs = all(
-        canonical_value(each["name"], each["value"]) == canonical_value(each["name"], configs.get(each["name"]))
-        for each in entry["configs"]
+        canonical_value(config["name"], config["value"]) == canonical_value(config["name"], configs.get(config["name"]))
+        for config in entry["configs"]
     )
     return has_assignments and has_partitions and has_replication_factor and has_configs

@@ -167,8 +167,8 @@ class KafkaClient:
         async with self._locks.setdefault(address, asyncio.Lock()):
             try:
                 async with asyncio.timeout(timeout_s):
-                    known = self._connections.get(address)
-                    yield known if known is not None and known.is_open else await self._connect(address)
+                    pooled = self._connections.get(address)
+                    yield pooled if pooled is not None and pooled.is_open else await self._connect(address)
             except BaseException as error:
                 connection = self._connections.get(address)
                 self._disconnect(address)  # a late response must not reach the next request

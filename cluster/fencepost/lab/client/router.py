@@ -132,11 +132,11 @@ class Router(ABC):
         loop = asyncio.get_running_loop()
         deadline_s = loop.time() + self._response_s  # a new topic takes a moment to reach each broker
         while True:
-            (found,) = (await self.metadata(topic)).topics
-            if not found.error_code:
-                return {each.partition_index: each for each in found.partitions}
+            (described,) = (await self.metadata(topic)).topics
+            if not described.error_code:
+                return {partition.partition_index: partition for partition in described.partitions}
             if loop.time() >= deadline_s:
-                raise Rejected(ErrorCode(found.error_code))
+                raise Rejected(ErrorCode(described.error_code))
             await asyncio.sleep(_BACKOFF_S)
 
     async def topic_id(self, topic: str, deleted: Collection[UUID]) -> UUID | None:
@@ -145,9 +145,9 @@ class Router(ABC):
         Returns None before Kafka 2.8, and if the broker lists no ID or a `deleted` one although the topic exists.
         Raises Rejected.
         """
-        (found,) = (await self.metadata(topic)).topics
-        topic_id: UUID | None = getattr(found, "topic_id", None)
-        if not found.error_code and topic_id not in deleted:
+        (described,) = (await self.metadata(topic)).topics
+        topic_id: UUID | None = getattr(described, "topic_id", None)
+        if not described.error_code and topic_id not in deleted:
             return topic_id
         # Only the controller knows whether the topic exists. This validation fails if it does not.
         entry = {"name": topic, "count": 1, "assignments": None}
@@ -163,10 +163,10 @@ class Router(ABC):
         """Route to a partition's leader."""
 
         async def find() -> str:
-            found = (await self.partitions(partition.topic)).get(partition.partition)
-            if found is None or found.leader_id < 0:
+            described = (await self.partitions(partition.topic)).get(partition.partition)
+            if described is None or described.leader_id < 0:
                 raise Rejected(ErrorCode.LEADER_NOT_AVAILABLE)
-            return await self._address_of(found.leader_id)
+            return await self._address_of(described.leader_id)
 
         return find
 
@@ -190,15 +190,18 @@ class Router(ABC):
 
     async def _has_topic(self, entry: Fields) -> bool:
         """Whether a topic matches its entry in a request. Raises a retriable Rejected while the broker lags."""
-        (found,) = (await self.metadata(entry["name"])).topics
-        if len(found.partitions) < entry.get("count", 1):
+        (described,) = (await self.metadata(entry["name"])).topics
+        if len(described.partitions) < entry.get("count", 1):
             raise _stale_metadata(entry["name"])
-        replicas = [each.replica_nodes for each in sorted(found.partitions, key=lambda each: each.partition_index)]
+        replicas = [
+            partition.replica_nodes
+            for partition in sorted(described.partitions, key=lambda entry: entry.partition_index)
+        ]
         configs = {}
         if entry.get("configs"):
             resource = {"resource_type": _TOPIC_RESOURCE, "resource_name": entry["name"], "configuration_keys": None}
             (result,) = (await self.request(ApiKey.DESCRIBE_CONFIGS, {"resources": [resource]})).results
-            configs = {each.name: each.value for each in result.configs if each.config_source == _SET_ON_TOPIC}
+            configs = {config.name: config.value for config in result.configs if config.config_source == _SET_ON_TOPIC}
         return is_as_requested(entry, replicas, configs)
 
     async def _address_of(self, node_id: int) -> str:
@@ -246,8 +249,8 @@ def errors_in(api: ApiKey, part: Any) -> Iterator[Rejected]:
     if api is ApiKey.METADATA:
         return
     if isinstance(part, tuple):
-        for each in part:
-            yield from errors_in(api, each)
+        for element in part:
+            yield from errors_in(api, element)
     elif is_dataclass(part):
         if code := getattr(part, "error_code", 0):
             yield Rejected(ErrorCode(code), getattr(part, "error_message", None) or "")
@@ -260,7 +263,7 @@ def without_own_effects(part: Any, attempts: Attempts) -> Any:
     if not attempts.own_effects:
         return part
     if isinstance(part, tuple):
-        return tuple(without_own_effects(each, attempts) for each in part)
+        return tuple(without_own_effects(element, attempts) for element in part)
     if not is_dataclass(part) or isinstance(part, type):
         return part
     values = {field.name: without_own_effects(getattr(part, field.name), attempts) for field in fields(part)}

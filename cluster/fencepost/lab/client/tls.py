@@ -93,7 +93,7 @@ def _keystore_as_pem(path: Path, keystore_password: str, key_password: str) -> b
     if key is None or certificate is None:
         raise ValueError("it has no key with a certificate")
     pem, encryption = serialization.Encoding.PEM, serialization.BestAvailableEncryption(key_password.encode())
-    certificates = b"".join(each.public_bytes(pem) for each in (certificate, *chain))
+    certificates = b"".join(member.public_bytes(pem) for member in (certificate, *chain))
     return certificates + key.private_bytes(pem, serialization.PrivateFormat.PKCS8, encryption)
 
 

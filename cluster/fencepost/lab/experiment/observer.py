@@ -138,8 +138,8 @@ class ExperimentObserver:
             self._forget_configs(topic)
 
     def _forget_configs(self, topic: str) -> None:
-        if (known := self._configs.pop(topic, None)) is not None:
-            self._forgotten_offset = max(self._forgotten_offset, known.metadata_offset)
+        if (configs := self._configs.pop(topic, None)) is not None:
+            self._forgotten_offset = max(self._forgotten_offset, configs.metadata_offset)
 
     def _update_blocked(self, writer: ObservedWriter, now_us: int) -> None:
         """A steady producer stays blocked if it has given up, or is still backing off, when the trouble ends."""
@@ -195,7 +195,7 @@ class ExperimentObserver:
         This is called before the state has closed the node's replicas.
         """
         if event.state == "resumed":  # it sends the rest now
-            self._silenced = {key: known for key, known in self._silenced.items() if known[0] != event.target}
+            self._silenced = {key: silence for key, silence in self._silenced.items() if silence[0] != event.target}
         if not self.is_summarized or event.state not in ("killed", "powered-off", "paused"):
             return
         for key, partition in self._cluster.partitions.items():
@@ -231,14 +231,14 @@ class ExperimentObserver:
             self._features[event.name] = event
 
     def _on_config(self, traced: Traced, event: events.TopicConfigApplied) -> None:
-        known = self._configs.get(event.topic)
-        if event.metadata_offset <= (self._forgotten_offset if known is None else known.metadata_offset):
+        previous = self._configs.get(event.topic)
+        if event.metadata_offset <= (self._forgotten_offset if previous is None else previous.metadata_offset):
             return
         deletion = self._cluster.incarnations.at_offset(event.topic, event.metadata_offset).deletion
         if deletion is not None and event.metadata_offset < deletion.event.metadata_offset:
             return  # the topic was deleted before observing began
         self._configs[event.topic] = event
-        before, after = configs_by_name(known.configs if known else ()), configs_by_name(event.configs)
+        before, after = configs_by_name(previous.configs if previous else ()), configs_by_name(event.configs)
         if changed := {name: after.get(name) for name in before | after if before.get(name) != after.get(name)}:
             self._recording.config_changes.append((self._seconds(traced.time_us), event.topic, changed))
 
@@ -247,7 +247,7 @@ class ExperimentObserver:
             if event.topic in self._configs and self._configs[event.topic].metadata_offset <= event.metadata_offset:
                 self._forget_configs(event.topic)
             self._lost = {key: lost for key, lost in self._lost.items() if key.topic != event.topic}
-            self._silenced = {key: known for key, known in self._silenced.items() if key.topic != event.topic}
+            self._silenced = {key: silence for key, silence in self._silenced.items() if key.topic != event.topic}
 
     def _seconds(self, time_us: int) -> float:
         return self.origin_s + time_us / US_PER_SECOND

@@ -112,8 +112,12 @@ class TrafficObserver:
     def forget_before(self, time_s: float) -> None:
         """Release the clients that were last seen before a time, and those that the recording has released."""
         kept = set(map(id, (*self._recording.writers, *self._recording.readers)))
-        self._writers = {key: one for key, one in self._writers.items() if one.last_s >= time_s and id(one) in kept}
-        self._readers = {key: one for key, one in self._readers.items() if one.last_s >= time_s and id(one) in kept}
+        self._writers = {
+            key: writer for key, writer in self._writers.items() if writer.last_s >= time_s and id(writer) in kept
+        }
+        self._readers = {
+            key: reader for key, reader in self._readers.items() if reader.last_s >= time_s and id(reader) in kept
+        }
         names = {reader.group or reader.client for reader in self._readers.values()}
         subscriptions = {(reader.client, reader.topic) for reader in self._readers.values()}
         partitions = self._cluster.partitions

@@ -156,7 +156,11 @@ def _check_files(pattern: str, topics: Mapping[str, int]) -> None:
     folder, slash, _ = pattern.partition("/")
     if pattern.rstrip("/") in (*folders, *topics):
         raise ValueError(f"files: {pattern!r} matches no file; write a pattern such as {folders[0]}/*.log")
-    if slash and not folder.startswith(("__", "*")) and not any(fnmatchcase(each, folder) for each in folders):
+    if (
+        slash
+        and not folder.startswith(("__", "*"))
+        and not any(fnmatchcase(candidate, folder) for candidate in folders)
+    ):
         raise ValueError(f"files: {pattern!r} matches no partition{did_you_mean(folder, folders)}")
 
 
@@ -174,10 +178,10 @@ def _may_select(selector: Selector, clients: Sequence[str]) -> tuple[bool, bool]
 
 
 def _check_link(action: FaultAction, clients: Sequence[str]) -> None:
-    sources, destinations = ([_may_select(each, clients) for each in group] for group in action.groups.values())
+    sources, destinations = ([_may_select(selector, clients) for selector in group] for group in action.groups.values())
     pairs = [(source, destination) for source in sources for destination in destinations]
-    has_node_links = any(one[0] and other[0] for one, other in pairs)
-    has_client_links = any((one[0] and other[1]) or (one[1] and other[0]) for one, other in pairs)
+    has_node_links = any(side[0] and other[0] for side, other in pairs)
+    has_client_links = any((side[0] and other[1]) or (side[1] and other[0]) for side, other in pairs)
     verb, apis = action.verb, action.settings.get("apis", ())
     if not has_node_links and not has_client_links:
         raise ValueError("clients do not connect to each other: one end of a link must be a node")
@@ -207,7 +211,7 @@ def resolve_action(
         placed = [name for group in groups.values() for name in group]
         rest = [name for name in everyone if name not in placed]
         for side, selectors in action.groups.items():
-            for selector in [each for each in selectors if (_REST in parts_of(each)) == is_rest]:
+            for selector in [selector for selector in selectors if (_REST in parts_of(selector)) == is_rest]:
                 matched = resolve(selector, facts, rng=rng, bindings=bindings, rest=rest)
                 names = [name for name in matched if kind.takes_clients or name not in facts.clients]
                 if kind.group == "network" and _has_unnamed_clients(selector) and ANY_CLIENT not in placed:

@@ -46,9 +46,9 @@ def check_apis(names: Sequence[str], *, requests_only: bool = False) -> None:
     """Raise ValueError for an unknown API name. `requests_only` excludes the RPCs between nodes."""
     if not names:  # the list of APIs loads the whole broker
         return
-    known = kafka_names() if requests_only else (*rpc_names(), *kafka_names())
+    api_names = kafka_names() if requests_only else (*rpc_names(), *kafka_names())
     for name in names:
-        if name in known:
+        if name in api_names:
             continue
         if requests_only and name in RAFT_MESSAGES:
             raise ValueError(f"only controllers send {name}: use drop, hold or slow on controllers -> controllers")
@@ -56,7 +56,7 @@ def check_apis(names: Sequence[str], *, requests_only: bool = False) -> None:
             raise ValueError(
                 f"unknown API {name!r}; did you mean {ours!r}? Controllers use the names of the Raft paper"
             )
-        raise ValueError(f"unknown API {name!r}{did_you_mean(name, known)}")
+        raise ValueError(f"unknown API {name!r}{did_you_mean(name, api_names)}")
 
 
 def check_apis_in_scope(names: Sequence[str], scope: TopicScope) -> None:
@@ -65,14 +65,14 @@ def check_apis_in_scope(names: Sequence[str], scope: TopicScope) -> None:
     from fencepost.protocol.wire.partial_errors import PARTITION_APIS, TOPIC_APIS
 
     what, keys = ("topic", TOPIC_APIS) if scope.topics else ("partition", PARTITION_APIS)
-    known = list(map(api_name, keys))
+    api_names = list(map(api_name, keys))
     for name in names:
-        if name not in known:
-            raise ValueError(f"a single {what} cannot fail in {name}, only in {', '.join(known)}")
+        if name not in api_names:
+            raise ValueError(f"a single {what} cannot fail in {name}, only in {', '.join(api_names)}")
 
 
 def check_error(name: str | None) -> None:
     """Raise ValueError for an unknown Kafka error name."""
-    known = [*(code.name for code in ErrorCode), *ERROR_SETS]
-    if name is not None and name not in known:
-        raise ValueError(f"unknown error {name!r}{did_you_mean(name, known)}")
+    error_names = [*(code.name for code in ErrorCode), *ERROR_SETS]
+    if name is not None and name not in error_names:
+        raise ValueError(f"unknown error {name!r}{did_you_mean(name, error_names)}")

@@ -180,11 +180,11 @@ class FaultInjector:
         is_disconnected = any(fault.verb == "disconnect" and name in fault.targets for fault in self.active)
         return self._target.is_running(name) and not self._target.is_paused(name) and not is_disconnected
 
-    def impairment(self, one: str, other: str) -> tuple[bool, int]:
+    def impairment(self, party: str, other: str) -> tuple[bool, int]:
         """Return whether faults block the link between two nodes, and how many rules affect it."""
         rules = [rule for fault in self.active for rule in fault.rules.links]
-        is_blocked = verdict_for(rules, one, other, None).stops or verdict_for(rules, other, one, None).stops
-        return is_blocked, sum(rule.covers(one, other) or rule.covers(other, one) for rule in rules)
+        is_blocked = verdict_for(rules, party, other, None).stops or verdict_for(rules, other, party, None).stops
+        return is_blocked, sum(rule.covers(party, other) or rule.covers(other, party) for rule in rules)
 
     def check_backend(self, order: ResolvedFault) -> None:
         """Raise LabError (usage) if this backend lacks a fault or an operator step."""
@@ -371,7 +371,7 @@ class FaultInjector:
         except LabError:
             del self._faults[fault.fault_id]
             raise
-        await self._apply(fault, Rules(nodes=[CertificateRule(*each) for each in keystores.items()]))
+        await self._apply(fault, Rules(nodes=[CertificateRule(*keystore) for keystore in keystores.items()]))
 
     async def _expire_timer(self, fault: FaultRecord, name: str) -> None:
         assert isinstance(self._target, HasElectionTimers), "the catalogue lists the backends that support it"

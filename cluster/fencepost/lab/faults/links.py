@@ -19,7 +19,7 @@ _LOSS_MS = 200.0
 
 def isolate(names: Sequence[str], everyone: Sequence[str]) -> tuple[LinkRule, ...]:
     """Cut each named member off from all others, including the other isolated ones."""
-    pairs = [(one, other) for one in names for other in everyone if one != other]
+    pairs = [(party, other) for party in names for other in everyone if party != other]
     return _cut(pairs)
 
 
@@ -30,25 +30,25 @@ def partition(sides: Sequence[Sequence[str]], *, one_way: bool = False) -> tuple
     """
     everyone = list(dict.fromkeys(name for side in sides for name in side))
     pairs = [
-        (one, other)
-        for one in everyone
+        (party, other)
+        for party in everyone
         for other in everyone
-        if one != other and not any(one in side and other in side for side in sides)
+        if party != other and not any(party in side and other in side for side in sides)
     ]
     if not one_way:
         return _cut(pairs)
     first = {name: min(number for number, side in enumerate(sides) if name in side) for name in everyone}
-    return tuple(LinkRule(one, other, cut=True) for one, other in pairs if first[one] < first[other])
+    return tuple(LinkRule(party, other, cut=True) for party, other in pairs if first[party] < first[other])
 
 
 def ring(names: Sequence[str]) -> tuple[LinkRule, ...]:
     """Cut every link except those between neighbours. The last and first members are neighbours too."""
     count = len(names)
     apart = [
-        (names[one], names[other])
-        for one in range(count)
+        (names[index], names[other])
+        for index in range(count)
         for other in range(count)
-        if one != other and (one - other) % count not in (1, count - 1)
+        if index != other and (index - other) % count not in (1, count - 1)
     ]
     return _cut(apart)
 
@@ -57,8 +57,8 @@ def ways(sources: Sequence[str], targets: Sequence[str], direction: str = "forwa
     """Return the (sender, receiver) pairs in the forward, backward or both directions, excluding self-links."""
     forward = [(source, target) for source in sources for target in targets if source != target]
     backward = [(target, source) for target in targets for source in sources if source != target]
-    found = {"forward": forward, "backward": backward, "both": forward + backward}[direction]
-    return tuple(dict.fromkeys(found))
+    chosen = {"forward": forward, "backward": backward, "both": forward + backward}[direction]
+    return tuple(dict.fromkeys(chosen))
 
 
 def degrade(
@@ -114,7 +114,7 @@ def link_rules(
 
 def _connections(directions: Sequence[tuple[str, str]], clients: Sequence[str]) -> list[tuple[str, str]]:
     """Return who may have opened a connection to whom on these links. Between nodes, either end may have."""
-    both_ways = [way for one, other in directions for way in ((one, other), (other, one))]
+    both_ways = [way for party, other in directions for way in ((party, other), (other, party))]
     return [(opener, acceptor) for opener, acceptor in both_ways if acceptor not in clients]
 
 
@@ -157,5 +157,5 @@ def _delay(settings: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _cut(pairs: Iterable[tuple[str, str]]) -> tuple[LinkRule, ...]:
-    both_ways = [way for one, other in pairs for way in ((one, other), (other, one))]
+    both_ways = [way for party, other in pairs for way in ((party, other), (other, party))]
     return tuple(LinkRule(source, target, cut=True) for source, target in dict.fromkeys(both_ways))

@@ -92,7 +92,7 @@ def _word(given: object) -> str:
 
 
 def _words(given: object) -> list[str]:
-    return [_word(each) for each in (given if isinstance(given, list | tuple) else [given])]
+    return [_word(word) for word in (given if isinstance(given, list | tuple) else [given])]
 
 
 _PARSERS: Mapping[str, Callable[[object], Any]] = {

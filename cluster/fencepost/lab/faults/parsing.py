@@ -50,7 +50,11 @@ def fault_request(
             raise ValueError(f"{as_!r} is not a variable name: use letters, digits, _ and -, without $")
         check_client_ids(kind, clients, settings)
         groups = {} if kind.takes == "operation" else split_targets(kind, targets)
-        lists = [clients, ",".join(groups.values()).split(","), *(one for one in written.values() if type(one) is list)]
+        lists = [
+            clients,
+            ",".join(groups.values()).split(","),
+            *(option for option in written.values() if type(option) is list),
+        ]
         if max(map(len, lists)) > _NAMES_MAX:
             raise ValueError(f"a fault can list at most {_NAMES_MAX} selectors, clients or values")
     except ValueError as error:

@@ -34,6 +34,8 @@ async def _is_in_sync(target: Target, client: KafkaClient, broker: str) -> bool:
     except NoResponse:
         return False
     node_id = target.node_ids[broker]
-    is_unfenced = any(each.node_id == node_id for each in metadata.brokers)
-    hosted = (each for topic in metadata.topics for each in topic.partitions if node_id in each.replica_nodes)
-    return is_unfenced and all(node_id in each.isr_nodes for each in hosted)
+    is_unfenced = any(broker.node_id == node_id for broker in metadata.brokers)
+    hosted = (
+        partition for topic in metadata.topics for partition in topic.partitions if node_id in partition.replica_nodes
+    )
+    return is_unfenced and all(node_id in partition.isr_nodes for partition in hosted)

@@ -69,14 +69,14 @@ class RuleBuilder:
         return replace(rule, fault=fault_id, exempt=self._exempt if ANY_CLIENT in (rule.source, rule.target) else ())
 
     def _ids(self, names: Iterable[str]) -> tuple[str, ...]:
-        return tuple(dict.fromkeys(each for name in names for each in self._client_ids.get(name, (name,))))
+        return tuple(dict.fromkeys(client_id for name in names for client_id in self._client_ids.get(name, (name,))))
 
     def _groups(self, order: ResolvedFault) -> list[tuple[str, ...]]:
         """Names can share a client ID, as a program and its instances do. An explicit name then overrides `rest`."""
         explicit = [self._ids(name for name in group if name not in order.rest) for group in order.groups]
-        taken = [each for group in explicit for each in group]
+        taken = [client_id for group in explicit for client_id in group]
         return [
-            tuple(each for each in self._ids(group) if each in own or each not in taken)
+            tuple(client_id for client_id in self._ids(group) if client_id in own or client_id not in taken)
             for group, own in zip(order.groups, explicit, strict=True)
         ]
 

@@ -58,7 +58,9 @@ def _method(kind: FaultKind) -> Callable[..., Any]:
         if targets is None:
             raise TypeError(f"{inject.__name__}() needs a target, such as 'b1' or 'leader(orders-0)'")
         options |= {"as_": self._default_victim if as_ is None and kind.verb == "kill" else as_, "for_": for_}
-        return self._inject(kind.verb, targets, {name: one for name, one in options.items() if one not in (None, "")})
+        return self._inject(
+            kind.verb, targets, {name: option for name, option in options.items() if option not in (None, "")}
+        )
 
     inject.__name__ = inject.__qualname__ = kind.verb.replace("-", "_")
     inject.__doc__ = summary(kind)

@@ -58,8 +58,8 @@ def _awaits_follower(faults: FaultInjector, brokers: Mapping[str, DescribeReply]
     """Whether a leader has had no fetch from a follower yet, although no fault is between its replicas."""
     names = {broker.node_id: name for name, broker in brokers.items()}
 
-    def is_intact(one: int, other: int) -> bool:
-        return one in names and other in names and faults.impairment(names[one], names[other]) == (False, 0)
+    def is_intact(node_id: int, other: int) -> bool:
+        return node_id in names and other in names and faults.impairment(names[node_id], names[other]) == (False, 0)
 
     waiting = (replica for broker in brokers.values() for replica in broker.partitions if replica.awaits_follower)
     return any(all(is_intact(*link) for link in combinations(replica.replicas, 2)) for replica in waiting)

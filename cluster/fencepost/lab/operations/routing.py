@@ -61,7 +61,9 @@ class FaultAwareRouter(Router):
     async def any_broker(self) -> str:
         """Return the responsive broker that faults affect least. Raises Rejected if there is none."""
         names = self._names
-        usable = [each for each in self._addresses if each not in names or self._faults.is_responsive(names[each])]
+        usable = [
+            address for address in self._addresses if address not in names or self._faults.is_responsive(names[address])
+        ]
         if not usable:
             raise Rejected(ErrorCode.BROKER_NOT_AVAILABLE, "every broker is down or paused")
         return min(usable, key=self._rank)

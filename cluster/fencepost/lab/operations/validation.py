@@ -24,7 +24,9 @@ def parse_operation(verb: str, argument: object) -> models.Operation:
     except ValidationError as error:
         if not isinstance(argument, Mapping):
             raise ValueError(f"write keys and values, not {argument!r}") from None
-        problems = [[*map(str, each["loc"][:1]), each["msg"].removeprefix("Value error, ")] for each in error.errors()]
+        problems = [
+            [*map(str, problem["loc"][:1]), problem["msg"].removeprefix("Value error, ")] for problem in error.errors()
+        ]
         raise ValueError("; ".join(": ".join(problem) for problem in problems)) from None
 
 
@@ -114,10 +116,10 @@ def _definitions(change: models.ConfigChange) -> ConfigTable:
     return TOPIC_DEFINITIONS if change.group is None else GROUP_DEFINITIONS
 
 
-def check_known(name: str, known: Collection[str], what: str) -> None:
+def check_known(name: str, known_names: Collection[str], what: str) -> None:
     """Raise ValueError, with a suggestion, for an unknown name."""
-    if name not in known:
-        raise ValueError(f"unknown {what} {name!r}{did_you_mean(name, known)}")
+    if name not in known_names:
+        raise ValueError(f"unknown {what} {name!r}{did_you_mean(name, known_names)}")
 
 
 def _check_config_change(change: models.ConfigChange, brokers: Sequence[str], release: str) -> None:

@@ -76,8 +76,8 @@ async def _current_directory(router: Router, name: str, node_id: int, first: Mes
 
 
 def _fetch_times(partition: Message, node_id: int) -> dict[UUID, int]:
-    observers = (each for each in partition.observers if each.replica_id == node_id)
-    return {each.replica_directory_id: each.last_fetch_timestamp for each in observers}
+    observers = (observer for observer in partition.observers if observer.replica_id == node_id)
+    return {observer.replica_directory_id: observer.last_fetch_timestamp for observer in observers}
 
 
 async def _describe(router: Router) -> Message:
@@ -89,7 +89,7 @@ def _partition(described: Message) -> Message:
 
 
 def _voters(described: Message) -> dict[int, UUID]:
-    return {each.replica_id: each.replica_directory_id for each in _partition(described).current_voters}
+    return {voter.replica_id: voter.replica_directory_id for voter in _partition(described).current_voters}
 
 
 def _key(node_id: int, directory_id: UUID) -> dict[str, object]:

@@ -139,7 +139,7 @@ def prepare_access(
     secured one. Brokers whose configs have `given` them certificates keep those. Otherwise they get one for `localhost`
     and `hosts`, in the file `keystore`. Without `users`, the users are read from a file, or generated and saved.
     """
-    protocol = next((each for each in protocols if each != PLAINTEXT), PLAINTEXT)
+    protocol = next((protocol for protocol in protocols if protocol != PLAINTEXT), PLAINTEXT)
     if protocol == PLAINTEXT:
         return ClientAccess()
     hosts = tuple(dict.fromkeys(("localhost", "127.0.0.1", "::1", *hosts)))
@@ -224,15 +224,15 @@ def node_identity(folder: Path) -> str:
     return str(file)
 
 
-def _users(known: Path, given: Path | None) -> Mapping[str, str]:
+def _users(users_file: Path, given: Path | None) -> Mapping[str, str]:
     """Return the users with their passwords: those of a file, of the last start, or new ones."""
-    if given is None and known.exists():
-        given = known
+    if given is None and users_file.exists():
+        given = users_file
     users = {name: secrets.token_urlsafe(12) for name in (ADMIN, CLIENT)} if given is None else _read_users(given)
     quoted = [name for name, password in users.items() if password[0] + password[-1] in ('""', "''")]
-    if quoted and given != known:
+    if quoted and given != users_file:
         raise LabError(f"{given}: the password of {quoted[0]} is in quotes.", "Remove the quotes.", USAGE)
-    write_privately(known, properties_text(users))
+    write_privately(users_file, properties_text(users))
     return users
 
 

@@ -74,7 +74,7 @@ class CaptureReader:
 
     def seconds_of_last(self, count: int) -> float:
         """Return the time from which there are at most this many messages."""
-        times_us = [one.message.time_us for poll in self._polls for one in poll.messages]
+        times_us = [captured.message.time_us for poll in self._polls for captured in poll.messages]
         return self._conversation([]).seconds(min(times_us[-count:], default=self._zero_us))
 
     def _conversation(self, polls: Iterable[_Poll]) -> Conversation:

@@ -35,7 +35,9 @@ class FaultCommands:
     async def _heal(self, request: dict[str, Any]) -> list[dict[str, Any]]:
         what = request["what"]
         await self._faults.take_over()
-        if request.get("if_active") and self._fault(what).fault_id not in [one.fault_id for one in self._faults.active]:
+        if request.get("if_active") and self._fault(what).fault_id not in [
+            fault.fault_id for fault in self._faults.active
+        ]:
             return []
         return [_fault_row(fault) for fault in await self._faults.heal(what)]
 

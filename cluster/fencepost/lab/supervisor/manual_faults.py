@@ -313,7 +313,7 @@ class ManualFaults:
         """The newest Kafka release as which a node has been started."""
         spec = self._target.spec
         versions = [spec.config_release, *(broker.version for broker in spec.brokers)]
-        versions += [str(each.request.written.get("version") or "") for each in self.history]
+        versions += [str(fault.request.written.get("version") or "") for fault in self.history]
         return max(filter(None, versions), key=release_order)
 
     def _older_controllers(self) -> tuple[str, ...]:
@@ -355,8 +355,8 @@ class ManualFaults:
             return own
         is_target = what in self._target.node_names or what in self._clients
         cause = f"No active fault names {what}." if is_target else f"No fault is called {what}."
-        known = ", ".join(fault.fault_id for fault in self.active) or "none"
-        raise LabError(cause, f"Active faults: {known}. `fencepost faults` lists them.", USAGE)
+        active_ids = ", ".join(fault.fault_id for fault in self.active) or "none"
+        raise LabError(cause, f"Active faults: {active_ids}. `fencepost faults` lists them.", USAGE)
 
     async def close(self) -> None:
         """Undo what would outlast the cluster, which is about to stop."""
@@ -381,7 +381,9 @@ class ManualFaults:
         try:
             action = parse_action(request.verb, groups, request.settings)
             require_bound(action.variables, self.bindings)
-            bound_clients = (one for name in action.variables for one in self.bindings[name] if one not in nodes)
+            bound_clients = (
+                target for name in action.variables for target in self.bindings[name] if target not in nodes
+            )
             clients = tuple(dict.fromkeys((*request.clients, *self._clients, *bound_clients)))
             clients += await self._connected_among(action, (*nodes, *clients))
             cluster = await self._target.observe(clients)
@@ -399,10 +401,10 @@ class ManualFaults:
                 f"{error}.", "`fencepost topic describe` and `fencepost ps` show the current roles."
             ) from None
 
-    async def _connected_among(self, action: FaultAction, known: Collection[str]) -> tuple[str, ...]:
+    async def _connected_among(self, action: FaultAction, known_names: Collection[str]) -> tuple[str, ...]:
         """Return the other names in a fault's selectors that are the IDs of connected clients."""
         names = [part.text for selector in action.selectors() for part in parts_of(selector) if isinstance(part, Name)]
-        unknown = [name for name in dict.fromkeys(names) if name not in (*known, *ROLES, *RESERVED_NAMES)]
+        unknown = [name for name in dict.fromkeys(names) if name not in (*known_names, *ROLES, *RESERVED_NAMES)]
         if not unknown or not BY_VERB[action.verb].takes_clients:
             return ()
         activities = map(Activity.FromString, (await self._target.activity()).values())

@@ -66,9 +66,9 @@ class TopicCommands:
         try:
             await self._target.delete_topics([name])
         except LabError as error:
-            known = (await self._target.observe()).topics()
-            if known and name not in known:
-                raise LabError(error.cause, topic_remedy(name, known, "fencepost topic ls"), error.exit_code) from None
+            topics = (await self._target.observe()).topics()
+            if topics and name not in topics:
+                raise LabError(error.cause, topic_remedy(name, topics, "fencepost topic ls"), error.exit_code) from None
             raise
         return {"topic": request["topic"]}
 

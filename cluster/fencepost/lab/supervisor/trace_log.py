@@ -78,7 +78,9 @@ class TraceLog:
         """Return the current point."""
         self._flush()
         now_us = self.state.now_us
-        earlier = [Traced(min(one.time_us, now_us - 1), one.node, one.event) for one in self._compactor.snapshot()]
+        earlier = [
+            Traced(min(traced.time_us, now_us - 1), traced.node, traced.event) for traced in self._compactor.snapshot()
+        ]
         return TraceCheckpoint(self._segments.end, now_us, earlier, pickle.dumps(self.state))
 
     def end(self) -> int:

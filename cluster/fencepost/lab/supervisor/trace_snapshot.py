@@ -141,12 +141,12 @@ class TraceCompactor:
             has_expired_id = getattr(event, "transactional_id", None) in gone.transactional_ids
             return has_expired_id or gone.has_either(getattr(event, "group", None), getattr(event, "topic", ""))
 
-        self._latest = {key: one for key, one in self._latest.items() if not is_forgotten(one.event)}
+        self._latest = {key: traced for key, traced in self._latest.items() if not is_forgotten(traced.event)}
         self._remove_obsolete()
 
     def _remove_obsolete(self) -> None:
         obsolete_steps = self._obsolete_steps()
-        self._latest = {key: one for key, one in self._latest.items() if self._is_current(one, obsolete_steps)}
+        self._latest = {key: traced for key, traced in self._latest.items() if self._is_current(traced, obsolete_steps)}
 
     def _on_appended(self, node: str, event: clients.ProduceAppended) -> None:
         self._in_flight[node, event.topic, event.partition][event.base_offset] = event
@@ -168,14 +168,16 @@ class TraceCompactor:
     def _on_topic_deleted(self, _node: str, event: events.TopicDeleted) -> None:
         if self._state.partition_count(event.topic):
             return  # a slow node reports the deletion after the topic was created again
-        self._latest = {key: one for key, one in self._latest.items() if getattr(one.event, "topic", "") != event.topic}
+        self._latest = {
+            key: traced for key, traced in self._latest.items() if getattr(traced.event, "topic", "") != event.topic
+        }
         for appends in (self._in_flight, self._completed):
             for key in [key for key in appends if key[1] == event.topic]:
                 del appends[key]
 
     def _obsolete_steps(self) -> set[str]:
         """Return the old steps, and the disk faults that replication has repaired: they must not excuse a loss."""
-        fired = (one.event for one in self._latest.values() if isinstance(one.event, events.StepFired))
+        fired = (traced.event for traced in self._latest.values() if isinstance(traced.event, events.StepFired))
         ended = [step for step in fired if step.step not in self._state.active_steps]
         obsolete = ended[:-_ENDED_STEPS_MAX]
         if self._state.isr_full():
@@ -234,7 +236,7 @@ class TraceCompactor:
         """Return the appends that a later acknowledgement may refer to."""
         key = node, *partition
         appends = (*self._completed.get(key, ()), *self._in_flight.get(key, {}).values())
-        return sorted((one for one in appends if one.base_offset >= first), key=attrgetter("base_offset"))
+        return sorted((append for append in appends if append.base_offset >= first), key=attrgetter("base_offset"))
 
 
 def _loses_only_unsynced(action: str) -> bool:

@@ -96,7 +96,7 @@ class ClientTask:
             self._held_timers.append(callback)
 
     def _open_transports(self) -> list[asyncio.Transport]:
-        return [each for each in self._transports if not each.is_closing()]
+        return [transport for transport in self._transports if not transport.is_closing()]
 
     async def end(self) -> None:
         """Dispose of all the client's tasks when the cluster shuts down."""

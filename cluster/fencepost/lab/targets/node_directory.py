@@ -29,7 +29,7 @@ class NodeDirectory:
         """Return each file's length and synced length, as its last process recorded; by default all is synced."""
         note = self._root / UNSYNCED_FILE
         synced: dict[str, int] = json.loads(note.read_text()) if note.exists() else {}
-        found: dict[str, tuple[int, int]] = {}
+        by_path: dict[str, tuple[int, int]] = {}
         for file in sorted(self._root.rglob("*")):
             path = path_of(file.relative_to(self._root).as_posix())
             if (
@@ -40,8 +40,8 @@ class NodeDirectory:
             ):
                 with suppress(FileNotFoundError):  # the running node may delete files
                     size_bytes = file.stat().st_size
-                    found[path] = size_bytes, min(size_bytes, synced.get(path, size_bytes))
-        return found
+                    by_path[path] = size_bytes, min(size_bytes, synced.get(path, size_bytes))
+        return by_path
 
     def byte(self, path: str, offset: int) -> int | None:
         """Return one byte, or None if the file is missing or too short."""

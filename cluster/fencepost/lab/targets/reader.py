@@ -63,7 +63,13 @@ async def read_partitions(
             except ClientError:
                 await asyncio.sleep(_RETRY_S)
             else:
-                on_records([each for each in records if each.offset < ends[partition_key(each.topic, each.partition)]])
+                on_records(
+                    [
+                        record
+                        for record in records
+                        if record.offset < ends[partition_key(record.topic, record.partition)]
+                    ]
+                )
                 if follow:
                     await asyncio.sleep(_FOLLOW_PAUSE_S)
         return ends

@@ -82,11 +82,11 @@ def _check_chunk(piece: RecordChunk, first: int, header: BatchHeader, rules: Rec
         elif timestamp != NO_TIMESTAMP and not lower_ms <= timestamp <= upper_ms:
             text = f"its timestamp {timestamp} is outside the topic's allowed range, {lower_ms} to {upper_ms}"
             invalid_times.append((index, text))
-    found = sorted(keyless + invalid_times)
-    if found:
+    invalid = sorted(keyless + invalid_times)
+    if invalid:
         error = ErrorCode.INVALID_TIMESTAMP if invalid_times else ErrorCode.INVALID_RECORD
-        first_text = f"record {found[0][0]}: {found[0][1]}"
-        raise KafkaError(error, f"{len(found)} of {header.record_count} records were rejected; {first_text}", found)
+        first_text = f"record {invalid[0][0]}: {invalid[0][1]}"
+        raise KafkaError(error, f"{len(invalid)} of {header.record_count} records were rejected; {first_text}", invalid)
     return latest_ms
 
 

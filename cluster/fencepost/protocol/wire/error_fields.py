@@ -236,20 +236,20 @@ def _nested_arrays(schema: Any) -> tuple[tuple[str, Any], ...]:
 
 
 def _is_array(kind: Any) -> bool:
-    return any(get_origin(each) is tuple for each in (kind, *get_args(kind)))
+    return any(get_origin(member) is tuple for member in (kind, *get_args(kind)))
 
 
 @cache
 def _has_error_field(schema: Any) -> bool:
     """Whether a schema has an error code field at any depth."""
-    return any(map(_is_error, fields(schema))) or any(_has_error_field(each) for _, each in _nested_arrays(schema))
+    return any(map(_is_error, fields(schema))) or any(_has_error_field(nested) for _, nested in _nested_arrays(schema))
 
 
 def _requested_elements(requested: Any, name: str) -> Sequence[Any]:
     if hasattr(requested, "dirs"):  # AlterReplicaLogDirs groups topics by directory only in the request
-        return [topic for each in requested.dirs for topic in each.topics]
+        return [topic for directory in requested.dirs for topic in directory.topics]
     if hasattr(requested, "upsertions"):  # AlterUserScramCredentials has two lists of users in the request
-        return [*{each.name: each for each in (*requested.deletions, *requested.upsertions)}.values()]
+        return [*{change.name: change for change in (*requested.deletions, *requested.upsertions)}.values()]
     for alias in (name, *_REQUEST_FIELD_NAMES.get(name, ())):
         parts = getattr(requested, alias, None)
         if isinstance(parts, tuple | list):

@@ -45,7 +45,7 @@ def writer_of(entity: Any, *, has_all_fields: bool) -> Write:
             names.append(field.name)
             writers.append(write_field)
             defaults.append(default)
-    optional.sort(key=lambda each: each[0])
+    optional.sort(key=lambda entry: entry[0])
     plain_names, all_names = set(names), {field.name for field in fields(entity)}
     no_tags = NO_TAGS if entity.__flexible__ else b""
 

@@ -80,7 +80,7 @@ def encode_message(message: Message) -> bytes:
 def as_fields(value: Any) -> Any:
     """Return a decoded message as the mappings and lists that the encoder takes."""
     if isinstance(value, tuple):
-        return [as_fields(each) for each in value]
+        return [as_fields(element) for element in value]
     names = getattr(value, "__slots__", ()) if is_dataclass(value) else ()
     return {name: as_fields(getattr(value, name)) for name in names} if names else value
 

@@ -124,13 +124,13 @@ def derived_response(api_key: int, version: int) -> Any:
 def _derived_class(base: Any, changes: _Changes, *, is_flexible: bool) -> Any:
     """Return a message class like kio's `base`, with the changes applied to it and to its nested structs."""
     declared = {
-        known.name: (
-            _derived_type(known.type, _nested(changes, known.name), is_flexible=is_flexible),
-            field(default=known.default, metadata=known.metadata),
+        base_field.name: (
+            _derived_type(base_field.type, _nested(changes, base_field.name), is_flexible=is_flexible),
+            field(default=base_field.default, metadata=base_field.metadata),
         )
-        for known in fields(base)
+        for base_field in fields(base)
     }
-    defaults = {known.name: default_of(known) for known in fields(base)}
+    defaults = {base_field.name: default_of(base_field) for base_field in fields(base)}
     names = list(declared)
     attributes: dict[str, Any] = {"__flexible__": is_flexible}
     for name, added in changes.items():

@@ -149,11 +149,11 @@ class Cursor:
         if self.position < self.end and not self.buffer[self.position]:  # nearly all structures have none
             self.position += 1
             return ()
-        found: list[tuple[int, memoryview]] = []
+        tagged_fields: list[tuple[int, memoryview]] = []
         for _ in range(self.unsigned_varint()):
             tag = self.unsigned_varint()
-            found.append((tag, self.take(self.unsigned_varint())))
-        return found
+            tagged_fields.append((tag, self.take(self.unsigned_varint())))
+        return tagged_fields
 
 
 def request_cursor(body: Buffer) -> Cursor:

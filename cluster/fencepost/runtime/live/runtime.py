@@ -144,7 +144,7 @@ class LiveRuntime:
             addresses = None if bind_host in ("", *WILDCARD_HOSTS) else await listening_addresses(bind_host)
             reject_shared_port(bind_host, port)
             async with await loop.create_server(factory, addresses, port, start_serving=False) as bound:
-                sockets = [socket.socket(fileno=os.dup(each.fileno())) for each in bound.sockets]
+                sockets = [socket.socket(fileno=os.dup(listener.fileno())) for listener in bound.sockets]
             return Acceptor(sockets, factory, encryption)
         except OSError as error:
             raise cannot_listen(bind_host, port, error) from error

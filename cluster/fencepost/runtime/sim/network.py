@@ -447,9 +447,9 @@ class SimulatedNetwork:
 
     # --- rules ---
 
-    def injected_round_trip_s(self, one: str, other: str) -> float:
+    def injected_round_trip_s(self, machine: str, other: str) -> float:
         """Return the latency that faults add between two machines, in both directions together."""
-        links = self.link(one, other), self.link(other, one)
+        links = self.link(machine, other), self.link(other, machine)
         return sum(verdict_for(link.rules, link.source, link.target, None).latency_ms for link in links) / 1000
 
     def set_rules(self, rule_id: str, rules: Iterable[LinkRule]) -> None:

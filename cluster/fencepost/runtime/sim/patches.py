@@ -232,7 +232,10 @@ _TIME_AND_ENTROPY = (
     _function(time, "time_ns", lambda loop: int(wall_time_s(loop) * 1e9)),
     _function(time, "monotonic_ns", lambda loop: int(loop.now * 1e9)),
     _function(time, "perf_counter_ns", lambda loop: int(loop.now * 1e9)),
-    *(_function(time, one, partial(_at_virtual_time, getattr(time, one))) for one in ("gmtime", "localtime", "ctime")),
+    *(
+        _function(time, name, partial(_at_virtual_time, getattr(time, name)))
+        for name in ("gmtime", "localtime", "ctime")
+    ),
     _function(time, "strftime", partial(_strftime, time.strftime)),
     _function(time, "sleep", escape("time.sleep would leave the simulation. Use `await asyncio.sleep()`.")),
     _function(os, "urandom", lambda _, size: _thread.entropy.randbytes(size)),

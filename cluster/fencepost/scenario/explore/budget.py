@@ -181,7 +181,9 @@ def guarantees_of(plan: Plan) -> Guarantees:
 
     def spares_producers(*anomalies: str) -> bool:
         writers = [
-            (topics[one.writes], setting.client(name)) for name, one in plan.clients.items() if one.writes in topics
+            (topics[client.writes], setting.client(name))
+            for name, client in plan.clients.items()
+            if client.writes in topics
         ]
         return all(rules_out(anomaly, *writer) for anomaly in anomalies for writer in writers)
 

@@ -40,11 +40,11 @@ class ChainGenerator:
         self._rng, self._steps, self._losses = rng, steps, losses
         self._cluster = plan.scenario.cluster
         self._clients = {
-            name: one
-            for name, one in plan.clients.items()
+            name: client
+            for name, client in plan.clients.items()
             # A condition cannot name an ID that contains a closing parenthesis.
-            if (one.is_transactional or one.group or one.share_group)
-            and ")" not in (one.group or one.transactional_id or "")
+            if (client.is_transactional or client.group or client.share_group)
+            and ")" not in (client.group or client.transactional_id or "")
         }
         configs = Configs.of(plan.cluster.properties, plan.cluster.profile)
         self._session_ms = min(configs.integer("broker.session.timeout.ms"), steps.duration_ms // 4)

@@ -104,10 +104,10 @@ class DaskPool:
 
     def _check_workers(self, address: str) -> None:
         """Reject workers with different source code, which could produce different runs for the same seed."""
-        found = self._client.run(source_digest, on_error="return")
-        if not found:
+        digests = self._client.run(source_digest, on_error="return")
+        if not digests:
             raise LabError(f"The scheduler at {address} has no workers.", f"Start some: dask worker {address}")
-        unlike = [worker for worker, digest in found.items() if digest != source_digest()]
+        unlike = [worker for worker, digest in digests.items() if digest != source_digest()]
         if unlike:
             cause = f"{', '.join(unlike)}: Fencepost is missing or has a different version."
             raise LabError(

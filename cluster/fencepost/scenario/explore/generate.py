@@ -91,7 +91,7 @@ class ScheduleGenerator(FaultGenerator):
         self._has_elections = False
         self._losses = LossBudget()
         losses = LOSSES[:1] if scenario.cluster.combined else LOSSES  # a wipe would also erase a voter's log
-        losses_available = [one for one in losses if backend in BY_VERB[one].on]
+        losses_available = [verb for verb in losses if backend in BY_VERB[verb].on]
         if losses_max and losses_available and rng.random() < WITH_LOSSES:
             self._losses = LossBudget(rng.choice(losses_available), losses_max)
         allowed = filter(self._losses.allows, available)
@@ -182,7 +182,9 @@ class ScheduleGenerator(FaultGenerator):
         partition = self.rng.choice(self._partitions)
         replication = self._scenario.cluster.topics[partition.rpartition("-")[0]].replication_factor
         brokers = self._scenario.cluster.brokers
-        names = [f"b{n}" for n in range(1, brokers + 1)] if isinstance(brokers, int) else [one.id for one in brokers]
+        names = (
+            [f"b{n}" for n in range(1, brokers + 1)] if isinstance(brokers, int) else [broker.id for broker in brokers]
+        )
         self.rng.shuffle(names)
         return {"reassign": {"partition": partition, "to": names[:replication]}}
 
@@ -234,7 +236,7 @@ class ScheduleGenerator(FaultGenerator):
         direction = self._one_of("forward", "backward", "both")
         if self.rng.random() < 0.4:
             return {self._kind: self._link(), "direction": direction}
-        rpc = self.rng.choice([one for one in RPCS if one != "WriteMarkers" or TRANSACTIONS in self._coordinated])
+        rpc = self.rng.choice([rpc for rpc in RPCS if rpc != "WriteMarkers" or TRANSACTIONS in self._coordinated])
         caller = self._one_of("active-controller", "one(controllers)") if rpc == "Deliver" else self._broker()
         return {self._kind: f"{caller} -> {RPCS[rpc]}", "apis": [rpc], "direction": direction}
 
@@ -267,5 +269,5 @@ def coordinated_partitions(scenario: Scenario) -> list[str]:
     has_transactions = any(client.is_transactional for client in clients)
     has_groups = any(client.commits_offsets for client in clients)
     has_shares = any(client.share_group for client in clients)
-    found = [TRANSACTIONS] if has_transactions else []
-    return found + ([OFFSETS] if has_groups or has_shares else []) + ([SHARE_STATE] if has_shares else [])
+    partitions = [TRANSACTIONS] if has_transactions else []
+    return partitions + ([OFFSETS] if has_groups or has_shares else []) + ([SHARE_STATE] if has_shares else [])

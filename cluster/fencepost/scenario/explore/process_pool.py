@@ -71,7 +71,9 @@ class ProcessPool:
     def first_alike(self, documents: Sequence[Document], seed: int, failure: Failure) -> int | None:
         """Return the index of the first document that fails in the same way, or None."""
         if _IS_IN_PROCESS:
-            return next((number for number, one in enumerate(documents) if fails_alike(one, seed, failure)), None)
+            return next(
+                (number for number, document in enumerate(documents) if fails_alike(document, seed, failure)), None
+            )
         futures = [self._submit(fails_alike, document, seed, failure) for document in documents]
         try:
             return next((number for number, future in enumerate(futures) if future.result()), None)

@@ -39,7 +39,7 @@ def fewer_triggers(document: Document) -> Iterator[Document]:
     steps = document.get("steps", [])
     for number, step in enumerate(steps):
         rest = [*steps[:number], *steps[number + 1 :]]
-        bypassing = [_bypassing(one, step) for one in rest]
+        bypassing = [_bypassing(remaining, step) for remaining in rest]
         if bypassing != rest:
             yield _with(document, ("steps",), bypassing)
 

@@ -15,16 +15,16 @@ from fencepost.scenario.language.keys.scenario import Scenario
 def found_text(document: Document, trial: Trial, remark: str) -> str:
     """Return the YAML of a document whose trial failed. `remark` becomes a comment at the top of the file."""
     assert trial.failure is not None
-    found: dict[str, Any] = {}
+    summary: dict[str, Any] = {}
     if trial.failure.error:
-        found["error"] = trial.failure.error
-        found["cause"] = trial.failure.cause
+        summary["error"] = trial.failure.error
+        summary["cause"] = trial.failure.cause
     else:
-        found["checks"] = list(trial.failure.checks)
+        summary["checks"] = list(trial.failure.checks)
     if trial.trace_hash:
-        found["trace-hash"] = trial.trace_hash
+        summary["trace-hash"] = trial.trace_hash
     ordered: Document = {"lab": document["lab"], "name": document["name"]}
-    ordered |= {"seed": trial.seed, "found": found}
+    ordered |= {"seed": trial.seed, "found": summary}
     ordered |= {key: value for key, value in document.items() if key not in ordered}
     body = yaml.safe_dump(ordered, sort_keys=False, width=120, allow_unicode=True, default_flow_style=None)
     return "".join(f"# {line}\n" for line in remark.splitlines()) + body

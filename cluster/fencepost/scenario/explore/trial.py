@@ -160,7 +160,9 @@ def try_document(
         text = f"CRASHED  seed {seed}  {type(error).__name__}: {error}\n  replay: {replay}"
         return Trial(seed, "crashed", crash_of(error), text, 0.0, wall_s, None)
     result = run.result if review is None else review(run)
-    records = Counter(one.node for one in select(run.trace, RecordAcknowledged, RecordConsumed, ShareRecordProcessed))
+    records = Counter(
+        traced.node for traced in select(run.trace, RecordAcknowledged, RecordConsumed, ShareRecordProcessed)
+    )
     return Trial(
         seed,
         result.verdict,

@@ -84,23 +84,23 @@ def _check_size(text: str) -> None:
             raise ScenarioError([f"{where}{many}"])
 
 
-def _count(node: yaml.Node, known: dict[int, int]) -> int:
+def _count(node: yaml.Node, counts: dict[int, int]) -> int:
     """Count the nodes with aliases expanded. Raises ScenarioError for too many nodes or for invalid keys."""
     if isinstance(node, yaml.ScalarNode):
         return 1
-    if id(node) in known:
-        if not known[id(node)]:
+    if id(node) in counts:
+        if not counts[id(node)]:
             raise ScenarioError([f"line {node.start_mark.line + 1}: an alias refers to a value that contains it"])
-        return known[id(node)]
-    known[id(node)] = 0  # marks the node as in progress, to detect cycles
+        return counts[id(node)]
+    counts[id(node)] = 0  # marks the node as in progress, to detect cycles
     parts = node.value
     if isinstance(node, yaml.MappingNode):
         _check_keys(node)
         parts = [value for _, value in node.value]
-    count = 1 + len(parts) + sum(_count(part, known) for part in parts)
+    count = 1 + len(parts) + sum(_count(part, counts) for part in parts)
     if count > NODES_MAX:
         raise ScenarioError([f"line {node.start_mark.line + 1}: {_TOO_MUCH}"])
-    known[id(node)] = count
+    counts[id(node)] = count
     return count
 
 
@@ -170,10 +170,10 @@ def locate(text: str, path: Sequence[str]) -> tuple[int, int | None]:
     node = _cached_nodes(text)
     line = None
     for depth, part in enumerate(path):
-        found = _children(node, path[depth - 1] if depth else "").get(part)
-        if found is None:
+        child = _children(node, path[depth - 1] if depth else "").get(part)
+        if child is None:
             return depth, line
-        mark, node = found
+        mark, node = child
         line = mark.line + 1
     return len(path), line
 
@@ -192,14 +192,14 @@ def _children(node: yaml.Node | None, section: str) -> dict[str, tuple[yaml.Mark
     """Return a node's children by name, each with its start position. Cached, like the nodes."""
     if isinstance(node, yaml.MappingNode):
         return {key.value: (key.start_mark, value) for key, value in node.value if isinstance(key, yaml.ScalarNode)}
-    found: dict[str, tuple[yaml.Mark, yaml.Node]] = {}
+    children: dict[str, tuple[yaml.Mark, yaml.Node]] = {}
     if isinstance(node, yaml.SequenceNode):
         for number, item in enumerate(node.value):
             parts = item.value if isinstance(item, yaml.MappingNode) else ()
             name = next((value.value for key, value in parts if key.value == "id"), default_id(section, number))
-            found.setdefault(str(name), (item.start_mark, item))
-            found.setdefault(str(number), (item.start_mark, item))
-    return found
+            children.setdefault(str(name), (item.start_mark, item))
+            children.setdefault(str(number), (item.start_mark, item))
+    return children
 
 
 def read_value(text: str) -> Any:
@@ -295,20 +295,20 @@ def _assignments(values: dict[str, str], *, is_step: bool) -> str:
 
 def _patched_list(items: list[Any], patch: Document) -> list[Any]:
     ids = [item.get("id") if isinstance(item, dict) else None for item in items]
-    known = [name for name in ids if isinstance(name, str)]
-    added = [_new_item(key, value, known) for key, value in patch.items() if key not in known]
+    known_ids = [name for name in ids if isinstance(name, str)]
+    added = [_new_item(key, value, known_ids) for key, value in patch.items() if key not in known_ids]
     kept = [item for item, name in zip(items, ids, strict=True) if name not in patch or patch[name] is not None]
     return [_merged(item, patch[item["id"]]) if item.get("id") in patch else item for item in kept] + added
 
 
-def _new_item(key: str, value: Any, known: Sequence[str]) -> Any:
+def _new_item(key: str, value: Any, known_ids: Sequence[str]) -> Any:
     """Return the item to append. A misspelled id must not add a second fault where the patch meant to change one."""
     is_complete = isinstance(value, dict) and any(name in value for name in _ITEM_KINDS)
     is_explicit = isinstance(value, dict) and value.get("id") == key
-    if is_explicit or (is_complete and not get_close_matches(key, known)):
+    if is_explicit or (is_complete and not get_close_matches(key, known_ids)):
         return _merged({"id": key}, value)
     remedy = f" To add it, write id: {key} in it." if is_complete else ""
-    raise ScenarioError([f"a patch names {key!r}, which does not exist{did_you_mean(key, known)}{remedy}"])
+    raise ScenarioError([f"a patch names {key!r}, which does not exist{did_you_mean(key, known_ids)}{remedy}"])
 
 
 def with_override(document: Document, assignment: str) -> Document:

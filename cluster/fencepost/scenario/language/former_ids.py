@@ -68,8 +68,8 @@ def with_current_ids(document: Mapping[str, Any], patch: Mapping[str, Any]) -> d
     result = dict(patch)
     for path, current in RENAMED.get(str(document.get("name")), {}).items():
         section, former = path.split("/")
-        known = _ids(document.get(section))
-        if former in known or current not in known:
+        current_ids = _ids(document.get(section))
+        if former in current_ids or current not in current_ids:
             continue
         if isinstance(items := result.get(section), dict):
             result[section] = {current if name == former else name: value for name, value in items.items()}

@@ -57,8 +57,8 @@ def setting_paths(scenario: Scenario) -> list[str]:
 
 
 def _unknown(name: str, paths: Sequence[str]) -> str:
-    known = sorted({*_TOP_LEVEL_KEYS, *(part for path in paths for part in path.split("/"))})
-    hints = (did_you_mean(part, known) for part in name.split("/") if part not in known)
+    known_names = sorted({*_TOP_LEVEL_KEYS, *(part for path in paths for part in path.split("/"))})
+    hints = (did_you_mean(part, known_names) for part in name.split("/") if part not in known_names)
     remedy = next((hint for hint in hints if hint.endswith("?")), ": write its whole path, such as clients/NAME/work")
     return f"the scenario has no setting {name!r}{remedy}"
 

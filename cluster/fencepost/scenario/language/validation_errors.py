@@ -69,8 +69,8 @@ def line_of(text: str, problem: str) -> int | None:
     path += [] if key is None else [key[1]]
     inside = [] if match["variant"] is None else ["variants", match["variant"]]
     prefixes = [[*inside, "patch"], inside, []] if inside else [[]]
-    found = [(locate(text, [*prefix, *path]), len(prefix)) for prefix in prefixes]
-    (depth, line), _ = max(found, key=lambda one: one[0][0] - one[1])  # ties go to the first match
+    locations = [(locate(text, [*prefix, *path]), len(prefix)) for prefix in prefixes]
+    (depth, line), _ = max(locations, key=lambda location: location[0][0] - location[1])  # ties go to the first match
     return line if depth else None
 
 

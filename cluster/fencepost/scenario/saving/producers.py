@@ -62,9 +62,9 @@ def add_producers(draft: ScenarioDraft, recording: ExperimentRecording, topics: 
     """Add the producers that were active in the draft's period."""
     period = draft.period
     bursts = _sample_bursts(recording, period)
-    known = {(burst.client, burst.keys["produce"]) for burst in bursts}
+    with_bursts = {(burst.client, burst.keys["produce"]) for burst in bursts}
     for writer in recording.writers:
-        if writer.topic in topics and (writer.client, writer.topic) not in known:
+        if writer.topic in topics and (writer.client, writer.topic) not in with_bursts:
             bursts += _observed_bursts(writer, period, topics[writer.topic])
     bursts = [burst for burst in bursts if burst.keys["produce"] in topics]
     duration_s = period.scenario_s(period.end_s)

@@ -111,7 +111,7 @@ def plan_sweep(
         _check_values(variation)
     if variations:
         check_size(len(variants) * prod(len(variation.values) for variation in variations), len(seeds))
-    found = []
+    combinations = []
     checked: frozenset[Figure] = frozenset()
     has_jitter = has_exact_steps = has_faults = asks_for_throughput = False
     for variant in variants:
@@ -124,7 +124,7 @@ def plan_sweep(
             combination = Combination(variant, values, (*overrides, *assignments))
             varied = _validated(document, combination, assignments, backend)
             warnings = tuple(filter(None, (override_warning(path, varied) for path in paths)))
-            found.append(replace(combination, warnings=warnings, paths=tuple(paths)))
+            combinations.append(replace(combination, warnings=warnings, paths=tuple(paths)))
             has_jitter |= varied.scenario.step_jitter > 0
             has_exact_steps |= _has_exact_steps(varied)
             has_faults |= any(is_fault(step.verb) for step in varied.steps)
@@ -132,7 +132,7 @@ def plan_sweep(
             checked = checked.union(*map(compared_figures, varied.checks))
     repeats_moments = len(seeds) > 1 and has_exact_steps and not has_jitter
     return SweepPlan(
-        document, variations, found, seeds, repeats_moments, figures, checked, has_faults, asks_for_throughput
+        document, variations, combinations, seeds, repeats_moments, figures, checked, has_faults, asks_for_throughput
     )
 
 

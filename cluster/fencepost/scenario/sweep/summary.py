@@ -84,7 +84,7 @@ def _run(run: MeasuredRun) -> dict[str, Any]:
 
 
 def _plot(plot: plots.Plot) -> dict[str, Any]:
-    series = [with_all_fields(one) | {"path": one.path} for one in plot.series]
+    series = [with_all_fields(series) | {"path": series.path} for series in plot.series]
     area = {"left": plots.LEFT, "right": plots.RIGHT, "top": plots.TOP, "bottom": plots.BOTTOM}
     axes = {"x_title": plot.x_title, "x_ticks": plot.x_ticks, "y_ticks": plot.y_ticks}
     return {"title": plot.title, "series": series, "area": area, **axes}

@@ -337,28 +337,28 @@ class Experiment:
         )
         if len(steps) < 2 or is_needed:
             return
-        known: dict[tuple[str, ...], bool] = {tuple(steps): True}
+        tried: dict[tuple[str, ...], bool] = {tuple(steps): True}
 
         def is_caused_by(kept: Sequence[str]) -> bool:
-            if tuple(kept) not in known:
+            if tuple(kept) not in tried:
                 change = omissions.without_steps(self._plan, [step for step in steps if step not in kept])
                 valid = runnable(change, self.document)
                 calls = [] if valid is None else [self._trial(0, valid)]
-                known[tuple(kept)] = any(
+                tried[tuple(kept)] = any(
                     self.baseline.recurs(figure, run.harm) for _, run in self._observe(pool, calls)
                 )
-            return known[tuple(kept)]
+            return tried[tuple(kept)]
 
         def first_causing(candidates: Sequence[Document]) -> int | None:
             return next((number for number, kept in enumerate(candidates) if is_caused_by(kept["steps"])), None)
 
-        found: list[tuple[str, ...]] = []
+        sufficient: list[tuple[str, ...]] = []
         remaining = steps
-        while () not in found and is_caused_by(remaining):
+        while () not in sufficient and is_caused_by(remaining):
             smallest = shrink({"steps": remaining}, first_causing, tries_max=self.runs_max, reductions=[fewer_steps])
-            found.append(tuple(smallest.document["steps"]))
-            remaining = [step for step in remaining if step not in found[-1]]
-        self.sufficient = found
+            sufficient.append(tuple(smallest.document["steps"]))
+            remaining = [step for step in remaining if step not in sufficient[-1]]
+        self.sufficient = sufficient
         causes = [step for step in steps if step not in remaining]
         if len(causes) > 1:
             self._test(pool, self._add([omissions.without_steps(self._plan, causes)]))

@@ -68,13 +68,13 @@ _RETRY_LIMITS = ("retries", "delivery.timeout.ms", "max.block.ms")
 
 def weakened(before: Plan, after: Plan) -> tuple[Weakening, ...]:
     """Return each way in which a plan with other settings guarantees less."""
-    found = [*_of_topics(before, after), *_of_brokers(before, after)]
+    weakenings = [*_of_topics(before, after), *_of_brokers(before, after)]
     for name, client in after.clients.items():
         if client.writes:
-            found += _of_producer(before.clients[name], client)
+            weakenings += _of_producer(before.clients[name], client)
         if client.read_topics:
-            found += _of_reader(before.clients[name], client)
-    return tuple(dict.fromkeys(found))
+            weakenings += _of_reader(before.clients[name], client)
+    return tuple(dict.fromkeys(weakenings))
 
 
 def delays_discovery(before: Plan, after: Plan) -> bool:
@@ -82,7 +82,7 @@ def delays_discovery(before: Plan, after: Plan) -> bool:
     if not any("add-partitions" in step for step in after.document.get("steps", ())):
         return False
     for name, client in after.clients.items():
-        old, new = (client_number(one, "metadata.max.age.ms") for one in (before.clients[name], client))
+        old, new = (client_number(version, "metadata.max.age.ms") for version in (before.clients[name], client))
         if old is not None and (new is None or new > old):  # a library's default is minutes
             return True
     return False

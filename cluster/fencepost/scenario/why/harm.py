@@ -52,15 +52,15 @@ def harm_rank(figure: Figure) -> tuple[int, bool]:
 
 def studied(run: Figures, failed: Sequence[CheckResult] = ()) -> tuple[Figure, ...]:
     """Return the harms to explain: those of the failed checks, the largest of each kind, then the next largest ones."""
-    found = sorted(run.harmful, key=lambda figure: (_order_of_study(figure), -run.amount(figure), figure))
-    of_checks = {_figure_of(check, found) for check in failed}
-    chosen = [figure for figure in found if figure in of_checks]
-    found = [figure for figure in found if figure.kind != "unread"]  # the default of auto.offset.reset
+    figures = sorted(run.harmful, key=lambda figure: (_order_of_study(figure), -run.amount(figure), figure))
+    of_checks = {_figure_of(check, figures) for check in failed}
+    chosen = [figure for figure in figures if figure in of_checks]
+    figures = [figure for figure in figures if figure.kind != "unread"]  # the default of auto.offset.reset
     for last_resort in (OVERLAPPING, _INDIRECT):
-        found = [figure for figure in found if figure.kind not in last_resort] or found
-    largest = {figure.kind: figure for figure in reversed(found)}
-    found.sort(key=lambda figure: figure != largest[figure.kind])
-    return tuple(dict.fromkeys((*chosen, *found)))[:_STUDIED_MAX]
+        figures = [figure for figure in figures if figure.kind not in last_resort] or figures
+    largest = {figure.kind: figure for figure in reversed(figures)}
+    figures.sort(key=lambda figure: figure != largest[figure.kind])
+    return tuple(dict.fromkeys((*chosen, *figures)))[:_STUDIED_MAX]
 
 
 def _figure_of(check: CheckResult, harms: Sequence[Figure]) -> Figure | None:

@@ -31,8 +31,8 @@ class Advice(Enum):
 
 def helpful(experiment: Experiment) -> list[Tested]:
     """Return the changes that reduced a harm on every seed, the largest effect on the worst harm first."""
-    found = [tested for tested in experiment.tested if experiment.is_decided(tested) and experiment.may_help(tested)]
-    by_step = {tested.change.steps: _effect(experiment, tested) for tested in found if tested.change.steps}
+    helping = [tested for tested in experiment.tested if experiment.is_decided(tested) and experiment.may_help(tested)]
+    by_step = {tested.change.steps: _effect(experiment, tested) for tested in helping if tested.change.steps}
 
     def is_due_to_a_step(tested: Tested) -> bool:
         """Whether a client's omission also omitted a step that has the same effect alone."""
@@ -43,7 +43,7 @@ def helpful(experiment: Experiment) -> list[Tested]:
         change = tested.change
         return [-share for share in _effect(experiment, tested)], _KINDS.index(change.kind), len(change.dependents)
 
-    return sorted((tested for tested in found if not is_due_to_a_step(tested)), key=rank)
+    return sorted((tested for tested in helping if not is_due_to_a_step(tested)), key=rank)
 
 
 def by_advice(experiment: Experiment) -> dict[Advice, list[Tested]]:

@@ -75,10 +75,12 @@ class Workloads:
         """
         waiting = list(self.controls.values())
         while waiting:
-            written = {one.client.writes for one in waiting} - {None}
-            ready = [one for one in waiting if one.client.transact not in written] or waiting  # the latter in a cycle
-            await asyncio.gather(*(one.finish(timeout_s + self._extra_recovery_s(one)) for one in ready))
-            waiting = [one for one in waiting if one not in ready]
+            written = {control.client.writes for control in waiting} - {None}
+            ready = [
+                control for control in waiting if control.client.transact not in written
+            ] or waiting  # the latter in a cycle
+            await asyncio.gather(*(control.finish(timeout_s + self._extra_recovery_s(control)) for control in ready))
+            waiting = [control for control in waiting if control not in ready]
 
     def _extra_recovery_s(self, workload: Workload) -> float:
         group = workload.client.group
@@ -87,7 +89,11 @@ class Workloads:
 
     def copied_topics(self) -> list[tuple[str, str]]:
         """Return the input and output topic of each copier that ran."""
-        return [(one.client.topic, one.client.to) for one in self.controls.values() if one.client.to and one.has_run]
+        return [
+            (control.client.topic, control.client.to)
+            for control in self.controls.values()
+            if control.client.to and control.has_run
+        ]
 
     def stalled(self) -> dict[str, str]:
         """After `finish`, return the clients that did not recover, each with its symptom."""

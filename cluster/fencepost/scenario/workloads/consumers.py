@@ -72,13 +72,17 @@ class ConsumerWorkload(Workload):
         """Update `problem` at the end of a run. Call it only when all polled records are processed."""
         if not self.is_run_ending:
             return
-        waiting = sorted(one for one in consumer.assignment() if (one.topic, one.partition) not in self._advanced)
+        waiting = sorted(
+            partition
+            for partition in consumer.assignment()
+            if (partition.topic, partition.partition) not in self._advanced
+        )
         try:
             async with asyncio.timeout(OFFSET_TIMEOUT_S):
                 if self.client.group is not None and self.client.library == "aiokafka":
                     await _skip_to_committed(consumer, waiting)
                 ends = await consumer.end_offsets(waiting) if waiting else {}
-                behind = [one for one in waiting if await consumer.position(one) < ends[one]]
+                behind = [partition for partition in waiting if await consumer.position(partition) < ends[partition]]
         except (self.library.error, TimeoutError) as error:
             self.problem = f"cannot find its position in {', '.join(self.client.read_topics)}: {error_name(error)}"
         else:

@@ -79,7 +79,9 @@ class RecordSource:
         key, hashed = ("", number) if client.keys is None else self._key(number)
         if prefer is not None:
             fitting = (
-                one for one in map(self._key_at, range(self._key_count or partitions)) if one[1] % partitions == prefer
+                candidate
+                for candidate in map(self._key_at, range(self._key_count or partitions))
+                if candidate[1] % partitions == prefer
             )
             key, hashed = next(fitting, (key, hashed))
         partition = hashed % partitions if client.partition is None else client.partition

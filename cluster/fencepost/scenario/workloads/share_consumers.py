@@ -122,18 +122,20 @@ class ShareGroupConsumer(Workload):
             self._advanced.add(TopicPartition(record.topic, record.partition))
 
     async def _check_recovery(self, consumer: ShareConsumer) -> None:
-        waiting = [one for one in consumer.assignment() if one not in self._advanced]
+        waiting = [partition for partition in consumer.assignment() if partition not in self._advanced]
         try:
             async with asyncio.timeout(OFFSET_TIMEOUT_S):
                 starts = await consumer.start_offsets(waiting) if waiting else {}
                 # Apache Kafka stores its start offset one acknowledgement late, but its lag is current.
-                lagging = {one: start for one, (start, lag) in starts.items() if lag != 0}
-                unstored = [one for one, start in lagging.items() if start < 0]
+                lagging = {partition: start for partition, (start, lag) in starts.items() if lag != 0}
+                unstored = [partition for partition, start in lagging.items() if start < 0]
                 if unstored and await consumer.offset_reset() == "earliest":
                     lagging |= dict.fromkeys(unstored, 0)
                 else:  # the leader has chosen a start offset that no API reveals, and may have passed every record
-                    lagging = {one: start for one, start in lagging.items() if start >= 0}
-                behind = [one for one in waiting if one not in starts] or await self._with_records(lagging)
+                    lagging = {partition: start for partition, start in lagging.items() if start >= 0}
+                behind = [partition for partition in waiting if partition not in starts] or await self._with_records(
+                    lagging
+                )
         except (ClientError, TimeoutError) as error:
             self.problem = (
                 f"cannot find its group's position in {', '.join(self.client.read_topics)}: {error_name(error)}"

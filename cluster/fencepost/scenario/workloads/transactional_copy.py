@@ -81,8 +81,8 @@ class TransactionalCopy(Workload):
                     await producer.start()
                     await consumer.start()
                     consumer.assign(await partitions_to_read(self, consumer))
-                    found = await consumer.seek_to_committed()
-                    lacks_offsets = any(found.get(partition) is None for partition in self._committed)
+                    committed = await consumer.seek_to_committed()
+                    lacks_offsets = any(committed.get(partition) is None for partition in self._committed)
                     if lacks_offsets and self.client.library == "aiokafka":
                         raise self.library.error_for(ErrorCode.COORDINATOR_NOT_AVAILABLE)
                 await self._copy_all(producer, consumer)
@@ -161,7 +161,7 @@ class TransactionalCopy(Workload):
 
     async def _has_records_beyond(self, ends: Mapping[Any, int]) -> bool:
         """Compare with the high watermarks, because a commit is acknowledged before its markers make it visible."""
-        offsets = {TopicPartition(one.topic, one.partition): end for one, end in ends.items()}
+        offsets = {TopicPartition(partition.topic, partition.partition): end for partition, end in ends.items()}
         probe = Consumer(*connection_of(ConsumerConfig, self.target, PROBE, {}))
         try:
             return any(end > offsets[partition] for partition, end in (await probe.end_offsets(offsets)).items())

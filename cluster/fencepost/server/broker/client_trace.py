@@ -247,7 +247,7 @@ class RequestTrace(Struct, eq=False):
                 connection.tracer.emit(self._failure(error, errors.count(error)))
 
     def _failure(self, error: ErrorCode, occurrences: int) -> RequestFailed:
-        produced = ((one.topic, one.result.partition, one.result.error) for one in self._batches)
+        produced = ((batch.topic, batch.result.partition, batch.result.error) for batch in self._batches)
         names = tuple(f"{topic}-{index}" for topic, index, own in (*self.failed_partitions, *produced) if own == error)
         api, number = api_name(self._api_key), self.connection.number
         is_injected = self.is_injected or error in self.injected_errors

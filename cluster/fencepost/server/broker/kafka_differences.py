@@ -48,7 +48,7 @@ def kafka_differences() -> Sequence[KafkaDifference]:
             entry["kafka"],
             entry["fencepost"],
             entry["why"],
-            tuple(ObservedDifference(**each) for each in entry.get("seen", ())),
+            tuple(ObservedDifference(**observation) for observation in entry.get("seen", ())),
             entry.get("risk", ""),
             entry.get("warning", ""),
             entry.get("internal", False),

@@ -26,9 +26,9 @@ def find_partition(
         named = key if isinstance(key, str) else context.image().topic_names.get(key)
         if named is not None and not context.is_authorized(operation, Resource.TOPIC, named):
             return ErrorCode.TOPIC_AUTHORIZATION_FAILED
-    found = context.replicas.of_topic(key).get(number)
-    if found is not None:
-        return found
+    partition = context.replicas.of_topic(key).get(number)
+    if partition is not None:
+        return partition
     image = context.image()
     topic = image.topics.get(key) if isinstance(key, str) else image.topic_by_id(key)
     if topic is None:

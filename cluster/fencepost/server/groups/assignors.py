@@ -122,9 +122,11 @@ def _balance_topics(
 def _balance_topic(topic_id: TopicId, assignments: Sequence[list[TopicIdPartition]]) -> int:
     """Move a topic's highest partitions to subscribers that have at least two fewer. Return the number of moves."""
     ranked = sorted(assignments, key=len)
-    owners = [(each, sorted(tp for tp in each if tp.topic_id == topic_id)) for each in reversed(ranked)]
+    owners = [
+        (assignment, sorted(tp for tp in assignment if tp.topic_id == topic_id)) for assignment in reversed(ranked)
+    ]
     moves = 0
-    while owners := [(each, movable) for each, movable in owners if movable]:
+    while owners := [(assignment, movable) for assignment, movable in owners if movable]:
         most_loaded, movable = max(owners, key=lambda owner: len(owner[0]))
         least_loaded = min(ranked, key=len)
         if len(most_loaded) - len(least_loaded) < 2:
@@ -145,7 +147,7 @@ def assign_shared(subscribers: Sequence[Subscriber], assignable: Partitions) -> 
     assignments = {member.member_id: NO_PARTITIONS for member in ordered}
     for topics in topic_sets:
         members = [member for member in ordered if topics <= member.topics]
-        partitions = sorted(each for each in assignable if each.topic_id in topics)
+        partitions = sorted(partition for partition in assignable if partition.topic_id in topics)
         if members and partitions:
             for member_id, assigned in _share(members, partitions).items():
                 assignments[member_id] |= frozenset(assigned)
@@ -163,7 +165,7 @@ def _share(members: Sequence[Subscriber], partitions: Sequence[TopicIdPartition]
     assignments: dict[str, list[TopicIdPartition]] = {member.member_id: [] for member in members}
     vacancies = dict.fromkeys(partitions, sharing)
     for member in reversed(members):  # the first members give up a partition that has too many
-        kept = [each for each in sorted(member.target) if each in vacancies][-quotas[member.member_id] :]
+        kept = [partition for partition in sorted(member.target) if partition in vacancies][-quotas[member.member_id] :]
         for partition in filter(vacancies.get, kept):
             assignments[member.member_id].append(partition)
             vacancies[partition] -= 1

@@ -86,8 +86,8 @@ def write_assignment(partitions: Iterable[TopicPartition], version: int) -> byte
 
 
 def _partitions(cursor: Cursor) -> tuple[TopicPartition, ...]:
-    found: list[TopicPartition] = []
+    partitions: list[TopicPartition] = []
     for _ in cursor.elements(False):
         topic = cursor.text(False)
-        found += [TopicPartition(topic, cursor.number(INT32)) for _ in cursor.elements(False)]
-    return tuple(found)
+        partitions += [TopicPartition(topic, cursor.number(INT32)) for _ in cursor.elements(False)]
+    return tuple(partitions)

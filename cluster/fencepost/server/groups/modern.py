@@ -183,10 +183,10 @@ class ModernGroup(BaseGroup[M], Struct, frozen=True):
 
     def tombstones(self) -> list[LogRecord]:
         """Return the tombstones that delete the group: assignments before their members, and the group last."""
-        found = [record for member_id in self.members for record in self.member_tombstones(member_id)]
-        found += [(key, None) for key in self.own_keys()]
-        found += [(write_key(key, self.group_id), None) for key in (self.keys.target_epoch, self.keys.group)]
-        return found
+        records = [record for member_id in self.members for record in self.member_tombstones(member_id)]
+        records += [(key, None) for key in self.own_keys()]
+        records += [(write_key(key, self.group_id), None) for key in (self.keys.target_epoch, self.keys.group)]
+        return records
 
     def member_tombstones(self, member_id: str) -> Iterator[LogRecord]:
         """Yield the tombstones that delete a member."""
@@ -275,18 +275,20 @@ class ModernGroup(BaseGroup[M], Struct, frozen=True):
         """Compute a new target assignment if the group epoch is ahead of the target epoch."""
         if self.epoch <= self.target_epoch:
             return self
-        found = topics.image.topics
+        existing = topics.image.topics
         subscribers = [
             Subscriber(
                 member.member_id,
                 member.instance_id,
-                frozenset(found[name].topic_id for name in self.topics_of(member) if name in found),
+                frozenset(existing[name].topic_id for name in self.topics_of(member) if name in existing),
                 self.targets.get(member.member_id, NO_PARTITIONS),
             )
             for member in self.members.values()
         ]
         partition_counts: dict[TopicId, int] = {
-            found[name].topic_id: len(found[name].partitions) for name in self.subscribed_topics() if name in found
+            existing[name].topic_id: len(existing[name].partitions)
+            for name in self.subscribed_topics()
+            if name in existing
         }
         return replace(
             self, targets=self.compute_targets(subscribers, partition_counts, settings), target_epoch=self.epoch

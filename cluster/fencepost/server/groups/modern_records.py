@@ -53,25 +53,25 @@ def changes(
     keys, group_id = layout.keys, after.group_id
     members_before = {} if before is None else before.members
     targets_before = {} if before is None else before.targets
-    found: list[LogRecord] = []
+    records: list[LogRecord] = []
     for member_id in members_before:
         if member_id not in after.members:
-            found += after.member_tombstones(member_id)
+            records += after.member_tombstones(member_id)
     for member_id, member in after.members.items():
         if _differs(layout.write_member, members_before.get(member_id), member):
-            found.append((write_key(keys.member, group_id, member_id), layout.write_member(member)))
-    found += own
+            records.append((write_key(keys.member, group_id, member_id), layout.write_member(member)))
+    records += own
     if before is None or (before.epoch, before.metadata_hash) != (after.epoch, after.metadata_hash):
-        found.append((write_key(keys.group, group_id), layout.write_group(after.epoch, after.metadata_hash)))
+        records.append((write_key(keys.group, group_id), layout.write_group(after.epoch, after.metadata_hash)))
     for member_id, target in after.targets.items():
         if targets_before.get(member_id) != target:
-            found.append((write_key(keys.target, group_id, member_id), write_target(target)))
+            records.append((write_key(keys.target, group_id, member_id), write_target(target)))
     if before is None or before.target_epoch != after.target_epoch:
-        found.append((write_key(keys.target_epoch, group_id), write_target_epoch(after.target_epoch)))
+        records.append((write_key(keys.target_epoch, group_id), write_target_epoch(after.target_epoch)))
     for member_id, member in after.members.items():
         if _differs(layout.write_current, members_before.get(member_id), member):
-            found.append((write_key(keys.current, group_id, member_id), layout.write_current(member)))
-    return found
+            records.append((write_key(keys.current, group_id, member_id), layout.write_current(member)))
+    return records
 
 
 def _differs(write: Callable[[M], bytes], old: M | None, member: M) -> bool:
@@ -239,14 +239,14 @@ def read_partitions(cursor: Cursor) -> Partitions:
 
 def read_partitions_and_epochs(cursor: Cursor) -> tuple[Partitions, dict[TopicIdPartition, int]]:
     """Decode partitions that are grouped by topic ID, and the assignment epochs of those that have one."""
-    found: list[TopicIdPartition] = []
+    all_partitions: list[TopicIdPartition] = []
     epochs: dict[TopicIdPartition, int] = {}
     for _ in cursor.elements(True):
         topic_id = cursor.topic_id()
         partitions = [TopicIdPartition(topic_id, cursor.number(INT32)) for _ in cursor.elements(True)]
-        found += partitions
+        all_partitions += partitions
         for tag, value in cursor.tags():
             if tag == _EPOCHS_TAG:
                 array = Cursor(value)
                 epochs.update(zip(partitions, [array.number(INT32) for _ in array.elements(True)], strict=False))
-    return frozenset(found), epochs
+    return frozenset(all_partitions), epochs

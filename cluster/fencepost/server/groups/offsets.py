@@ -97,10 +97,10 @@ class CommittedOffsets:
         """
         offsets = self._by_group.get(group_id, {}) if require_stable else self._replicated(group_id)
         requested = offsets if partitions is None else partitions
-        found = {key: offsets.get(key, NO_COMMIT) for key in requested}
+        commits = {key: offsets.get(key, NO_COMMIT) for key in requested}
         if require_stable:
-            found.update({key: UNSTABLE for key in requested if OffsetKey(group_id, key) in self._pending})
-        return found
+            commits.update({key: UNSTABLE for key in requested if OffsetKey(group_id, key) in self._pending})
+        return commits
 
     def _replicated(self, group_id: str) -> Offsets:
         previous = {key.partition: commit for _, key, commit in reversed(self._replaced) if key.group_id == group_id}
@@ -116,8 +116,8 @@ class CommittedOffsets:
 
     def tombstones(self, group_id: str, partitions: Iterable[TopicPartition]) -> list[LogRecord]:
         """Return the tombstones for a group's offsets in these partitions."""
-        known = self.partitions(group_id)
-        return [(write_offset_key(group_id, each), None) for each in partitions if each in known]
+        committed = self.partitions(group_id)
+        return [(write_offset_key(group_id, partition), None) for partition in partitions if partition in committed]
 
     def tombstones_of_topics(self, topics: Collection[str]) -> list[LogRecord]:
         """Return the tombstones for every group's offsets in deleted topics."""
@@ -153,7 +153,7 @@ class PendingOffsets:
     def take(self, producer_id: int, is_commit: bool) -> dict[OffsetKey, CommitOffset]:
         """Remove a producer's pending offsets, and return those that were not superseded."""
         taken: dict[OffsetKey, CommitOffset] = {}
-        for key, commits in [each for each in self._by_key.items() if producer_id in each[1]]:
+        for key, commits in [entry for entry in self._by_key.items() if producer_id in entry[1]]:
             if is_commit:
                 commits.update(dict.fromkeys(takewhile(lambda other: other != producer_id, commits)))
             if (commit := commits.pop(producer_id)) is not None:

@@ -32,14 +32,12 @@ def by_topic(partitions: Iterable[TopicIdPartition]) -> dict[TopicId, list[int]]
 def named(partitions: Iterable[TopicIdPartition], image: MetadataImage) -> tuple[TopicPartition, ...]:
     """Convert topic IDs to names, sorted. Partitions of deleted topics are omitted."""
     names = image.topic_names
-    return tuple(
-        sorted(TopicPartition(names[each.topic_id], each.partition) for each in partitions if each[0] in names)
-    )
+    return tuple(sorted(TopicPartition(names[key.topic_id], key.partition) for key in partitions if key[0] in names))
 
 
 def identified(partitions: Iterable[TopicPartition], image: MetadataImage) -> Partitions:
     """Convert topic names to IDs. Partitions of unknown topics are omitted."""
     topics = image.topics
     return frozenset(
-        TopicIdPartition(topics[each.topic].topic_id, each.partition) for each in partitions if each.topic in topics
+        TopicIdPartition(topics[key.topic].topic_id, key.partition) for key in partitions if key.topic in topics
     )

@@ -273,7 +273,7 @@ class GroupShard(Shard):
                 decision = sync(self._classic_operation(group, now), token, request)
                 if decision.records:
                     return replace(decision, on_failure=partial(self._abandon_assignment, group_id, group.generation))
-                has_assignment = any(each.reply.error is ErrorCode.NONE for each in decision.completions)
+                has_assignment = any(completion.reply.error is ErrorCode.NONE for completion in decision.completions)
                 return replace(decision, waits_for_commit=has_assignment and group_id in self._pending_assignments)
             case ConsumerGroup() as group:
                 return consumers.decide_sync(self._operation(group, now), token, request)
@@ -459,17 +459,17 @@ class GroupShard(Shard):
 
         Adding topics creates the group if it does not exist.
         """
-        known = self._groups.get(group_id)
-        if known is None and not added:
+        existing = self._groups.get(group_id)
+        if existing is None and not added:
             return reply_now(token, ErrorCode.NONE)
-        group = ShareGroup(group_id) if known is None else known
+        group = ShareGroup(group_id) if existing is None else existing
         if not isinstance(group, ShareGroup):
             return reply_now(token, ErrorCode.GROUP_ID_NOT_FOUND)
         if group.members:
             return reply_now(token, ErrorCode.NON_EMPTY_GROUP)
         kept = {topic_id: topic for topic_id, topic in group.shared.items() if topic_id not in removed}
         after = replace(group, shared=kept).with_shared(added)
-        records = difference(None if known is None else group, after)
+        records = difference(None if existing is None else group, after)
         return Decision(records, (Completion(token, ErrorCode.NONE),), ((group_id, after),))
 
     @property

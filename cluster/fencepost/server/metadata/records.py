@@ -97,7 +97,7 @@ def _read_directory(entry: pb.ReplicaDirectory) -> tuple[NodeId, UUID]:
 
 def read_directory_ids(ids: Iterable[bytes]) -> tuple[UUID, ...]:
     """Return the IDs of a broker's log directories."""
-    return tuple(UUID(bytes=each) for each in ids)
+    return tuple(UUID(bytes=raw_id) for raw_id in ids)
 
 
 def broker_record(broker: BrokerRegistration) -> pb.MetadataRecord:
@@ -111,7 +111,7 @@ def broker_record(broker: BrokerRegistration) -> pb.MetadataRecord:
             rack=broker.rack or "",
             fenced=broker.fenced,
             in_controlled_shutdown=broker.in_controlled_shutdown,
-            log_dirs=[each.bytes for each in broker.directories],
+            log_dirs=[directory.bytes for directory in broker.directories],
             version=broker.version,
             listeners=[
                 pb.Listener(name=name, endpoint=pb.Endpoint(host=endpoint.host, port=endpoint.port))
@@ -139,7 +139,7 @@ def read_broker(record: pb.RegisterBrokerRecord) -> BrokerRegistration:
 
 def read_listeners(listeners: Iterable[pb.Listener]) -> Mapping[str, Endpoint]:
     """Return the addresses of a broker's additional listeners, by name."""
-    return {each.name: Endpoint(each.endpoint.host, each.endpoint.port) for each in listeners}
+    return {listener.name: Endpoint(listener.endpoint.host, listener.endpoint.port) for listener in listeners}
 
 
 def config_record(resource_type: int, resource_name: str, name: str, value: str | None) -> pb.MetadataRecord:

@@ -135,8 +135,8 @@ class BrokerRole:
         if self.interim_listener is not None:
             await self.interim_listener.stop()
         await self._listener.start(self._config.host, self._config.kafka_listeners)
-        for each in self._config.kafka_listeners:
-            _logger.info("%s listens on port %d (%s)", self._config.name, each.port, each.name)
+        for configured in self._config.kafka_listeners:
+            _logger.info("%s listens on port %d (%s)", self._config.name, configured.port, configured.name)
 
     async def stop(self) -> None:
         """Hand off leaderships, then close the listeners and finally the logs. `run` has returned by then.

@@ -204,6 +204,6 @@ class Node:
             return
         controller = self.controller_role.controller
         while not self._skips_handoff:  # polled, because a standby controller has no listeners for commits
-            if all(each.fenced for each in controller.committed.brokers.values()):
+            if all(broker.fenced for broker in controller.committed.brokers.values()):
                 return
             await asyncio.sleep(_SHUTDOWN_POLL_SECONDS)

@@ -90,5 +90,7 @@ class RestartDelays:
 
 def _size_to_recover(log: Log) -> int:
     """Return the size of the segments from the one that contains the recovery point (`LogLoader.recoverLog`)."""
-    first = max((each.base_offset for each in log.segments if each.base_offset <= log.recovery_point), default=0)
-    return sum(each.size_bytes for each in log.segments if each.base_offset >= first)
+    first = max(
+        (segment.base_offset for segment in log.segments if segment.base_offset <= log.recovery_point), default=0
+    )
+    return sum(segment.size_bytes for segment in log.segments if segment.base_offset >= first)

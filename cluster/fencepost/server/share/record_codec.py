@@ -112,12 +112,12 @@ def _open(data: bytes) -> Cursor:
 
 
 def _read_batches(cursor: Cursor) -> tuple[StateBatch, ...]:
-    found: list[StateBatch] = []
+    batches: list[StateBatch] = []
     for _ in cursor.elements(True):
         first, last = cursor.number(INT64), cursor.number(INT64)
         state, count = cursor.take(1)[0], cursor.number(INT16)
         cursor.tags()
         if state not in RecordState.__members__.values() or last < first:
             raise MalformedMessage(f"offsets {first} to {last} in state {state}")
-        found.append(StateBatch(first, last, RecordState(state), count))
-    return tuple(found)
+        batches.append(StateBatch(first, last, RecordState(state), count))
+    return tuple(batches)

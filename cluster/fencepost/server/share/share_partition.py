@@ -134,7 +134,7 @@ class SharePartition:
 
     def next_deadline_ms(self) -> int | None:
         """Return the earliest expiry of an acquisition lock."""
-        return min((each.lock_until_ms for each in self._acquired().values()), default=None)
+        return min((delivery.lock_until_ms for delivery in self._acquired().values()), default=None)
 
     # --- persistence ------------------------------------------------------------------------------
 
@@ -147,10 +147,10 @@ class SharePartition:
         offsets, self._unwritten = self._unwritten, []
         others = {offset: self._unstored[offset] for offset in self._unstored.keys() - set(offsets)}
         outcomes = {
-            offset: (RecordState.AVAILABLE, each.count - 1)
-            if each.state is RecordState.ACQUIRED
-            else (each.state, each.count)
-            for offset, each in (self._deliveries | others).items()
+            offset: (RecordState.AVAILABLE, delivery.count - 1)
+            if delivery.state is RecordState.ACQUIRED
+            else (delivery.state, delivery.count)
+            for offset, delivery in (self._deliveries | others).items()
         }
         return StateWrite(replace(self._initial_state, start_offset=self._start, batches=batches_of(outcomes)), offsets)
 
@@ -196,9 +196,9 @@ class SharePartition:
         if free_locks > 0:
             records_max = min(records_max, free_locks)
         ranges = list(ranges)
-        tracked = (each for low, high in ranges for each in range(max(low, self._start), min(high + 1, self._end)))
+        tracked = (offset for low, high in ranges for offset in range(max(low, self._start), min(high + 1, self._end)))
         available = list(filter(self._is_available, tracked))
-        if free_locks > 0 and all(self._deliveries[each].count < self.limits.throttled_from for each in available):
+        if free_locks > 0 and all(self._deliveries[offset].count < self.limits.throttled_from for offset in available):
             available += self._track(ranges, records_max - len(available), 0 if is_strict else batch_size)
         acquired: list[Acquired] = []
         left = records_max
@@ -225,13 +225,13 @@ class SharePartition:
     def _track(self, ranges: Sequence[tuple[int, int]], remaining: int, batch_size: int) -> list[int]:
         """Start tracking new records, in in-flight batches of at least `batch_size`, and return their offsets."""
         batches: list[list[int]] = [[]]
-        for each in ranges:
-            first, last = each
+        for span in ranges:
+            first, last = span
             remaining -= max(first - self._end, 0) if batches[0] else 0  # Kafka also counts aborted records
             self._skip_to(first if remaining > 0 else self._end)
             if remaining <= 0 or self._end < first:
                 break
-            if isinstance(each, Gap):
+            if isinstance(span, Gap):
                 last = min(last, self._end + remaining - 1)
             elif 0 < batch_size <= len(batches[-1]):
                 batches.append([])
@@ -296,7 +296,7 @@ class SharePartition:
                 first > last
                 or first < end
                 or len(types) not in (1, last - first + 1)
-                or any(not GAP <= each <= RENEW for each in types)
+                or any(not GAP <= acknowledgement <= RENEW for acknowledgement in types)
             ):
                 return ErrorCode.INVALID_REQUEST
             end = last
@@ -323,13 +323,13 @@ class SharePartition:
 
     def release_acquired_records(self, member: str) -> bool:
         """Release all of a member's records. Returns whether it had any."""
-        locks = {offset: each for offset, each in self._acquired().items() if each.member == member}
+        locks = {offset: delivery for offset, delivery in self._acquired().items() if delivery.member == member}
         self._await_write(locks)
         return self._release_all(locks)
 
     def time_passed(self, now_ms: int) -> bool:
         """Release the records whose locks have expired. Returns whether there were any."""
-        expired = (offset for offset, each in self._acquired().items() if each.lock_until_ms <= now_ms)
+        expired = (offset for offset, delivery in self._acquired().items() if delivery.lock_until_ms <= now_ms)
         return self._release_all(expired)
 
     def on_log_start_offset(self, offset: int) -> None:
@@ -345,7 +345,9 @@ class SharePartition:
     # --- helpers ----------------------------------------------------------------------------------
 
     def _acquired(self) -> dict[int, Delivery]:
-        return {offset: each for offset, each in self._deliveries.items() if each.state is RecordState.ACQUIRED}
+        return {
+            offset: delivery for offset, delivery in self._deliveries.items() if delivery.state is RecordState.ACQUIRED
+        }
 
     def _is_available(self, offset: int) -> bool:
         return self._deliveries[offset].state is RecordState.AVAILABLE and offset not in self._unstored
@@ -355,11 +357,11 @@ class SharePartition:
         self._unwritten += locks
 
     def _release_all(self, offsets: Iterable[int]) -> bool:
-        found = list(offsets)
-        for offset in found:
+        released = list(offsets)
+        for offset in released:
             self._release(offset)
         self._advance_start_offset()
-        return bool(found)
+        return bool(released)
 
     def _release(self, offset: int) -> None:
         delivery = self._deliveries[offset]

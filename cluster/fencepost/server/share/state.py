@@ -62,7 +62,7 @@ class ShareState(Struct, frozen=True):
         """
         start = max(self.start_offset, stored.start_offset)
         outcomes: dict[int, tuple[RecordState, int]] = {}
-        by_priority = sorted((*stored.batches, *self.batches), key=lambda each: (each.delivery_count, each.state))
+        by_priority = sorted((*stored.batches, *self.batches), key=lambda batch: (batch.delivery_count, batch.state))
         for first, last, state, count in by_priority:
             outcomes |= dict.fromkeys(range(max(first, start), last + 1), (state, count))
         while start in outcomes and outcomes[start][0] in TERMINAL_STATES:
@@ -74,9 +74,9 @@ class ShareState(Struct, frozen=True):
 def batches_of(outcomes: Mapping[int, tuple[RecordState, int]]) -> tuple[StateBatch, ...]:
     """Return the runs of consecutive offsets that have the same state and delivery count."""
     firsts = sorted(
-        offset for offset, each in outcomes.items() if offset - 1 not in outcomes or outcomes[offset - 1] != each
+        offset for offset, outcome in outcomes.items() if offset - 1 not in outcomes or outcomes[offset - 1] != outcome
     )
     lasts = sorted(
-        offset for offset, each in outcomes.items() if offset + 1 not in outcomes or outcomes[offset + 1] != each
+        offset for offset, outcome in outcomes.items() if offset + 1 not in outcomes or outcomes[offset + 1] != outcome
     )
     return tuple(StateBatch(first, last, *outcomes[first]) for first, last in zip(firsts, lasts, strict=True))

@@ -164,13 +164,13 @@ class TransactionShard(Shard):
 
     def ending(self) -> list[Transaction]:
         """Return the transactions that need markers, for a coordinator that has just loaded them."""
-        return [each for _, each in sorted(self._transactions.items()) if each.is_ending]
+        return [transaction for _, transaction in sorted(self._transactions.items()) if transaction.is_ending]
 
     # --- timeouts ---------------------------------------------------------------------------------
 
     def timed_out(self, wall_ms: int) -> list[str]:
         """Return the transactional IDs whose transactions have exceeded their timeouts."""
-        return sorted(name for name, each in self._transactions.items() if each.has_timed_out(wall_ms))
+        return sorted(name for name, transaction in self._transactions.items() if transaction.has_timed_out(wall_ms))
 
     def fence(self, token: int, transactional_id: str, transaction_version: int, now: Moment) -> Decision:
         """Fence the producer of an ongoing transaction and abort it. Responds with a TransactionResponse."""
@@ -186,8 +186,8 @@ class TransactionShard(Shard):
         """Delete the transactional IDs that have been idle for `transactional.id.expiration.ms`."""
         expired = sorted(
             name
-            for name, each in self._transactions.items()
-            if name not in self._pending and each.has_expired(wall_ms, self.settings.id_expiration_ms)
+            for name, transaction in self._transactions.items()
+            if name not in self._pending and transaction.has_expired(wall_ms, self.settings.id_expiration_ms)
         )
         records = tuple((write_key(name), None) for name in expired)
         return Decision(records, after=tuple((name, None) for name in expired), is_atomic=False)
@@ -205,7 +205,11 @@ class TransactionShard(Shard):
 
     def listed(self) -> list[Transaction]:
         """Handle ListTransactions. Returns every transaction, sorted by transactional ID."""
-        return [each for name in sorted({*self._transactions, *self._pending}) if (each := self.committed(name))]
+        return [
+            transaction
+            for name in sorted({*self._transactions, *self._pending})
+            if (transaction := self.committed(name))
+        ]
 
     # --- helpers ----------------------------------------------------------------------------------
 

@@ -46,15 +46,15 @@ def kafka_addresses(service: Document) -> list[tuple[str, int]]:
 
 def registry_addresses(service: Document) -> list[tuple[str, int]]:
     """Return the hosts and ports of a service's schema registry, if it has one. A Redpanda broker has one built in."""
-    found = _addresses(_variables(service, r".*REGISTRY_LISTENERS") + _flag(service, "schema-registry-addr"), [])
+    addresses = _addresses(_variables(service, r".*REGISTRY_LISTENERS") + _flag(service, "schema-registry-addr"), [])
     is_redpanda = bool(re.search(r"\bredpanda start\b", _command(service)) or _flag(service, "advertise-kafka-addr"))
-    return found or ([("", _REGISTRY_PORT)] if is_redpanda or is_registry(service) else [])
+    return addresses or ([("", _REGISTRY_PORT)] if is_redpanda or is_registry(service) else [])
 
 
 def _addresses(texts: list[str], skipped_names: list[str]) -> list[tuple[str, int]]:
     listeners = _ADDRESS.findall(" ".join(texts))
-    found = [(host_of(text), int(port)) for name, text, port in listeners if not name or name not in skipped_names]
-    return [each for each in found if each[0] not in (*LOCAL_HOSTS, "::1")] or found
+    addresses = [(host_of(text), int(port)) for name, text, port in listeners if not name or name not in skipped_names]
+    return [address for address in addresses if address[0] not in (*LOCAL_HOSTS, "::1")] or addresses
 
 
 def _variables(service: Document, pattern: str) -> list[str]:

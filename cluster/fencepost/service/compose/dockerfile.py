@@ -26,7 +26,7 @@ def rename_images(
     stages: list[str] = []
 
     def expand(word: str) -> str:
-        return _VARIABLE.sub(lambda found: variables.get(found[1] or found[2]) or found[3] or "", word.strip("\"'"))
+        return _VARIABLE.sub(lambda match: variables.get(match[1] or match[2]) or match[3] or "", word.strip("\"'"))
 
     def renamed(word: str) -> str:
         image = expand(word)
@@ -46,7 +46,7 @@ def rename_images(
             word = renamed(word)
             stages.append(rest.split()[-1].lower() if rest.split() else "")
         elif keyword in ("COPY", "RUN"):
-            flags = _FROM_OPTION.sub(lambda found: renamed(found[0]), flags)
+            flags = _FROM_OPTION.sub(lambda match: renamed(match[0]), flags)
         return f"{instruction[1]}{flags}{word}{rest}"
 
     return _INSTRUCTION.sub(rewrite, text)

@@ -48,15 +48,15 @@ class ComposeModel:
                 raise LabError(cause, "List them with `docker compose config --services`.", USAGE)
         self.tested = list(compose.services)
         chosen = [*compose.services, *compose.support, *filter(None, map(self.service_at, dependencies))]
-        enabled = {*profiles, *(each for name in chosen for each in self._services[name].get("profiles", ()))}
+        enabled = {*profiles, *(profile for name in chosen for profile in self._services[name].get("profiles", ()))}
         self._active = {
             name
-            for name, each in self._services.items()
-            if "*" in enabled or not each.get("profiles") or enabled.intersection(each["profiles"])
+            for name, service in self._services.items()
+            if "*" in enabled or not service.get("profiles") or enabled.intersection(service["profiles"])
         }
         others = {name: service for name, service in self._services.items() if name not in chosen}
-        brokers = [name for name, each in others.items() if name in compose.replace or addresses.is_kafka(each)]
-        registries = [name for name, each in others.items() if addresses.is_registry(each)]
+        brokers = [name for name, service in others.items() if name in compose.replace or addresses.is_kafka(service)]
+        registries = [name for name, service in others.items() if addresses.is_registry(service)]
         self.replaced = list(dict.fromkeys([*brokers, *registries]))
         kafka_ports = {port for name in brokers for _, port in addresses.kafka_addresses(others[name])}
         self.kafka_ports = kafka_ports or ({_KAFKA_PORT} if brokers else set())
@@ -64,20 +64,22 @@ class ComposeModel:
         built_in = {port for name in brokers for _, port in addresses.registry_addresses(others[name])}
         self.built_in_registry_ports = built_in - self.registry_ports
         """The ports of the registries that brokers have, whether or not the project uses them."""
-        skipped = {*self.replaced, *(name for name, each in others.items() if addresses.is_zookeeper(each))}
+        skipped = {*self.replaced, *(name for name, service in others.items() if addresses.is_zookeeper(service))}
         for name in chosen:  # the list grows as dependencies are added
-            chosen += [each for each in self._needs(name) if each not in {*chosen, *skipped}]
+            chosen += [dependency for dependency in self._needs(name) if dependency not in {*chosen, *skipped}]
         self.support = [name for name in dict.fromkeys(chosen) if name not in self.tested]
 
     @property
     def jobs(self) -> set[str]:
         """The services that must finish before others start, such as migrations."""
         waits = (self.conditions(name) for name in (*self.tested, *self.support))
-        return {name for each in waits for name, condition in each.items() if condition == COMPLETED}
+        return {name for conditions in waits for name, condition in conditions.items() if condition == COMPLETED}
 
     def conditions(self, name: str) -> dict[str, str]:
         """Return the condition that a service waits for in each of its dependencies."""
-        return {other: each["condition"] for other, each in self._services[name].get("depends_on", {}).items()}
+        return {
+            other: dependency["condition"] for other, dependency in self._services[name].get("depends_on", {}).items()
+        }
 
     def service_at(self, host: str) -> str | None:
         """Return the service that a host name refers to in the tested containers."""
@@ -86,15 +88,17 @@ class ComposeModel:
 
     def host_names(self, *names: str) -> list[str]:
         """Return the names by which all containers reach some services."""
-        found: list[Any] = []
+        hosts: list[Any] = []
         for name in names:
             service = self._services[name]
-            found += [name, service.get("container_name"), service.get("hostname")]
-            found += [
-                alias for each in service.get("networks", {}).values() for alias in (each or {}).get("aliases", ())
+            hosts += [name, service.get("container_name"), service.get("hostname")]
+            hosts += [
+                alias
+                for network in service.get("networks", {}).values()
+                for alias in (network or {}).get("aliases", ())
             ]
-            found += [host for host, _ in addresses.kafka_addresses(service) + addresses.registry_addresses(service)]
-        return [host for host in dict.fromkeys(found) if host and host not in _NOT_NAMES and not is_ipv6(host)]
+            hosts += [host for host, _ in addresses.kafka_addresses(service) + addresses.registry_addresses(service)]
+        return [host for host in dict.fromkeys(hosts) if host and host not in _NOT_NAMES and not is_ipv6(host)]
 
     def names_seen_by(self, name: str, targets: Collection[str]) -> list[str]:
         """Return the host names of some services, with the aliases that one service's links give them."""
@@ -127,7 +131,9 @@ class ComposeModel:
 
     def _needs(self, name: str) -> list[str]:
         waits = self._services[name].get("depends_on", {})
-        return [other for other, each in waits.items() if each.get("required", True) or other in self._active]
+        return [
+            other for other, dependency in waits.items() if dependency.get("required", True) or other in self._active
+        ]
 
     def _isolated_service(self, name: str, volumes: Document) -> Document:
         service = {key: copy.deepcopy(value) for key, value in self._services[name].items() if key not in REMOVED_KEYS}
@@ -139,10 +145,10 @@ class ComposeModel:
         if name in self.tested:
             service["restart"] = "no"
         service["depends_on"] = {
-            key: each for key, each in service.get("depends_on", {}).items() if key in self.support
+            key: dependency for key, dependency in service.get("depends_on", {}).items() if key in self.support
         }
         if "links" in service:
-            service["links"] = [each for each in service["links"] if each.split(":")[0] in self.tested + self.support]
+            service["links"] = [link for link in service["links"] if link.split(":")[0] in self.tested + self.support]
         rename_references(service, partial(self._shared_service, name))
         if service.get("network_mode", "bridge") in ("bridge", "default"):
             service.pop("network_mode", None)
@@ -163,7 +169,9 @@ class ComposeModel:
         networks = {}
         for network, settings in (service.get("networks") or {"default": None}).items():
             kept = {key: value for key, value in (settings or {}).items() if not key.endswith(("_address", "_ips"))}
-            aliases = [each for each in dict.fromkeys([*own_names, *kept.get("aliases", ())]) if each not in _NOT_NAMES]
+            aliases = [
+                alias for alias in dict.fromkeys([*own_names, *kept.get("aliases", ())]) if alias not in _NOT_NAMES
+            ]
             networks[network] = kept | {"aliases": aliases}
         return networks | {NETWORK: {}}
 
@@ -225,6 +233,6 @@ def _is_empty(source: str) -> bool:
         return False
     path = Path(source)
     try:
-        return not path.exists() or (path.is_dir() and all(is_desktop_file(each.name) for each in path.iterdir()))
+        return not path.exists() or (path.is_dir() and all(is_desktop_file(child.name) for child in path.iterdir()))
     except PermissionError:  # a container's user owns it, so it has data
         return False

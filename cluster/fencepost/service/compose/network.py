@@ -78,9 +78,9 @@ def private_network(cluster: ClusterSpec, first_port: int) -> Iterator[PrivateNe
 
 def gateway_of(network: Mapping[str, Any]) -> str:
     """Return the IPv4 gateway from Docker's or Podman's description of a network, or an empty string."""
-    gateways = [each.get("Gateway") for each in network.get("IPAM", {}).get("Config") or ()]
-    gateways += [each.get("gateway") for each in network.get("subnets") or ()]
-    return next((each for each in gateways if each and ":" not in each), "")
+    gateways = [subnet.get("Gateway") for subnet in network.get("IPAM", {}).get("Config") or ()]
+    gateways += [subnet.get("gateway") for subnet in network.get("subnets") or ()]
+    return next((gateway for gateway in gateways if gateway and ":" not in gateway), "")
 
 
 def relayed_network(name: str, relay: Relay, cluster: ClusterSpec, first_port: int, ports: HeldPorts) -> PrivateNetwork:

@@ -239,7 +239,8 @@ class Instance:
         """Start for the first time. Raises LabError."""
         self._launches = launches
         self.logs = {
-            each.part: self._log.with_suffix(f".{each.part}.log") if each.part else self._log for each in launches
+            launch.part: self._log.with_suffix(f".{launch.part}.log") if launch.part else self._log
+            for launch in launches
         }
         for log in self.logs.values():
             log.write_bytes(b"")
@@ -262,7 +263,7 @@ class Instance:
                 for tree in self._trees.values():
                     tree.terminate()
                 await self._signals_sent()
-                await asyncio.gather(*(self._wait_for_exit(each) for each in self._launches))
+                await asyncio.gather(*(self._wait_for_exit(launch) for launch in self._launches))
             finally:
                 await self.kill()
 

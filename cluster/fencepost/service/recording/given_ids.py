@@ -33,7 +33,7 @@ class GivenIds:
     def input_id(self, record: ServiceRecord) -> str | None:
         """Return the ID of an input, or None if it has none."""
         text = field_text(record, self._format.input_field)
-        return None if text is None else next((found for _, _, found in self._candidates(text)), None)
+        return None if text is None else next((candidate for _, _, candidate in self._candidates(text)), None)
 
     def id_parts(self, record: ServiceRecord, *, anywhere: bool = False) -> list[tuple[str, str]]:
         """Return the field that the goal names. A dead letter is usually a copy of its input, so it may use either."""
@@ -50,7 +50,11 @@ class GivenIds:
         candidates = self._candidates(text)
         if self._pattern is None and text not in self._numbers and isinstance(items := json_field(text, ""), list):
             candidates = [(0, 0, json_text(item)) for item in items]
-        return [IdMatch(start, end, self._numbers[found]) for start, end, found in candidates if found in self._numbers]
+        return [
+            IdMatch(start, end, self._numbers[candidate])
+            for start, end, candidate in candidates
+            if candidate in self._numbers
+        ]
 
     def _candidates(self, text: str) -> Sequence[tuple[int, int, str]]:
         if self._pattern is None:

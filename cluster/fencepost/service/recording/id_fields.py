@@ -65,11 +65,11 @@ class FieldFinder:
 
     def fields(self, record: ServiceRecord, *, is_wrapped: bool = False) -> list[IdField]:
         """Return the fields with IDs, those of the value first. A record that `is_wrapped` may contain its input."""
-        found: list[IdField] = []
+        id_fields: list[IdField] = []
         for name, text in self._scheme.id_parts(record, anywhere=is_wrapped):
             is_row = not record.topic and name == "value"
-            found += self._fields_of(name, text, is_row=is_row, is_wrapped=is_wrapped)
-        return found
+            id_fields += self._fields_of(name, text, is_row=is_row, is_wrapped=is_wrapped)
+        return id_fields
 
     def _fields_of(self, name: str, text: str, *, is_row: bool, is_wrapped: bool, depth: int = 0) -> list[IdField]:
         matches = self._scheme.find_ids(text, len(self._inputs))

@@ -193,10 +193,10 @@ class LiveActivity(Activity):
         ]
 
     def _lost(self, batch: LedgerBatch, causes: LossCauses) -> LostWrite:
-        found = causes.dropped(batch.log, batch.leader, batch.event.base_offset, batch.event.acks)
-        explanation = f"{found.reason}. {found.event}." if found else ""
+        permitted = causes.dropped(batch.log, batch.leader, batch.event.base_offset, batch.event.acks)
+        explanation = f"{permitted.reason}. {permitted.event}." if permitted else ""
         lost = LostWrite(
-            self._write(batch), explanation, found is not None and found.code in (ACKS_0.code, ACKS_1.code)
+            self._write(batch), explanation, permitted is not None and permitted.code in (ACKS_0.code, ACKS_1.code)
         )
         droppers = batch.log.droppers(batch.leader, batch.event.base_offset)
         return lost._replace(new_leader=droppers[-1].node, dropped_us=droppers[-1].began_us) if droppers else lost
@@ -207,16 +207,25 @@ class LiveActivity(Activity):
         )
 
     def copies(self, records: Mapping[Write, Sequence[Identity]]) -> Sequence[Copy]:
-        stored = {self._originals[write]: [Record(*identity) for identity in found] for write, found in records.items()}
+        stored = {
+            self._originals[write]: [Record(*identity) for identity in identities]
+            for write, identities in records.items()
+        }
         evidence = Evidence(0, ledger=self.ledger, observed=list(stored), records=stored)
         find_duplicates(evidence)
         copies = []
-        for found in evidence.findings.kept.get("duplicate", ()):
-            assert found.repetition is not None
-            earlier, holder = found.repetition.earlier, self.batch_at(found.partition, found.again_at)
+        for duplicate in evidence.findings.kept.get("duplicate", ()):
+            assert duplicate.repetition is not None
+            earlier, holder = duplicate.repetition.earlier, self.batch_at(duplicate.partition, duplicate.again_at)
             is_in_one_batch = holder is not None and self._originals[holder] is earlier
             copies.append(
-                Copy(_repeat(found.repetition), earlier.arrived_us, found.time_us, is_in_one_batch, found.message)
+                Copy(
+                    _repeat(duplicate.repetition),
+                    earlier.arrived_us,
+                    duplicate.time_us,
+                    is_in_one_batch,
+                    duplicate.message,
+                )
             )
         return copies
 

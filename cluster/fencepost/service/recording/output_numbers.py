@@ -36,18 +36,18 @@ def output_text(records: RecordFormat, output: ServiceRecord) -> str:
 def as_number(text: str) -> Decimal | None:
     """Return the number that a whole text is, apart from a currency sign before or after its own sign."""
     bare = re.sub(r"\A([+-]?)[$€£¥₹]+", r"\1", text.strip()).removeprefix("+")
-    found = _NUMBER.fullmatch(bare)
-    return _value(found) if found and found["number"] == bare else None
+    match = _NUMBER.fullmatch(bare)
+    return _value(match) if match and match["number"] == bare else None
 
 
 def numbers_in(text: str) -> list[float]:
     """Return all numbers, in order."""
-    return [float(_value(found)) for found in _NUMBER.finditer(text)]
+    return [float(_value(match)) for match in _NUMBER.finditer(text)]
 
 
 def without_numbers(text: str) -> str:
     """Return a text with `#` in place of each number."""
-    return _NUMBER.sub(lambda found: found[0].removesuffix(found["number"]) + "#", text)
+    return _NUMBER.sub(lambda match: match[0].removesuffix(match["number"]) + "#", text)
 
 
 def named_numbers(text: str) -> dict[str, float]:
@@ -57,9 +57,9 @@ def named_numbers(text: str) -> dict[str, float]:
     """
     counts: Counter[str] = Counter()
     numbers = {}
-    for found in list(_NUMBER.finditer(text))[:_NUMBERS_MAX]:
-        label = found["label"] or ""
-        numbers[f"{label}#{counts[label]}"] = float(_value(found))
+    for match in list(_NUMBER.finditer(text))[:_NUMBERS_MAX]:
+        label = match["label"] or ""
+        numbers[f"{label}#{counts[label]}"] = float(_value(match))
         counts[label] += 1
     return numbers | {f"#{at - counts['']}": numbers[f"#{at}"] for at in range(counts[""])}
 
@@ -69,5 +69,5 @@ def magnitudes(text: str) -> dict[str, float]:
     return {name: abs(number) for name, number in named_numbers(text).items()}
 
 
-def _value(found: re.Match[str]) -> Decimal:
-    return Decimal(found["number"].replace(",", ""))
+def _value(match: re.Match[str]) -> Decimal:
+    return Decimal(match["number"].replace(",", ""))

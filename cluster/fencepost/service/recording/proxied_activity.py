@@ -187,15 +187,15 @@ class ProxiedActivity(LiveActivity):
 
     def copies(self, records: Mapping[Write, Sequence[Identity]]) -> Sequence[Copy]:
         latest: dict[tuple[str, bytes, bytes | None], tuple[Write, int]] = {}
-        found = []
+        repeats = []
         for write, record in ((write, record) for write, stored in records.items() for record in stored):
             if (content := (write.event.topic, record.key, record.value)) in latest:
                 original, offset = latest[content]
                 repeat = self.repeat(original, offset, write, record.offset)
                 text = f"the record at {original.key}@{offset} is stored again at {write.key}@{record.offset}"
-                found.append(Copy(repeat, original.appended_us, write.appended_us, original is write, text))
+                repeats.append(Copy(repeat, original.appended_us, write.appended_us, original is write, text))
             latest[content] = write, record.offset
-        return found
+        return repeats
 
 
 def _place(event: ProduceAppended | ProduceCompleted) -> tuple[str, int, int, int]:

@@ -83,7 +83,7 @@ class IdMatch(NamedTuple):
 
 def choose_first_id(seed: int, earlier_results: Iterable[str] = ()) -> int:
     """Return the start of a block of IDs that is absent from earlier results, where a stale row could hide a loss."""
-    used = {int(found) // ID_BLOCK for line in earlier_results for found in _ID.findall(line)}
+    used = {int(digits) // ID_BLOCK for line in earlier_results for digits in _ID.findall(line)}
     for step in range(len(_BLOCKS)):
         block = _BLOCKS[(seed + step) % len(_BLOCKS)]
         if block not in used:
@@ -261,12 +261,12 @@ class RecordFormat:
 
     def find_ids(self, text: str, count: int) -> list[IdMatch]:
         """Return the IDs of the first `count` inputs in a text."""
-        matches = (IdMatch(*found.span(), int(found[1]) - self.first_id) for found in _ID.finditer(text))
+        matches = (IdMatch(*match.span(), int(match[1]) - self.first_id) for match in _ID.finditer(text))
         return [match for match in matches if 0 <= match.number < count]
 
     def without_ids(self, text: str) -> str:
         """Mask this run's IDs in a text."""
-        return _ID.sub(lambda found: MASK if 0 <= int(found[1]) - self.first_id < ID_BLOCK else found[0], text)
+        return _ID.sub(lambda match: MASK if 0 <= int(match[1]) - self.first_id < ID_BLOCK else match[0], text)
 
     def id_text(self, record: ServiceRecord) -> str:
         """Return what an output has where its ID should be."""
@@ -304,8 +304,8 @@ class RecordFormat:
         if kind == "column":
             return [(location, column) for column in row_columns(value)[int(name) - 1 : int(name)]]
         if kind == "field":
-            found = json_field(value, name, or_camel_case=True)  # the JSON form of Protobuf renames fields
-            return [] if found is None else [(location, json_text(found))]
+            child = json_field(value, name, or_camel_case=True)  # the JSON form of Protobuf renames fields
+            return [] if child is None else [(location, json_text(child))]
         return [("value", value)] if kind == "value" else [("value", value), *keys, *headers]
 
     def _key_text(self, record: ServiceRecord) -> str | None:

@@ -191,8 +191,8 @@ class SavedActivity(Activity):
         return self._extract.lost
 
     def repeat(self, original: Write, offset: int, copy: Write, again_at: int) -> Repeat:
-        found = self._repeats.get((original.key, offset, again_at)) if original.key == copy.key else None
-        return found or Repeat("resend", original.event, self.outcome(original).is_pending)
+        repetition = self._repeats.get((original.key, offset, again_at)) if original.key == copy.key else None
+        return repetition or Repeat("resend", original.event, self.outcome(original).is_pending)
 
     def copies(self, records: Mapping[Write, Sequence[Identity]]) -> Sequence[Copy]:
         """No contract changes the records' identities, so the copies are those that were found after the run."""

@@ -70,26 +70,26 @@ def sent_batches(
     received: Iterable[Traced[BatchReceived]], numbers_of: Callable[[ServiceRecord], tuple[int, ...]]
 ) -> list[SentBatch]:
     """Return each distinct batch, with its inputs in place of its content."""
-    found: dict[tuple[str, int, int], SentBatch] = {}
+    batches: dict[tuple[str, int, int], SentBatch] = {}
     for traced in received:
         event = traced.event
-        if (key := (event.topic, event.partition, event.checksum)) not in found:
+        if (key := (event.topic, event.partition, event.checksum)) not in batches:
             records = received_records(event) or ()
             numbers = [
                 numbers_of(ServiceRecord(record.key, record.value, record.headers, event.topic)) for record in records
             ]
-            found[key] = SentBatch(traced.time_us, traced.node, replace(event, content=""), numbers)
-    return list(found.values())
+            batches[key] = SentBatch(traced.time_us, traced.node, replace(event, content=""), numbers)
+    return list(batches.values())
 
 
 def failed_sends(
     failures: Iterable[Traced[SendFailed]], numbers_of: Callable[[ServiceRecord], tuple[int, ...]]
 ) -> list[FailedSend]:
     """Return each failed send, with its inputs in place of its record."""
-    found = []
+    failed = []
     for traced in failures:
         send = traced.event
         headers = tuple((name, value.encode("latin-1")) for name, value in send.headers)
         record = ServiceRecord(send.key.encode("latin-1"), send.value.encode("latin-1"), headers, send.topic)
-        found.append(FailedSend(traced.time_us, traced.node, send.topic, send.error, numbers_of(record)))
-    return found
+        failed.append(FailedSend(traced.time_us, traced.node, send.topic, send.error, numbers_of(record)))
+    return failed

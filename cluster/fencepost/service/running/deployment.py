@@ -82,10 +82,12 @@ class Deployment:
         self.surroundings = Surroundings(program, target.bootstrap, scratch, network)
         self.client_ids: set[str] = set()
         self.instances = [
-            Instance(each, logs / f"{each}.log", program.grace / US_PER_SECOND, partial(target.emit, name))
-            for each in program.instance_names(name)
+            Instance(
+                instance_name, logs / f"{instance_name}.log", program.grace / US_PER_SECOND, partial(target.emit, name)
+            )
+            for instance_name in program.instance_names(name)
         ]
-        self.sinks = [HttpSink(*each) for each in program.verify.sinks.items()] if program.verify else []
+        self.sinks = [HttpSink(*sink) for sink in program.verify.sinks.items()] if program.verify else []
         self._teardown: Sequence[str] | None = None
 
     @property
@@ -156,7 +158,7 @@ class Deployment:
 
     def local_ports(self, status: str = psutil.CONN_ESTABLISHED) -> set[int]:
         """Return the local ports of the program's TCP sockets in one state."""
-        return {each.laddr.port for each in self._sockets(status)}
+        return {connection.laddr.port for connection in self._sockets(status)}
 
     def process_names(self) -> dict[int, str]:
         """Return the instance and the part that have each connection, by its local port."""
@@ -168,24 +170,26 @@ class Deployment:
         }
 
     def _sockets(self, status: str, processes: Sequence[psutil.Process] | None = None) -> list[Any]:
-        found: list[Any] = []
+        connections: list[Any] = []
         for process in self.processes() if processes is None else processes:
             list_sockets = getattr(process, "net_connections", None) or process.connections  # renamed in psutil 6
             with suppress(psutil.Error):
-                found += [each for each in list_sockets("tcp") if each.status == status]
-        return found
+                connections += [connection for connection in list_sockets("tcp") if connection.status == status]
+        return connections
 
     def shared_resources(self) -> list[str]:
         """Return fixed ports and writable files, through which runs on different clusters would disturb each other."""
-        found = {f"port {port}" for port in self.local_ports(psutil.CONN_LISTEN) if port not in self.surroundings.ports}
+        resources = {
+            f"port {port}" for port in self.local_ports(psutil.CONN_LISTEN) if port not in self.surroundings.ports
+        }
         for process in self.processes():
             with suppress(psutil.Error):
                 for file in process.open_files():
                     path = Path(file.path)
                     is_private = path.is_relative_to(self.surroundings.scratch) or path.name == str(process.pid)
                     if getattr(file, "mode", "r") in ("w", "r+") and not is_private:
-                        found.add(file.path)
-        return sorted(found)
+                        resources.add(file.path)
+        return sorted(resources)
 
     def other_servers(self) -> list[str]:
         """Return the servers to which the program is connected, apart from those that this run provides."""
@@ -195,7 +199,9 @@ class Deployment:
         for text in provided:
             with suppress(ValueError):  # other values are names and paths
                 ports.add(int(text) if text.isdecimal() else Address.parse(text).port)
-        peers = (Address(*each.raddr) for each in self._sockets(psutil.CONN_ESTABLISHED) if each.raddr)
+        peers = (
+            Address(*connection.raddr) for connection in self._sockets(psutil.CONN_ESTABLISHED) if connection.raddr
+        )
         return sorted({str(peer) for peer in peers if peer.port not in ports})
 
 

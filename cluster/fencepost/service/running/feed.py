@@ -73,7 +73,7 @@ class Feeder:
     def _instance(self) -> tuple[int, Instance]:
         """Choose a running instance, as a load balancer would."""
         instances = list(enumerate(self._deployment.instances, start=1))
-        return next((each for each in instances if each[1].state == "running"), instances[0])
+        return next((entry for entry in instances if entry[1].state == "running"), instances[0])
 
     async def _execute(
         self, number: int, record: ServiceRecord, placeholders: Mapping[str, object]

@@ -57,19 +57,19 @@ def learned_pace(verify: Verify) -> Pace:
 def measure_pace(tracker: InputTracker, activity: Activity, progress_us: Sequence[int]) -> Pace:
     """Return the pace of a fault-free run so far. `progress_us` has the times of its outputs."""
     # A service that starts at the latest offset skips the backlog, so the first inputs with output take its place.
-    done = [one for one in tracker.inputs if one.output_us is not None][:BACKLOG_RECORDS]
-    first = [one for one in done if one.number < BACKLOG_RECORDS] or done
-    times_us = sorted((one.output_us or 0, one.sent_us) for one in first)
+    done = [entry for entry in tracker.inputs if entry.output_us is not None][:BACKLOG_RECORDS]
+    first = [entry for entry in done if entry.number < BACKLOG_RECORDS] or done
+    times_us = sorted((entry.output_us or 0, entry.sent_us) for entry in first)
     times_us = times_us or [(time_us, 0) for time_us in progress_us[:BACKLOG_RECORDS]]
     # The longest gap is left out: it may be a delay, as before a retry, and not the work on one record.
     gaps_us = sorted(end - max(start, sent) for (start, _), (end, sent) in pairwise(times_us))[:-1]
     delays_us = [
-        max([one.output_us, *one.arrivals_us.values()]) - commit.time_us
-        for one in tracker.inputs
-        if one.output_us and one.offsets and (commit := activity.commit_past(one.source, one.offsets[0]))
+        max([entry.output_us, *entry.arrivals_us.values()]) - commit.time_us
+        for entry in tracker.inputs
+        if entry.output_us and entry.offsets and (commit := activity.commit_past(entry.source, entry.offsets[0]))
     ]
     commits_us = sorted(commit.time_us for commits in activity.commits.values() for commit in commits)
-    fetched_us = [one.time_us for one in activity.select(RecordsFetched)[:1]]
+    fetched_us = [fetch.time_us for fetch in activity.select(RecordsFetched)[:1]]
     intervals_us = [end - start for start, end in pairwise(fetched_us + commits_us)]
     return Pace(
         min(_seconds(sum(gaps_us) / max(len(gaps_us), 1)), _RECORD_MAX_S),

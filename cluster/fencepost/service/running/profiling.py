@@ -19,7 +19,7 @@ from fencepost.service.verdict.proposal import unused_topics
 
 def start_s(seen: Assessment, began_us: int) -> float:
     """Return the time that the service took to start."""
-    times_us = seen.output_times_us or [one.time_us for one in seen.activity.select(JoinRequested)]
+    times_us = seen.output_times_us or [join.time_us for join in seen.activity.select(JoinRequested)]
     return round((max(0, times_us[0] - began_us) if times_us else seen.verify.start_timeout) / US_PER_SECOND, 1)
 
 

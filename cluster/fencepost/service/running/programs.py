@@ -56,7 +56,9 @@ class Programs:
         self._target = target
         self._faults = faults
         self._seed = seed
-        self._steps = StepProgress(plan.steps, (name for each in plan.programs.values() for name in each.proxy_names))
+        self._steps = StepProgress(
+            plan.steps, (name for program in plan.programs.values() for name in program.proxy_names)
+        )
         self._own_clients = {
             INPUT_WRITER,
             OUTPUT_READER,
@@ -83,7 +85,7 @@ class Programs:
             return probe is not None and probe.is_done
         if function == "hits" and name in self._deployments:
             deployment = self._deployments[name]
-            hits = sum(each.hits for each in deployment.surroundings.proxies.values())
+            hits = sum(proxy.hits for proxy in deployment.surroundings.proxies.values())
             hits += sum(sink.hits for sink in deployment.sinks)
             is_frozen = probe is not None and probe.is_frozen
             return activity.recent[function] + hits + is_frozen
@@ -91,7 +93,7 @@ class Programs:
             return activity.recent[function]
         if name in self._verifiers:
             return self._verifiers[name].is_working()
-        has_read = any(one.time_us > activity.changed_us for one in activity.select(RecordsFetched)[-1:])
+        has_read = any(fetch.time_us > activity.changed_us for fetch in activity.select(RecordsFetched)[-1:])
         return bool(has_read or activity.recent["writes"] or activity.recent["commits"])
 
     async def run_during(self, play: Callable[[], Awaitable[None]]) -> None:
@@ -110,7 +112,9 @@ class Programs:
                 self._recordings[name] = ended
             else:
                 self.results[name] = ended
-        await Control([each for deployment in self._deployments.values() for each in deployment.instances]).stop()
+        await Control(
+            [instance for deployment in self._deployments.values() for instance in deployment.instances]
+        ).stop()
         await self._target.settle()
         for deployment in self._deployments.values():
             await self._conclude(deployment)
@@ -131,7 +135,9 @@ class Programs:
         if program.verify is None or (recording := self._recordings.get(name)) is None:
             return
         activity, profile, doubt = self._activities[name], recording.profile, failure or recording.doubt
-        if bypassed := next((each for each in program.dependencies if not proxies[each].is_used), None):
+        if bypassed := next(
+            (dependency for dependency in program.dependencies if not proxies[dependency].is_used), None
+        ):
             doubt = (
                 doubt
                 or f"the service never connected to {bypassed} through the proxy; give it the address {{{bypassed}}}"
@@ -167,9 +173,9 @@ class Programs:
             if program.verify is not None:
                 result = self.results[name]
                 lines = tuple(
-                    f"{each.summary}: {each.evidence} Cause: {each.cause.text}"
-                    for each in result.findings
-                    if each.severity == "fail"
+                    f"{finding.summary}: {finding.evidence} Cause: {finding.cause.text}"
+                    for finding in result.findings
+                    if finding.severity == "fail"
                 )
                 outcome = _OUTCOMES.get(result.status, "unknown")
                 yield CheckResult(
@@ -177,10 +183,12 @@ class Programs:
                 )
             elif sees_clients(self._target):
                 activity = self._activities[name]
-                found = ", ".join(map(shown, sorted(activity.client_ids)))
+                client_ids = ", ".join(map(shown, sorted(activity.client_ids)))
                 outcome = "holds" if activity.client_ids else "unknown"
                 detail = (
-                    f"client IDs: {found}" if activity.client_ids else f"It never connected. {startup.ADDRESS_HINT}"
+                    f"client IDs: {client_ids}"
+                    if activity.client_ids
+                    else f"It never connected. {startup.ADDRESS_HINT}"
                 )
                 yield CheckResult(name, "finally", "the program connected", outcome, "holds", detail)
 
@@ -288,10 +296,10 @@ class Programs:
 
     def _name_process(self, deployment: Deployment, connected: ClientConnected) -> None:
         """Record which of a program's several processes has a connection, while that is still open."""
-        known = self._activities[deployment.name].sightings.processes
+        processes = self._activities[deployment.name].sightings.processes
         has_several = len(deployment.instances) > 1 or len(deployment.program.processes) > 1
-        if has_several and connected.port not in known and self._owns(deployment.name, connected.client):
-            known.update(deployment.process_names())
+        if has_several and connected.port not in processes and self._owns(deployment.name, connected.client):
+            processes.update(deployment.process_names())
 
     def _on_log_line(self, name: str, source: str, line: str) -> None:
         if name in self._verifiers:

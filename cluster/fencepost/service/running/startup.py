@@ -56,8 +56,8 @@ def foreign_address(log: list[str], bootstrap: str) -> str:
     """Return a broker address in a log that is not the cluster's, unless the log also has one that is."""
     ports = [split_host_and_port(address)[1] for address in bootstrap.split(",")]
     text = "\n".join(log)
-    found = _USUAL_ADDRESS.search(text)
-    return "" if found is None or any(f":{port}" in text for port in ports) else found[0]
+    match = _USUAL_ADDRESS.search(text)
+    return "" if match is None or any(f":{port}" in text for port in ports) else match[0]
 
 
 def address_error(verify: Verify, deployment: Deployment, bootstrap: str, waited_s: float) -> LabError | None:

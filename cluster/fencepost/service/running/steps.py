@@ -70,7 +70,7 @@ class StepProgress:
 
     def faults(self) -> list[InjectedFault]:
         """Return the faults so far."""
-        found: list[InjectedFault] = []
+        injected: list[InjectedFault] = []
         outage = self._steps.get(OUTAGE)
         for name, execution in self._fired.items():
             step, fired, start_us = self._steps.get(base_step(name)), execution.event, execution.fired_us
@@ -79,7 +79,7 @@ class StepProgress:
                 label = f"{step.verb} {', '.join(settings.get('apis') or fired.targets)}"
                 label += f" with {settings['error']}" if "error" in settings else ""
                 is_outage = outage is not None and outage.action == HealAction(name)
-                found.append(
+                injected.append(
                     InjectedFault(
                         label,
                         is_outage and self._dependencies.isdisjoint(fired.targets),
@@ -88,7 +88,7 @@ class StepProgress:
                         affects_traffic=BY_VERB[step.verb].ends_process == "no" and step.verb != "pause",
                     )
                 )
-        return found
+        return injected
 
     def retriable_apis(self) -> list[str]:
         """Return the APIs that the faults so far were to give every retriable error."""
@@ -101,7 +101,11 @@ class StepProgress:
 
     def _faults_with_error_sets(self) -> list[FaultAction]:
         actions = (step.action for step in self._steps.values() if step.id in self._fired)
-        return [one for one in actions if isinstance(one, FaultAction) and one.settings.get("error") in ERROR_SETS]
+        return [
+            action
+            for action in actions
+            if isinstance(action, FaultAction) and action.settings.get("error") in ERROR_SETS
+        ]
 
     def shortfall(self, *, actions_only: bool = False) -> str:
         """Return why the schedule did not run as described, or an empty string."""

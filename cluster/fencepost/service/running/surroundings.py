@@ -68,7 +68,7 @@ class Surroundings:
         }
         if program.compose is not None:
             assert isinstance(self._network, PrivateNetwork), "a run with containers creates their network first"
-            model = await read_model(program.compose, program.cwd, [each.host for each in addresses.values()])
+            model = await read_model(program.compose, program.cwd, [address.host for address in addresses.values()])
             directory = Path(Path.cwd(), program.cwd or "", program.compose.files[0]).parent
             self._project = ComposeProject(model, self._network, self.scratch / "compose.json", directory)
             if model.registry_ports and not registry_url:
@@ -104,7 +104,7 @@ class Surroundings:
         """Return the placeholders for one instance."""
         direct = {name: proxy.upstreams[0] for name, proxy in self.proxies.items()}
         relayed = self._project.network.relayed if self._project and is_proxied else {}
-        brokers = [relayed.get(each, each) for each in self._brokers()]
+        brokers = [relayed.get(broker, broker) for broker in self._brokers()]
         addresses = {**(self._proxied if is_proxied else direct), "broker": brokers[0]}
         values: dict[str, object] = {
             "bootstrap": ",".join(map(str, brokers)),
@@ -138,7 +138,7 @@ class Surroundings:
     async def _start_containers(self, project: ComposeProject, resources: AsyncExitStack) -> None:
         program, model, network = self._program, project.model, project.network
         # A relay's port has the same number as the listener that advertises it.
-        brokers = [Address(each.host, network.relayed.get(each, each).port) for each in self._brokers()]
+        brokers = [Address(broker.host, network.relayed.get(broker, broker).port) for broker in self._brokers()]
         bootstrap = Proxy("Kafka", brokers)  # clients then connect to the brokers directly
         resources.push_async_callback(bootstrap.close)
         for port in model.kafka_ports:

@@ -109,10 +109,16 @@ async def read(
     """Read partitions from the beginning to their current end, or forever with `follow`."""
 
     def report(records: list[ConsumerRecord]) -> None:
-        for each in records:
+        for record in records:
             on_record(
                 ServiceRecord(
-                    each.key, each.value, each.headers, each.topic, each.partition, each.offset, each.timestamp
+                    record.key,
+                    record.value,
+                    record.headers,
+                    record.topic,
+                    record.partition,
+                    record.offset,
+                    record.timestamp,
                 )
             )
 

@@ -234,7 +234,7 @@ class Traffic:
             raise LabError(f"A feed cannot submit {self._verify.inject} input.", "Use an input topic.", USAGE)
         match self._verify.inject:
             case "aborted" if self.seen.total is not None:  # the committed input must stay the same
-                await topics.write_aborted(self._target, [one.record for one in self.tracker.inputs[:_INJECTED]])
+                await topics.write_aborted(self._target, [entry.record for entry in self.tracker.inputs[:_INJECTED]])
             case "aborted":
                 await topics.write_aborted(self._target, self.queue(_INJECTED, "aborted"))
             case "duplicate":
@@ -268,7 +268,7 @@ class Traffic:
         await topics.read(
             self._target,
             self._partitions(self._verify.input_topics),
-            lambda found: self._written(found, found.partition, found.offset),
+            lambda stored: self._written(stored, stored.partition, stored.offset),
         )
 
     # --- input -------------------------------------------------------------------------------------
@@ -398,7 +398,9 @@ class Traffic:
         if self._verify.results is None:
             return
         async with self._polling:
-            rows = [_row(*each) for each in enumerate(await self._deployment.query(self._verify.results))]
+            rows = [
+                _row(*numbered_line) for numbered_line in enumerate(await self._deployment.query(self._verify.results))
+            ]
             self.tracker.clear_outputs(rows_only=True)
             for row in rows:
                 self._output(row)

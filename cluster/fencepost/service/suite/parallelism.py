@@ -72,7 +72,7 @@ def shared_dependencies(program: Program) -> list[str]:
 
     A `{unique}` elsewhere proves nothing: it may name a database, while the runs still share a cache.
     """
-    words = [*program.env.values(), *program.run, *(word for each in program.processes.values() for word in each)]
+    words = [*program.env.values(), *program.run, *(word for command in program.processes.values() for word in command)]
     words += [word for text in read_templates(program).values() for word in text.split()]
     private = [word for word in words if re.search(_UNIQUE, word) and len(word.split()) == 1]
     return [

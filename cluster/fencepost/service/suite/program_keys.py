@@ -59,7 +59,9 @@ def program_keys(settings: SuiteSettings) -> Document:
 
 def contract_keys(settings: SuiteSettings) -> Document:
     """Return the contract that the settings state. Raises LabError (usage)."""
-    keys = {each.name: settings.values[each.name] for each in GROUPS[CONTRACT] if each.name in settings.values}
+    keys = {
+        setting.name: settings.values[setting.name] for setting in GROUPS[CONTRACT] if setting.name in settings.values
+    }
     try:
         return Contract.model_validate(keys).to_document()
     except ValidationError as error:

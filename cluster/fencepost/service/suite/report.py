@@ -51,7 +51,9 @@ class ScheduleOutcome:
         summary, *details = result.summary.split("\n")
         prefix = "" if result.status != "inconclusive" else "error: " if result.is_error else "inconclusive: "
         problems = [finding for finding in result.findings if finding.severity != "allowed"]
-        shown_in_full = next((each for each in problems if each.severity == "fail" and each.histories), None)
+        shown_in_full = next(
+            (finding for finding in problems if finding.severity == "fail" and finding.histories), None
+        )
         for finding in problems:
             details += [f"Evidence: {finding.evidence}"] if finding.evidence else []
             details += short_timeline(finding.histories[0]) if finding is shown_in_full else []
@@ -154,7 +156,7 @@ class SuiteReport:
     @property
     def was_killed(self) -> bool:
         """Whether the service got SIGKILL in a schedule that reached a verdict."""
-        return any(each.result.was_killed and each.result.status != "inconclusive" for each in self.outcomes)
+        return any(outcome.result.was_killed and outcome.result.status != "inconclusive" for outcome in self.outcomes)
 
     @property
     def not_tried(self) -> list[str]:
@@ -217,7 +219,7 @@ class SuiteReport:
             topics = ", ".join(profile.written_topics)
             gaps.append(f"failed writes to {topics}. Name a topic with --output or, if the service reads it, --via.")
         is_proposed = self.verify.compare == "auto" and not self.verify.contract.is_complete
-        if is_proposed and any(each.result.profile.has_unchecked_total for each in self.outcomes):
+        if is_proposed and any(outcome.result.profile.has_unchecked_total for outcome in self.outcomes):
             gaps.append("a number that grows in the output. If it is a count or a sum, state it in `totals`.")
         return " ".join(f"Not checked: {gap}" for gap in gaps)
 
@@ -257,7 +259,7 @@ class SuiteReport:
             "longest_outage_s": self.longest_outage_s,
             "was_killed": self.was_killed,
             "not_tried": self.not_tried,
-            "schedules": [each.to_json() for each in self.outcomes],
+            "schedules": [outcome.to_json() for outcome in self.outcomes],
         }
 
     def to_junit(self) -> str:
@@ -266,13 +268,13 @@ class SuiteReport:
 
         cases = [
             Case(
-                each.name,
-                "error" if each.result.possible_failure else _JUNIT_STATUS.get(each.result.status, "passed"),
-                shown(each.result.summary),
-                [*each.lines(), shown(self.rerun(each.name), _LINE_MAX)],
-                each.result.duration_s,
+                outcome.name,
+                "error" if outcome.result.possible_failure else _JUNIT_STATUS.get(outcome.result.status, "passed"),
+                shown(outcome.result.summary),
+                [*outcome.lines(), shown(self.rerun(outcome.name), _LINE_MAX)],
+                outcome.result.duration_s,
             )
-            for each in self.outcomes
+            for outcome in self.outcomes
         ]
         name = shown(self.service)
         warnings = [text for text in (self.omissions, self.blind_spot) if text]

@@ -126,9 +126,11 @@ class SuiteRunner:
         if self._service.client["verify"].get("compare") != "values":
             repeats.append(replace(schedule, name=CONTROL, omits_input=True))
         jobs = jobs or choose_jobs(self._service, profile)[0]
-        found = {each.name: each.result for each in self._run_all(repeats, profile, jobs)}
+        results_by_name = {outcome.name: outcome.result for outcome in self._run_all(repeats, profile, jobs)}
         stated = Verify.model_validate(self._service.client["verify"]).contract
-        result, note = with_confirmed_aggregates(result, [found[each.name] for each in repeats], stated)
+        result, note = with_confirmed_aggregates(
+            result, [results_by_name[schedule.name] for schedule in repeats], stated
+        )
         if note:
             self._progress.note(note)
         return replace(baseline, result=result)

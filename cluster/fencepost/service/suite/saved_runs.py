@@ -76,13 +76,13 @@ class SavedSuite:
         """Yield the new result of each schedule, baseline first."""
         baseline = self._evaluate(BASELINE, None)
         if baseline.result.profile.aggregates is not None:
-            found = [
+            repeat_results = [
                 self._evaluate(name, baseline.result.profile).result
                 if self._is_recorded(name)
                 else ServiceResult(inconclusive=f"{name} has no recording")
                 for name in ([AGAIN] if self.verify.compare == "values" else [AGAIN, CONTROL])
             ]
-            result, _ = with_confirmed_aggregates(baseline.result, found, self.verify.contract)
+            result, _ = with_confirmed_aggregates(baseline.result, repeat_results, self.verify.contract)
             baseline = replace(baseline, result=result)
         yield baseline
         for name, saved in self._results.items():

@@ -244,7 +244,7 @@ def _written_per_input(verify: Document, profile: Profile) -> set[str]:
     contract = Contract.model_validate(profile.contract or {})
     topics = {*contract.destinations, *verify.get("via", ())}
     clauses: list[Latest | Total] = [*contract.latest, *contract.totals]
-    if not contract.counted or any(each.in_ is None for each in clauses):
+    if not contract.counted or any(clause.in_ is None for clause in clauses):
         topics.add(Verify.model_validate(verify).main_output)
     return topics.difference(profile.unused_outputs, contract.dead_letter)
 
@@ -255,7 +255,8 @@ def _fault_targets(verify: Document, profile: Profile) -> list[str]:
     topics = [topic for key in order for topic in verify.get(key, ())]
     steady = _written_per_input(verify, profile) if profile.contract else topics
     return sorted(
-        topics, key=lambda one: (one in profile.unused_outputs, one not in steady, one not in profile.weak_outputs)
+        topics,
+        key=lambda topic: (topic in profile.unused_outputs, topic not in steady, topic not in profile.weak_outputs),
     )
 
 
@@ -297,9 +298,15 @@ def learned_keys(profile: Profile) -> Document:
     if profile.filled_fields:
         learned["filled-fields"] = {name: list(fields) for name, fields in profile.filled_fields.items()}
     if profile.totals:
-        learned["totals"] = [{"field": each.field, "inputs": list(map(list, each.inputs))} for each in profile.totals]
-    if found := profile.aggregates:
-        learned |= {"first-id": found.first_id, "inputs": found.inputs, "final-values": found.final_values}
+        learned["totals"] = [
+            {"field": total.field, "inputs": list(map(list, total.inputs))} for total in profile.totals
+        ]
+    if aggregates := profile.aggregates:
+        learned |= {
+            "first-id": aggregates.first_id,
+            "inputs": aggregates.inputs,
+            "final-values": aggregates.final_values,
+        }
     return learned
 
 
@@ -346,13 +353,13 @@ def select(
     schedules: Sequence[FaultSchedule], only: Sequence[str], include: Sequence[str], skip: Sequence[str]
 ) -> list[FaultSchedule]:
     """Return the schedules to run. Raises LabError for an unknown name."""
-    known = [schedule.name for schedule in schedules]
+    names = [schedule.name for schedule in schedules]
     for name in (*only, *include, *skip):
-        if name not in known:
-            raise LabError(f"There is no schedule {name!r}{did_you_mean(name, known)}", "See --list.", USAGE)
+        if name not in names:
+            raise LabError(f"There is no schedule {name!r}{did_you_mean(name, names)}", "See --list.", USAGE)
     if BASELINE in skip:
         raise LabError("The other schedules depend on the baseline.", "Remove it from --skip.", USAGE)
-    wanted = {BASELINE, *include, *(only or [each.name for each in schedules if not each.is_on_request])}
+    wanted = {BASELINE, *include, *(only or [schedule.name for schedule in schedules if not schedule.is_on_request])}
     wanted |= {schedule.name for schedule in schedules if schedule.variant_of in include and schedule.is_on_request}
     skipped = {schedule.name for schedule in schedules if schedule.name in skip or schedule.variant_of in skip}
     return [schedule for schedule in schedules if schedule.name in wanted - skipped]
@@ -385,9 +392,9 @@ def _plan(document: Document) -> Plan:
 
 def _rename_topics(value: Any, names: Mapping[str, str], key: str = "") -> Any:
     if isinstance(value, dict):
-        return {name: _rename_topics(each, names, name) for name, each in value.items()}
+        return {name: _rename_topics(child, names, name) for name, child in value.items()}
     if isinstance(value, list):
-        return [_rename_topics(each, names, key) for each in value]
+        return [_rename_topics(child, names, key) for child in value]
     if not isinstance(value, str) or key in ("id", "after", "heal"):
         return value
     if key in ("topic", "topics"):

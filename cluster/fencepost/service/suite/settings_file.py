@@ -50,7 +50,7 @@ class SuiteSettings:
 
     def label(self, key: str) -> str:
         """Return how an error refers to a setting, given its name or its key in a scenario."""
-        name = next((each.name for each in SETTINGS.values() if each.target.rpartition("/")[2] == key), key)
+        name = next((setting.name for setting in SETTINGS.values() if setting.target.rpartition("/")[2] == key), key)
         return f"{self.origins[name]}: {name}" if name in self.origins else f"--{name}"
 
 
@@ -81,7 +81,7 @@ def read_settings(path: Path) -> SuiteSettings:
             raise LabError(f"{origin}: {name}: {describe_problem(error)}", example, USAGE) from None
         if setting.kind == "path":
             value = directory / value
-        settings.values[name] = [directory / each for each in value] if setting.kind == "paths" else value
+        settings.values[name] = [directory / path for path in value] if setting.kind == "paths" else value
         settings.origins[name] = origin
     return settings
 
@@ -91,8 +91,12 @@ def create_settings(path: Path) -> None:
     lines = [_INTRODUCTION]
     for title, group in GROUPS.items():
         lines += [f"# --- {title} ---", ""]
-        for each in group:
-            lines += [f"# {each.help}", f"{'' if each.name in _REQUIRED else '# '}{each.name}: {each.example}", ""]
+        for setting in group:
+            lines += [
+                f"# {setting.help}",
+                f"{'' if setting.name in _REQUIRED else '# '}{setting.name}: {setting.example}",
+                "",
+            ]
     try:
         with path.open("x", encoding="utf-8") as file:
             file.write("\n".join(lines))

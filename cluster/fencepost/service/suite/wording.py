@@ -25,10 +25,12 @@ def contract_sentence(verify: Verify, contract: Contract) -> str:
     is_by_value = not contract.counts_outputs and (contract.checks_state or "final-values" in contract.like_baseline)
     clauses = [] if is_by_value else [f"{subject} reaches {_listed(places or [' or '.join(normal)])}, {guarantee}"]
     clauses += [f"nothing reaches {name}" for name, counts in contract.expect.items() if not any(counts)]
-    clauses += [f"each key in {each.in_ or normal[0]} ends as its last input left it" for each in contract.latest]
-    clauses += [f"{each.output} in {each.in_ or normal[0]} ends at the total of its inputs" for each in contract.totals]
+    clauses += [f"each key in {clause.in_ or normal[0]} ends as its last input left it" for clause in contract.latest]
     clauses += [
-        f"outputs{f' in {each.in_}' if each.in_ else ''} have their required fields" for each in contract.require
+        f"{clause.output} in {clause.in_ or normal[0]} ends at the total of its inputs" for clause in contract.totals
+    ]
+    clauses += [
+        f"outputs{f' in {clause.in_}' if clause.in_ else ''} have their required fields" for clause in contract.require
     ]
     clauses += ["values are as in the baseline"] if contract.like_baseline else []
     clauses += ["the check command passes"] if contract.check else []

@@ -200,7 +200,7 @@ class Observation:
 
     def contents(self, topics: Collection[str]) -> TopicContents:
         """Return what this test has written to some topics. Each of their partitions must have a leader."""
-        found = TopicContents()
+        observed = TopicContents()
         in_topics = (batch for batch in self._ledger.writes.batches if batch.event.topic in topics)
         batches = list(filter(self._is_current, in_topics))
         stored = {
@@ -214,14 +214,14 @@ class Observation:
             assert leader is not None
             if is_visible is None or batch.offsets.stop > self.state.partitions[key].stable_offset(leader):
                 reason = "replication" if batch.offsets.stop > leader.high_watermark else "the end of a transaction"
-                found.unsettled = found.unsettled or f"{key}@{batch.offsets.start} is waiting for {reason}"
+                observed.unsettled = observed.unsettled or f"{key}@{batch.offsets.start} is waiting for {reason}"
                 continue
             for offset in batch.offsets:
                 if (record := stored.get((key, offset))) is not None:
-                    (found.visible if is_visible else found.aborted).append(Written(record, batch.appended_us))
+                    (observed.visible if is_visible else observed.aborted).append(Written(record, batch.appended_us))
                 elif is_visible:
-                    found.removed.append(ServiceRecord(None, None, (), key.topic, key.partition, offset))
-        return found
+                    observed.removed.append(ServiceRecord(None, None, (), key.topic, key.partition, offset))
+        return observed
 
     def _is_current(self, batch: LedgerBatch) -> bool:
         return batch.appended_us >= self._since_us and batch.survives and batch.log.removal is None

@@ -85,11 +85,11 @@ def listed_choice(items: Sequence[Listed]) -> FaultChoice:
 
 
 def _read_schedule(given: Mapping[str, Any]) -> str:
-    name, known = str(given["schedule"]), [schedule.name for schedule in catalogue()]
+    name, names = str(given["schedule"]), [schedule.name for schedule in catalogue()]
     if len(given) > 1:
         raise ValueError(f"faults: {given!r}: a schedule has its own steps and triggers. Remove the other keys.")
-    if not any(f"{name}-".startswith(f"{start}-") for start in known):  # a variant adds the name of a topic
-        raise ValueError(f"faults: a simulated test has no schedule {name!r}. It has {', '.join(known)}.")
+    if not any(f"{name}-".startswith(f"{start}-") for start in names):  # a variant adds the name of a topic
+        raise ValueError(f"faults: a simulated test has no schedule {name!r}. It has {', '.join(names)}.")
     return name
 
 

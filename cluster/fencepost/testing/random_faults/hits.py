@@ -62,7 +62,7 @@ class FaultTally:
         """Return the error for random faults of which none has hit, or for a listed fault that has not."""
         seeds = count(len(self.seeds), "seed")
         coverages = [seed["coverage"] for seed in self.seeds.values()]
-        if (name := self._choice.schedule) and all(one["played"].get(name) != "" for one in coverages):
+        if (name := self._choice.schedule) and all(coverage["played"].get(name) != "" for coverage in coverages):
             reason = (coverages[-1]["obstacles"] | coverages[-1]["played"]).get(name)
             reason = reason or "it did not apply at the application's first record. Check its name"
             return Inconclusive(f"In {seeds}, the schedule {name} was never played in full: {reason}.")

@@ -118,12 +118,12 @@ class FaultPlayer:
         """Return what the run has shown about the schedules. Listed faults answer only for the one that they name."""
         if not self._has_started:
             return Coverage(played={}, seeds={}, obstacles={}, unreturned={}, withholds_errors=True)
-        found, choice = self.schedule.coverage(), self._choice
+        covered, choice = self.schedule.coverage(), self._choice
         if choice.listed is None:
-            found["played"].update(choice.abandoned)
-            return found
-        obstacles = {name: reason for name, reason in found["obstacles"].items() if name == choice.schedule}
-        return {**found, "seeds": {}, "obstacles": obstacles}
+            covered["played"].update(choice.abandoned)
+            return covered
+        obstacles = {name: reason for name, reason in covered["obstacles"].items() if name == choice.schedule}
+        return {**covered, "seeds": {}, "obstacles": obstacles}
 
     @property
     def has_aimed_at_sends(self) -> bool:
@@ -177,7 +177,9 @@ class FaultPlayer:
                 yield f"At commit {number}, {early_commit_text(commit)}, and was killed."
 
     def _is_killed_at_commit(self, machine: str, number: int) -> bool:
-        faults = (one.fault for one in self.injections.values() if one.fault.step.get("kill") == machine)
+        faults = (
+            injection.fault for injection in self.injections.values() if injection.fault.step.get("kill") == machine
+        )
         return any(fault == TimedFault(fault.step, machine, "commit", number) for fault in faults)
 
     def exercised_counts(self) -> Counter[str]:
@@ -397,7 +399,9 @@ class FaultPlayer:
 
     def _has_caught_up(self) -> bool:
         machines = self._moments.machines.values()
-        groups = [self._verified_group] if self._has_goal else [group for one in machines for group in one.groups]
+        groups = (
+            [self._verified_group] if self._has_goal else [group for machine in machines for group in machine.groups]
+        )
         has_polled = any(machine.read for machine in machines)
         return has_polled and all(
             group and is_selectable(group) and self._lab.is_true(f"lag(group:{group}) == 0") for group in groups

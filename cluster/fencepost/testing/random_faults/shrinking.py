@@ -36,7 +36,9 @@ def shrunk_failure(
 ) -> Failed:
     """Return the run to report and its error, with a note on the faults. Listed faults are reported as they are."""
     assert run.faults is not None
-    injections: list[tuple[Listed, bool]] = [(one.fault, one.has_hit) for one in run.faults.injections.values()]
+    injections: list[tuple[Listed, bool]] = [
+        (injection.fault, injection.has_hit) for injection in run.faults.injections.values()
+    ]
     if playback := run.faults.playback:
         injections.insert(0, (playback.schedule.name, playback.has_hit))
     hit = [fault for fault, has_hit in injections if has_hit]

@@ -95,7 +95,7 @@ def _event(row: Mapping[str, Any], opened: Mapping[str, histories.ClientOpened])
     if name not in opened:
         raise ValueError(f"the instance of an event is {shown(name)}, which is not in instances")
     role = opened[name].role
-    kinds = {one.kind: one for one in EVENTS[role]}
+    kinds = {event_type.kind: event_type for event_type in EVENTS[role]}
     if kind not in kinds:
         raise ValueError(f"the kind of a {role}'s event is one of {', '.join(kinds)}, not {shown(kind)}")
     if kinds[kind] is histories.RecordsPolled and isinstance(offsets := keys.get("offsets"), list):

@@ -63,17 +63,17 @@ def create(client: ProtocolClient, acls: Sequence[Acl]) -> None:
 
 def find(client: ProtocolClient, filters: Sequence[AclFilter]) -> list[Acl]:
     """Return the ACLs that match any filter. Raises LabError."""
-    found: list[Acl] = []
+    acls: list[Acl] = []
     for acl_filter in filters:
         response = client.send(ApiKey.DESCRIBE_ACLS, filter_fields(acl_filter))
         check_result(response, ERROR_PREFIX)
-        found += sorted(_acl(resource, entry) for resource in response.resources for entry in resource.acls)
-    return list(dict.fromkeys(found))
+        acls += sorted(_acl(resource, entry) for resource in response.resources for entry in resource.acls)
+    return list(dict.fromkeys(acls))
 
 
 def delete(client: ProtocolClient, filters: Sequence[AclFilter]) -> None:
     """Delete the ACLs that match the filters. Raises LabError."""
-    response = client.send(ApiKey.DELETE_ACLS, {"filters": [filter_fields(each) for each in filters]})
+    response = client.send(ApiKey.DELETE_ACLS, {"filters": [filter_fields(acl_filter) for acl_filter in filters]})
     for filter_result in response.filter_results:
         for result in (filter_result, *filter_result.matching_acls):
             check_result(result, ERROR_PREFIX)
@@ -81,10 +81,10 @@ def delete(client: ProtocolClient, filters: Sequence[AclFilter]) -> None:
 
 def lines(title: str, acls: Iterable[Acl]) -> Iterator[str]:
     """Yield the output lines for ACLs, grouped by resource."""
-    found: dict[tuple[Resource, str, Pattern], list[Acl]] = {}
+    by_resource: dict[tuple[Resource, str, Pattern], list[Acl]] = {}
     for acl in acls:
-        found.setdefault((acl.resource, acl.name, acl.pattern), []).append(acl)
-    for (resource, name, pattern), entries in found.items():
+        by_resource.setdefault((acl.resource, acl.name, acl.pattern), []).append(acl)
+    for (resource, name, pattern), entries in by_resource.items():
         resource_text = f"ResourcePattern(resourceType={resource.name}, name={name}, patternType={pattern.name})"
         yield f"{title} ACLs for resource `{resource_text}`: "
         for acl in entries:

@@ -45,14 +45,14 @@ def describe_quorum(client: ProtocolClient) -> QuorumInfo:
     )
 
 
-def _replica(found: Any, endpoint: ControllerEndpoint | None) -> QuorumReplica:
+def _replica(state: Any, endpoint: ControllerEndpoint | None) -> QuorumReplica:
     return QuorumReplica(
-        found.replica_id,
-        found.log_end_offset,
-        getattr(found, "last_fetch_timestamp", -1),
-        getattr(found, "last_caught_up_timestamp", -1),
+        state.replica_id,
+        state.log_end_offset,
+        getattr(state, "last_fetch_timestamp", -1),
+        getattr(state, "last_caught_up_timestamp", -1),
         endpoint,
-        getattr(found, "replica_directory_id", None),
+        getattr(state, "replica_directory_id", None),
     )
 
 
@@ -141,23 +141,23 @@ def update_features(
 def describe_log_dirs(client: ProtocolClient, brokers: Sequence[int], topics: Sequence[str]) -> tuple[list[int], str]:
     """Return the IDs of the queried brokers and their log directories as Kafka's JSON. An empty filter matches all."""
     nodes = client.nodes()
-    known = [node.node_id for node in nodes]
-    missing = [broker for broker in brokers if broker not in known]
+    broker_ids = [node.node_id for node in nodes]
+    missing = [broker for broker in brokers if broker not in broker_ids]
     if missing:
         raise failure(
             f"ERROR: The given brokers do not exist from --broker-list: {','.join(map(str, missing))}.",
-            f"Current existent brokers: {','.join(map(str, known))}",
+            f"Current existent brokers: {','.join(map(str, broker_ids))}",
         )
     requested = [node for node in nodes if not brokers or node.node_id in brokers]
-    found = []
+    descriptions = []
     for node in requested:
         response = client.send_to(node, ApiKey.DESCRIBE_LOG_DIRS, {"topics": None})
         check(
             getattr(response, "error_code", 0), None, f"Could not describe the log directories of broker {node.node_id}"
         )
         directories = [_directory(result, topics) for result in response.results]
-        found.append({"broker": node.node_id, "logDirs": directories})
-    text = json.dumps({"brokers": found, "version": 1}, separators=(",", ":"))
+        descriptions.append({"broker": node.node_id, "logDirs": directories})
+    text = json.dumps({"brokers": descriptions, "version": 1}, separators=(",", ":"))
     return [node.node_id for node in requested], text
 
 

@@ -149,7 +149,7 @@ class ConfigCalls:
                 entry.value,
                 entry.config_source,
                 entry.is_sensitive,
-                tuple((each.source, each.name, each.value) for each in entry.synonyms),
+                tuple((synonym.source, synonym.name, synonym.value) for synonym in entry.synonyms),
             )
             for entry in result.configs
         ]
@@ -158,7 +158,7 @@ class ConfigCalls:
         """Set and delete configs. Deleting a config that is not set is an error."""
         if deleted:
             settings = self.settings(entity)
-            present = [each.name for each in settings if each.source == entity.dynamic_source]
+            present = [setting.name for setting in settings if setting.source == entity.dynamic_source]
             invalid = [name for name in deleted if name not in present]
             if invalid:
                 raise failure(
@@ -187,14 +187,16 @@ class ConfigCalls:
         names: set[str] = set()
         for response in self._client.send_to_all(ApiKey.LIST_GROUPS, {"states_filter": (), "types_filter": ()}):
             check_result(response, self._error_prefix)
-            names |= {each.group_id for each in response.groups}
+            names |= {group.group_id for group in response.groups}
         if self._client.serves(ApiKey.LIST_CONFIG_RESOURCES):
             kind = _RESOURCE_TYPES["groups"]
             response = self._client.send(ApiKey.LIST_CONFIG_RESOURCES, {"resource_types": (kind,)})
             if response.error_code != ErrorCode.CLUSTER_AUTHORIZATION_FAILED:
                 check_result(response, self._error_prefix)
                 listed = response.config_resources  # version 0 has only client metrics, without a type
-                names |= {each.resource_name for each in listed if getattr(each, "resource_type", None) == kind}
+                names |= {
+                    resource.resource_name for resource in listed if getattr(resource, "resource_type", None) == kind
+                }
         return sorted(names)
 
     def _send(self, entity: Entity, api_key: int, request: Fields) -> Any:

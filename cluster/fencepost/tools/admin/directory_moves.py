@@ -59,11 +59,11 @@ class DirectoryLayout:
     def check(self, wanted: Directories) -> None:
         """Raise LabError if a plan names a directory that its broker does not have."""
         for replica, path in sorted(wanted.items()):
-            known = self.paths.get(replica.broker)
-            if known is None:
+            paths = self.paths.get(replica.broker)
+            if paths is None:
                 raise failure(f"Broker {replica.broker} is not available, so {replica.key} cannot move on it.", _REMEDY)
-            if path not in known:
-                cause = f"broker {replica.broker} has no log directory {shown(path, 200)}, only {', '.join(known)}"
+            if path not in paths:
+                cause = f"broker {replica.broker} has no log directory {shown(path, 200)}, only {', '.join(paths)}"
                 raise failure(f"Failed to alter dir for {replica}: LOG_DIR_NOT_FOUND ({cause}).", _REMEDY)
 
     def choices(self) -> Directories:

@@ -235,7 +235,7 @@ def parse_plan(text: str, groups: Sequence[str], file: str) -> dict[str, dict[To
     if text.lstrip().startswith("{"):
         raise usage(f"{file} contains JSON, but a reset plan is CSV.", f"A reset plan has lines of {_PLAN_FORM}.")
     for number, line in enumerate(text.split("\n"), 1):
-        separator = next((each for each in ",;\t" if each in line), ",")
+        separator = next((separator for separator in ",;\t" if separator in line), ",")
         fields = [field.strip() for field in next(csv.reader([line], delimiter=separator, skipinitialspace=True), [])]
         while fields and not fields[-1]:
             fields.pop()

@@ -55,14 +55,14 @@ class GroupCalls:
 
     def listings(self) -> list[GroupListing]:
         """Return all consumer groups, by name."""
-        found = {}
+        by_name = {}
         for response in self._client.send_to_all(ApiKey.LIST_GROUPS, {"states_filter": (), "types_filter": ()}):
             check_result(response, ERROR_PREFIX)
-            for each in response.groups:
-                if each.protocol_type in _CONSUMER_PROTOCOL_TYPES:
-                    kind, state = getattr(each, "group_type", "").title(), getattr(each, "group_state", "")
-                    found[each.group_id] = GroupListing(each.group_id, kind or _UNKNOWN, state or _UNKNOWN)
-        return [found[name] for name in sorted(found)]
+            for group in response.groups:
+                if group.protocol_type in _CONSUMER_PROTOCOL_TYPES:
+                    kind, state = getattr(group, "group_type", "").title(), getattr(group, "group_state", "")
+                    by_name[group.group_id] = GroupListing(group.group_id, kind or _UNKNOWN, state or _UNKNOWN)
+        return [by_name[name] for name in sorted(by_name)]
 
     def describe(self, names: Sequence[str]) -> list[GroupDescription]:
         """Describe groups, in the order of `names`."""
@@ -78,21 +78,21 @@ class GroupCalls:
         check_result(response, ERROR_PREFIX)
         offsets = {}
         for topic in response.topics:
-            for each in topic.partitions:
-                check_result(each, ERROR_PREFIX)  # otherwise a reset would treat the partition as having no offset
-                if each.committed_offset >= 0:
-                    epoch = getattr(each, "committed_leader_epoch", -1)
-                    commit = CommittedOffset(each.committed_offset, epoch if epoch >= 0 else None)
-                    offsets[topic.name, each.partition_index] = commit
+            for entry in topic.partitions:
+                check_result(entry, ERROR_PREFIX)  # otherwise a reset would treat the partition as having no offset
+                if entry.committed_offset >= 0:
+                    epoch = getattr(entry, "committed_leader_epoch", -1)
+                    commit = CommittedOffset(entry.committed_offset, epoch if epoch >= 0 else None)
+                    offsets[topic.name, entry.partition_index] = commit
         return offsets
 
     def partitions(self, topics: Sequence[str]) -> list[TopicAndPartition]:
         """Return all partitions of topics."""
-        known = sorted(self._client.leaders()) if topics else []
-        missing = [topic for topic in topics if topic not in {name for name, _ in known}]
+        existing = sorted(self._client.leaders()) if topics else []
+        missing = [topic for topic in topics if topic not in {name for name, _ in existing}]
         if missing:
             raise failure(f"{ERROR_PREFIX}: there is no topic {missing[0]}", "`fencepost topics --list` shows them.")
-        return [each for topic in topics for each in known if each.topic == topic]
+        return [partition for topic in topics for partition in existing if partition.topic == topic]
 
     def ends(self, partitions: Sequence[TopicAndPartition], end: LogBound) -> dict[TopicAndPartition, int]:
         """Return the earliest or latest offset of each partition."""
@@ -106,11 +106,11 @@ class GroupCalls:
         self, partitions: Sequence[TopicAndPartition], time_ms: int, warn: Callable[[str], None]
     ) -> dict[TopicAndPartition, int]:
         """Return the first offset at or after a timestamp. Warn and use the log end offset if there is none."""
-        found = self._offsets(partitions, time_ms)
-        unmatched = [partition for partition, offset in found.items() if offset < 0]
+        offsets = self._offsets(partitions, time_ms)
+        unmatched = [partition for partition, offset in offsets.items() if offset < 0]
         for topic, partition in unmatched:
             warn(f"Warn: Partition {partition} from topic {topic} is empty. Falling back to latest known offset.")
-        return {**found, **self.ends(unmatched, LogBound.LATEST)}
+        return {**offsets, **self.ends(unmatched, LogBound.LATEST)}
 
     def commit(self, name: str, offsets: Mapping[TopicAndPartition, int]) -> None:
         """Set the offsets of a group that has no members."""
@@ -120,10 +120,10 @@ class GroupCalls:
         topics = [{"name": topic, "partitions": partitions} for topic, partitions in by_topic.items()]
         request = {"group_id": name, "member_id": "", "topics": topics}
         for committed in self._send(name, ApiKey.OFFSET_COMMIT, request, _OFFSET_COMMIT_VERSION).topics:
-            for each in committed.partitions:
-                has_members = each.error_code == ErrorCode.UNKNOWN_MEMBER_ID
+            for entry in committed.partitions:
+                has_members = entry.error_code == ErrorCode.UNKNOWN_MEMBER_ID
                 remedy = "Stop the group's consumers, and try again." if has_members else None
-                check_result(each, f"{ERROR_PREFIX}: {committed.name}-{each.partition_index}", remedy)
+                check_result(entry, f"{ERROR_PREFIX}: {committed.name}-{entry.partition_index}", remedy)
 
     def delete(self, names: Sequence[str]) -> dict[str, str]:
         """Delete groups and return an error message for each, empty on success."""
@@ -133,7 +133,7 @@ class GroupCalls:
             try:
                 if name not in existing:
                     listed = self._send(name, ApiKey.LIST_GROUPS, {"states_filter": (), "types_filter": ()})
-                    existing.update(each.group_id for each in listed.groups)
+                    existing.update(group.group_id for group in listed.groups)
                 response = self._client.send_to_coordinator(
                     name, ApiKey.DELETE_GROUPS, {"groups_names": (name,)}, ERROR_PREFIX, is_needed=name in existing
                 )
@@ -162,7 +162,7 @@ class GroupCalls:
         (group,) = self._send(name, ApiKey.DESCRIBE_GROUPS, request, _DESCRIBE_GROUPS_VERSION).groups
         check_result(group, ERROR_PREFIX)
         has_partitions = group.protocol_type in _CONSUMER_PROTOCOL_TYPES
-        members = tuple(_classic_member(each, has_partitions=has_partitions) for each in group.members)
+        members = tuple(_classic_member(member, has_partitions=has_partitions) for member in group.members)
         return GroupDescription(name, group.group_state, members, group.protocol_data, self._coordinator(name))
 
     def _coordinator(self, name: str) -> str:
@@ -170,27 +170,27 @@ class GroupCalls:
         return f"{node.address}  ({node.node_id})"
 
     def _offsets(self, partitions: Sequence[TopicAndPartition], timestamp: int) -> dict[TopicAndPartition, int]:
-        found = self._list_offsets(partitions, timestamp)
-        if unresolved := [each for each in partitions if each not in found]:
+        offsets = self._list_offsets(partitions, timestamp)
+        if unresolved := [partition for partition in partitions if partition not in offsets]:
             absent = sorted({*unresolved} - {*self._client.leaders()})
             what = "there is no partition" if absent else "without a leader:"
             names = ", ".join(f"{topic}-{partition}" for topic, partition in absent or unresolved)
             remedy = "`fencepost topics --describe` shows partitions and their leaders."
             raise failure(f"{ERROR_PREFIX}: {what} {names}", remedy)
-        return found
+        return offsets
 
     def _list_offsets(self, partitions: Sequence[TopicAndPartition], timestamp: int) -> dict[TopicAndPartition, int]:
         """Return an offset for each partition that has a leader."""
-        keys = dict.fromkeys(TopicPartition(*each) for each in partitions)
+        keys = dict.fromkeys(TopicPartition(*partition) for partition in partitions)
         request_for = partial(list_offsets_request, timestamp=timestamp)
         offsets: dict[TopicAndPartition, int] = {}
         for response in self._client.send_to_leaders(keys, ApiKey.LIST_OFFSETS, request_for):
             for topic in response.topics:
-                for each in topic.partitions:
-                    if each.error_code not in _NO_LEADER:
-                        check(each.error_code, None, f"{ERROR_PREFIX}: {topic.name}-{each.partition_index}")
-                        offsets[topic.name, each.partition_index] = each.offset
-        return {each: offsets[each] for each in partitions if each in offsets}
+                for entry in topic.partitions:
+                    if entry.error_code not in _NO_LEADER:
+                        check(entry.error_code, None, f"{ERROR_PREFIX}: {topic.name}-{entry.partition_index}")
+                        offsets[topic.name, entry.partition_index] = entry.offset
+        return {partition: offsets[partition] for partition in partitions if partition in offsets}
 
 
 def _consumer_member(member: Any) -> MemberDescription:
@@ -202,7 +202,7 @@ def _consumer_member(member: Any) -> MemberDescription:
 
 
 def _partitions_of(assignment: Any) -> tuple[TopicAndPartition, ...]:
-    return tuple((each.topic_name, index) for each in assignment.topic_partitions for index in each.partitions)
+    return tuple((topic.topic_name, index) for topic in assignment.topic_partitions for index in topic.partitions)
 
 
 def _classic_member(member: Any, *, has_partitions: bool) -> MemberDescription:

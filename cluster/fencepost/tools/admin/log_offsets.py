@@ -82,12 +82,12 @@ def choose(
     partitions: Iterable[TopicPartition], rules: Sequence[PartitionRule], *, exclude_internal: bool
 ) -> set[TopicPartition]:
     """Return the partitions that match any rule. Raises LabError (usage)."""
-    known = {*partitions}
-    topics = {key.topic for key in known}
+    existing = {*partitions}
+    topics = {key.topic for key in existing}
     chosen = set()
     for rule in rules:
         named = {*matching([*topics], rule.topics, exclude_internal=exclude_internal)}
-        chosen |= {key for key in known if key.topic in named and key.partition in rule.partitions}
+        chosen |= {key for key in existing if key.topic in named and key.partition in rule.partitions}
     return chosen
 
 

@@ -52,13 +52,13 @@ class QuorumInfo:
     @property
     def leader(self) -> QuorumReplica:
         """The leader. It is an observer while its own removal is uncommitted."""
-        return next(each for each in (*self.voters, *self.observers) if each.node_id == self.leader_id)
+        return next(replica for replica in (*self.voters, *self.observers) if replica.node_id == self.leader_id)
 
 
 def status_lines(quorum: QuorumInfo) -> Iterator[str]:
     """Return the summary."""
     leader = quorum.leader
-    slowest = min((leader, *quorum.voters), key=lambda each: each.log_end_offset)
+    slowest = min((leader, *quorum.voters), key=lambda replica: replica.log_end_offset)
     rows = (
         ("ClusterId", quorum.cluster_id),
         ("LeaderId", quorum.leader_id),
@@ -97,13 +97,13 @@ def replication_lines(quorum: QuorumInfo, now_ms: int | None) -> Iterator[str]:
     leader = quorum.leader
     followers = [voter for voter in quorum.voters if voter is not leader]
     rows = [header]
-    observers = [each for each in quorum.observers if each is not leader]
+    observers = [observer for observer in quorum.observers if observer is not leader]
     for status, replicas in (("Leader", [leader]), ("Follower", followers), ("Observer", observers)):
-        for each in replicas:
-            times = [_time(each.last_fetch_ms, now_ms), _time(each.last_caught_up_ms, now_ms)]
-            lag = leader.log_end_offset - each.log_end_offset
-            directory = id_text(each.directory_id or _NO_DIRECTORY)
-            rows.append([str(each.node_id), directory, str(each.log_end_offset), str(lag), *times, status])
+        for replica in replicas:
+            times = [_time(replica.last_fetch_ms, now_ms), _time(replica.last_caught_up_ms, now_ms)]
+            lag = leader.log_end_offset - replica.log_end_offset
+            directory = id_text(replica.directory_id or _NO_DIRECTORY)
+            rows.append([str(replica.node_id), directory, str(replica.log_end_offset), str(lag), *times, status])
     widths = [max(len(row[column]) for row in rows) for column in range(len(header))]
     for row in rows:
         yield "\t".join(text.ljust(width) for text, width in zip(row, widths, strict=True)) + "\t"

@@ -63,10 +63,16 @@ def read_directories(path: Path) -> dict[Replica, str]:
         given = row.content.get("log_dirs")
         if given is None:
             continue
-        if not isinstance(given, list) or len(given) != len(replicas) or not all(type(one) is str for one in given):
+        if (
+            not isinstance(given, list)
+            or len(given) != len(replicas)
+            or not all(type(directory) is str for directory in given)
+        ):
             raise _PLAN.error(row.origin, f'the "log_dirs" of {key} need a path or "any" for each of its replicas')
         directories |= {
-            Replica(node, key): one for node, one in zip(replicas, given, strict=True) if one != ANY_DIRECTORY
+            Replica(node, key): directory
+            for node, directory in zip(replicas, given, strict=True)
+            if directory != ANY_DIRECTORY
         }
     return directories
 
@@ -101,12 +107,12 @@ class ReassignmentCalls:
         response = self._client.send(
             ApiKey.METADATA, {"topics": [{"name": name} for name in topics], "allow_auto_topic_creation": False}
         )
-        found: dict[TopicPartition, tuple[int, ...]] = {}
+        assignments: dict[TopicPartition, tuple[int, ...]] = {}
         for topic in response.topics:
             check(topic.error_code, f"topic {topic.name}", "The partitions could not be described")
             for part in topic.partitions:
-                found[TopicPartition(topic.name, part.partition_index)] = tuple(part.replica_nodes)
-        return found
+                assignments[TopicPartition(topic.name, part.partition_index)] = tuple(part.replica_nodes)
+        return assignments
 
     def moves(self) -> dict[TopicPartition, PartitionReassignment]:
         """Return the reassignments in progress."""
@@ -131,10 +137,10 @@ class ReassignmentCalls:
             return
         response = self._client.send(ApiKey.DESCRIBE_CLUSTER, {"endpoint_type": 1, "include_fenced_brokers": True})
         check(response.error_code, response.error_message, "The brokers could not be listed")
-        known = sorted(each.broker_id for each in response.brokers)
+        broker_ids = sorted(broker.broker_id for broker in response.brokers)
         for key, replicas in sorted(plan.items()):
-            if unknown := {*replicas} - {*known}:
-                remedy = f"The brokers are {', '.join(map(str, known))}."
+            if unknown := {*replicas} - {*broker_ids}:
+                remedy = f"The brokers are {', '.join(map(str, broker_ids))}."
                 raise failure(f"Unknown broker id {min(unknown)} for {key}.", remedy)
 
     def alter(self, wanted: Mapping[TopicPartition, tuple[int, ...] | None]) -> dict[TopicPartition, str]:

@@ -26,7 +26,9 @@ def alter_passwords(client: ProtocolClient, user: str, added: Mapping[str, str],
         {"deletions": [{"name": user, "mechanism": int(_mechanism(name))}], "upsertions": []} for name in deleted
     ]
     for change in changes:  # one request each: brokers reject a request that changes a user twice
-        deletes_existing = any(each["mechanism"] in _mechanisms_of(client, user) for each in change["deletions"])
+        deletes_existing = any(
+            deletion["mechanism"] in _mechanisms_of(client, user) for deletion in change["deletions"]
+        )
         (result,) = client.send(ApiKey.ALTER_USER_SCRAM_CREDENTIALS, change, is_needed=deletes_existing).results
         if result.error_code != ErrorCode.NONE:
             raise failure(f"{ERROR_PREFIX}: {result.error_message}", "--describe lists a user's credentials.")
@@ -47,11 +49,11 @@ def password_lines(client: ProtocolClient, user: str | None) -> list[str]:
     for result in response.results:
         if result.error_code != ErrorCode.RESOURCE_NOT_FOUND:
             check(result.error_code, result.error_message, ERROR_PREFIX)
-            known = [
-                f"{ScramMechanism(each.mechanism).sasl_name}=iterations={each.iterations}"
-                for each in result.credential_infos
+            credentials = [
+                f"{ScramMechanism(credential.mechanism).sasl_name}=iterations={credential.iterations}"
+                for credential in result.credential_infos
             ]
-            lines.append(f"SCRAM credential configs for user-principal '{result.user}' are {', '.join(known)}")
+            lines.append(f"SCRAM credential configs for user-principal '{result.user}' are {', '.join(credentials)}")
     return lines
 
 

@@ -67,7 +67,7 @@ def member_lines(group: DescribedShareGroup, *, verbose: bool) -> list[str]:
     epoch_header = ("MEMBER-EPOCH",) if verbose else ()
     names = ("GROUP", "CONSUMER-ID", "HOST", "CLIENT-ID", "#PARTITIONS", *epoch_header, "ASSIGNMENT")
     rows: list[Sequence[str]] = [names]
-    for member in sorted(group.members, key=lambda each: each.consumer_id):
+    for member in sorted(group.members, key=lambda member: member.consumer_id):
         count = sum(map(len, member.assignment.values()))
         epoch = (str(member.epoch),) if verbose else ()
         identity = (group.name, member.consumer_id, member.host, member.client_id)

@@ -33,11 +33,11 @@ class ShareGroupCalls:
 
     def listings(self) -> list[GroupListing]:
         """Return all share groups, by name."""
-        found = []
+        groups = []
         for response in self._client.send_to_all(ApiKey.LIST_GROUPS, {"states_filter": (), "types_filter": (SHARE,)}):
             check(response.error_code, None, ERROR_PREFIX)
-            found += [GroupListing(each.group_id, SHARE, each.group_state) for each in response.groups]
-        return sorted(found, key=lambda listing: listing.name)
+            groups += [GroupListing(group.group_id, SHARE, group.group_state) for group in response.groups]
+        return sorted(groups, key=lambda listing: listing.name)
 
     def describe(self, name: str) -> DescribedShareGroup:
         """Fetch a group's description from its coordinator."""
@@ -55,13 +55,13 @@ class ShareGroupCalls:
         self._check(name, group.error_code, group.error_message)
         members = tuple(
             ShareMember(
-                each.member_id,
-                each.client_host,
-                each.client_id,
-                each.member_epoch,
-                {topic.topic_name: topic.partitions for topic in each.assignment.topic_partitions},
+                member.member_id,
+                member.client_host,
+                member.client_id,
+                member.member_epoch,
+                {topic.topic_name: topic.partitions for topic in member.assignment.topic_partitions},
             )
-            for each in group.members
+            for member in group.members
         )
         node = self._client.coordinator(GROUP_KEY, name, ERROR_PREFIX)
         coordinator = f"{node.address}  ({node.node_id})"
@@ -76,16 +76,16 @@ class ShareGroupCalls:
         )
         group = response.groups[0]
         self._check(name, group.error_code, group.error_message)
-        found = []
+        offsets = []
         for topic in group.topics:
             for part in topic.partitions:
                 partition = (topic.topic_name, part.partition_index)
                 if part.error_code in _LEADER_ERRORS:
-                    found.append(ShareStart(partition, leader_epoch=-1, offset=-1, lag=-1))
+                    offsets.append(ShareStart(partition, leader_epoch=-1, offset=-1, lag=-1))
                     continue
                 self._check(name, part.error_code, part.error_message)
-                found.append(ShareStart(partition, part.leader_epoch, part.start_offset, part.lag))
-        return sorted(found, key=lambda start: start.partition)
+                offsets.append(ShareStart(partition, part.leader_epoch, part.start_offset, part.lag))
+        return sorted(offsets, key=lambda start: start.partition)
 
     def alter_offsets(self, name: str, offsets: Mapping[TopicAndPartition, int]) -> None:
         """Alter the start offsets of an empty group."""
@@ -106,7 +106,7 @@ class ShareGroupCalls:
         request = {"group_id": name, "topics": [{"topic_name": topic} for topic in topics]}
         response = self._send_to_coordinator(name, ApiKey.DELETE_SHARE_GROUP_OFFSETS, request)
         self._check(name, response.error_code, response.error_message)
-        return {each.topic_name: _reason(each.error_code, each.error_message) for each in response.responses}
+        return {result.topic_name: _reason(result.error_code, result.error_message) for result in response.responses}
 
     def delete(self, names: Sequence[str]) -> dict[str, str]:
         """Delete share groups and return an error message for each, empty on success. Other group types are kept."""

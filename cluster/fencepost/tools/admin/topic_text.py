@@ -98,7 +98,9 @@ def describe_topic(
         )
     if with_partitions:
         ordered = sorted(topic.partitions, key=lambda partition: partition.partition)
-        lines += [_partition(topic.name, each) for each in ordered if report.shows(topic, each, live_brokers)]
+        lines += [
+            _partition(topic.name, partition) for partition in ordered if report.shows(topic, partition, live_brokers)
+        ]
     return lines
 
 

@@ -75,7 +75,7 @@ def add_partitions(
     client: ProtocolClient, names: Sequence[str], count: int, assignment: Sequence[Sequence[int]] | None
 ) -> None:
     """Increase the partition count. `assignment` includes the existing partitions. Raises LabError."""
-    existing = Counter(each.topic for each in client.leaders())
+    existing = Counter(partition.topic for partition in client.leaders())
     topics = []
     for name in names:
         added = None if assignment is None else [{"broker_ids": ids} for ids in assignment[existing[name] :]]
@@ -102,8 +102,8 @@ def describe_topics(client: ProtocolClient, names: Sequence[str]) -> list[TopicF
     if not names:
         return []
     request = {"topics": [{"name": name} for name in names], "allow_auto_topic_creation": False}
-    found = {topic.name: topic for topic in client.send(ApiKey.METADATA, request).topics}
-    return _with_eligible_leaders(client, [_facts(client, found[name]) for name in names])
+    by_name = {topic.name: topic for topic in client.send(ApiKey.METADATA, request).topics}
+    return _with_eligible_leaders(client, [_facts(client, by_name[name]) for name in names])
 
 
 def with_reassignments(client: ProtocolClient, topics: Sequence[TopicFacts]) -> list[TopicFacts]:
@@ -111,7 +111,9 @@ def with_reassignments(client: ProtocolClient, topics: Sequence[TopicFacts]) -> 
 
     The request needs an active controller. It is skipped if all replicas are in sync, which ends a reassignment.
     """
-    is_in_sync = all(len(each.isr) == len(each.replicas) for topic in topics for each in topic.partitions)
+    is_in_sync = all(
+        len(partition.isr) == len(partition.replicas) for topic in topics for partition in topic.partitions
+    )
     if is_in_sync or not client.serves(ApiKey.LIST_PARTITION_REASSIGNMENTS):
         return list(topics)
     from fencepost.tools.admin.reassignments import ReassignmentCalls  # it loads the controller, which is slow
@@ -138,9 +140,9 @@ def _with_eligible_leaders(client: ProtocolClient, topics: Sequence[TopicFacts])
     while True:
         response = client.send(ApiKey.DESCRIBE_TOPIC_PARTITIONS, {**request, "cursor": cursor})
         for topic in response.topics:
-            for each in topic.partitions:
-                elr_fields = {"elr": each.eligible_leader_replicas, "last_known_elr": each.last_known_elr}
-                eligible[topic.name, each.partition_index] = elr_fields
+            for described in topic.partitions:
+                elr_fields = {"elr": described.eligible_leader_replicas, "last_known_elr": described.last_known_elr}
+                eligible[topic.name, described.partition_index] = elr_fields
         if (rest := response.next_cursor) is None:
             break
         cursor = {"topic_name": rest.topic_name, "partition_index": rest.partition_index}
@@ -155,7 +157,8 @@ def _map_partitions(
     topics: Sequence[TopicFacts], completed: Callable[[str, PartitionFacts], PartitionFacts]
 ) -> list[TopicFacts]:
     return [
-        replace(topic, partitions=tuple(completed(topic.name, each) for each in topic.partitions)) for topic in topics
+        replace(topic, partitions=tuple(completed(topic.name, partition) for partition in topic.partitions))
+        for topic in topics
     ]
 
 
@@ -163,12 +166,12 @@ def _facts(client: ProtocolClient, topic: Any) -> TopicFacts:
     check(topic.error_code, None, ERROR_PREFIX)
     partitions = tuple(
         PartitionFacts(
-            each.partition_index,
-            None if each.leader_id < 0 else each.leader_id,
-            tuple(each.replica_nodes),
-            tuple(each.isr_nodes),
+            partition.partition_index,
+            None if partition.leader_id < 0 else partition.leader_id,
+            tuple(partition.replica_nodes),
+            tuple(partition.isr_nodes),
         )
-        for each in sorted(topic.partitions, key=lambda each: each.partition_index)
+        for partition in sorted(topic.partitions, key=lambda entry: entry.partition_index)
     )
     entries = {entry.name: entry for entry in ConfigCalls(client, ERROR_PREFIX).settings(Entity("topics", topic.name))}
     changed = {name: str(entry.value) for name, entry in sorted(entries.items()) if entry.source != DEFAULT_SOURCE}

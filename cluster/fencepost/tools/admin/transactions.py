@@ -71,23 +71,23 @@ class TransactionCalls:
         """Return the rows of `list`."""
         filters = {"duration_filter": duration_ms, **({} if pattern is None else {"transactional_id_pattern": pattern})}
         return sorted(
-            (each.transactional_id, str(broker), str(each.producer_id), each.transaction_state)
-            for broker, each in self._list(filters)
+            (listing.transactional_id, str(broker), str(listing.producer_id), listing.transaction_state)
+            for broker, listing in self._list(filters)
         )
 
     def describe(self, transactional_id: str) -> tuple[str, ...]:
         """Return the row of `describe`."""
-        found = self._describe(transactional_id)
-        check(found.error_code, None, f"{ERROR_PREFIX}: {transactional_id}")
-        begun_ms: int = found.transaction_start_time
-        names = [f"{topic.topic}-{number}" for topic in found.topics for number in topic.partitions]
+        transaction = self._describe(transactional_id)
+        check(transaction.error_code, None, f"{ERROR_PREFIX}: {transactional_id}")
+        begun_ms: int = transaction.transaction_start_time
+        names = [f"{topic.topic}-{number}" for topic in transaction.topics for number in topic.partitions]
         return (
             str(self._coordinator(transactional_id)),
             transactional_id,
-            str(found.producer_id),
-            str(found.producer_epoch),
-            found.transaction_state,
-            str(round(found.transaction_timeout.total_seconds() * 1000)),
+            str(transaction.producer_id),
+            str(transaction.producer_epoch),
+            transaction.transaction_state,
+            str(round(transaction.transaction_timeout.total_seconds() * 1000)),
             str(begun_ms) if begun_ms >= 0 else "None",
             str(self._now_ms - begun_ms) if begun_ms >= 0 else "None",
             ",".join(names),
@@ -97,15 +97,17 @@ class TransactionCalls:
         """Return a partition's active producers on the given broker, by default the leader."""
         request = {"topics": ({"name": topic, "partition_indexes": (partition,)},)}
         where = self._leader(topic, partition) if broker is None else broker
-        found = self._send(where, ApiKey.DESCRIBE_PRODUCERS, request).topics[0].partitions[0]
-        check(found.error_code, None, f"{ERROR_PREFIX}: {topic}-{partition}")
-        return list(found.active_producers)
+        described = self._send(where, ApiKey.DESCRIBE_PRODUCERS, request).topics[0].partitions[0]
+        check(described.error_code, None, f"{ERROR_PREFIX}: {topic}-{partition}")
+        return list(described.active_producers)
 
     def marker_of(self, topic: str, partition: int, start_offset: int) -> AbortTransactionSpec:
         """Return the abort marker for the transaction that starts at an offset."""
-        for each in self.producers(topic, partition):
-            if each.current_txn_start_offset == start_offset:
-                return AbortTransactionSpec(each.producer_id, each.producer_epoch, max(each.coordinator_epoch, 0))
+        for producer in self.producers(topic, partition):
+            if producer.current_txn_start_offset == start_offset:
+                return AbortTransactionSpec(
+                    producer.producer_id, producer.producer_epoch, max(producer.coordinator_epoch, 0)
+                )
         raise failure(
             f"Could not find any open transactions starting at offset {start_offset} on partition {topic}-{partition}",
             "`fencepost transactions describe-producers` shows where open transactions start.",
@@ -154,7 +156,11 @@ class TransactionCalls:
         if not candidates:
             return []
         tracked = self._tracked_partitions({producer.producer_id for _, producer in candidates})
-        return [(partition, each) for partition, each in candidates if (each.producer_id, partition) not in tracked]
+        return [
+            (partition, producer)
+            for partition, producer in candidates
+            if (producer.producer_id, partition) not in tracked
+        ]
 
     def partitions_to_search(self, broker: int | None, topic: str | None, number: int | None) -> list[TopicPartition]:
         """Return the partitions of one topic or of all. With `broker`, only those that have a replica on it."""
@@ -162,12 +168,12 @@ class TransactionCalls:
             return [TopicPartition(topic, number)]
         request = {"topics": None if topic is None else [{"name": topic}], "allow_auto_topic_creation": False}
         partitions = []
-        for found in self._client.send(ApiKey.METADATA, request).topics:
-            check(found.error_code, None, f"{ERROR_PREFIX}: {found.name}")
+        for described in self._client.send(ApiKey.METADATA, request).topics:
+            check(described.error_code, None, f"{ERROR_PREFIX}: {described.name}")
             partitions += [
-                TopicPartition(found.name, each.partition_index)
-                for each in found.partitions
-                if (broker is None or broker in each.replica_nodes) and number in (None, each.partition_index)
+                TopicPartition(described.name, partition.partition_index)
+                for partition in described.partitions
+                if (broker is None or broker in partition.replica_nodes) and number in (None, partition.partition_index)
             ]
         return sorted(partitions)
 
@@ -180,7 +186,7 @@ class TransactionCalls:
         for broker in sorted(self._nodes):
             response = self._send(broker, ApiKey.LIST_TRANSACTIONS, request)
             check(response.error_code, None, f"{ERROR_PREFIX}: broker {broker}")
-            listed += [(broker, each) for each in response.transaction_states]
+            listed += [(broker, listing) for listing in response.transaction_states]
         return listed
 
     def _describe(self, name: str) -> Any:
@@ -193,11 +199,11 @@ class TransactionCalls:
         """Return the producer IDs and partitions for which a coordinator has yet to write a marker."""
         tracked = set()
         for _, listing in self._list({"producer_id_filters": sorted(producer_ids)}):
-            found = self._describe(listing.transactional_id)
-            if found.error_code == ErrorCode.TRANSACTIONAL_ID_NOT_FOUND:  # it has expired since it was listed
+            transaction = self._describe(listing.transactional_id)
+            if transaction.error_code == ErrorCode.TRANSACTIONAL_ID_NOT_FOUND:  # it has expired since it was listed
                 continue
-            check(found.error_code, None, f"{ERROR_PREFIX}: {listing.transactional_id}")
-            for topic in found.topics:
+            check(transaction.error_code, None, f"{ERROR_PREFIX}: {listing.transactional_id}")
+            for topic in transaction.topics:
                 tracked |= {(listing.producer_id, TopicPartition(topic.topic, number)) for number in topic.partitions}
         return tracked
 
@@ -221,15 +227,15 @@ class TransactionCalls:
         return self._client.coordinator(TRANSACTION_KEY, transactional_id, ERROR_PREFIX).node_id
 
 
-def producer_row(each: Any) -> tuple[str, ...]:
+def producer_row(producer: Any) -> tuple[str, ...]:
     """Return the row of `describe-producers` for one producer."""
-    start = each.current_txn_start_offset
+    start = producer.current_txn_start_offset
     return (
-        str(each.producer_id),
-        str(each.producer_epoch),
-        str(each.coordinator_epoch),
-        str(each.last_sequence),
-        str(each.last_timestamp),
+        str(producer.producer_id),
+        str(producer.producer_epoch),
+        str(producer.coordinator_epoch),
+        str(producer.last_sequence),
+        str(producer.last_timestamp),
         str(start) if start >= 0 else "None",
     )
 

@@ -26,7 +26,9 @@ def parse_directory_id(text: str) -> UUID:
 def add_controller(client: ProtocolClient, node_id: int, directory_id: UUID, *, is_dry_run: bool) -> str:
     """Make an observer a voter, at the address that the quorum reports for it. Return the line to print."""
     quorum = describe_quorum(client)
-    endpoint = next((each.endpoint for each in (*quorum.voters, *quorum.observers) if each.node_id == node_id), None)
+    endpoint = next(
+        (replica.endpoint for replica in (*quorum.voters, *quorum.observers) if replica.node_id == node_id), None
+    )
     if endpoint is None:
         remedy = "Start the controller first. For Apache Kafka, use its own tool, which reads the controller's files."
         raise failure(f"The quorum reports no address for a controller {node_id}.", remedy)

@@ -112,7 +112,7 @@ class BootstrapRouter(Router):
             await self._client.connect(address, timeout_s=self._response_s)
             return address
 
-        attempts = [asyncio.create_task(connect(*each)) for each in enumerate(self._bootstrap)]
+        attempts = [asyncio.create_task(connect(*numbered_address)) for numbered_address in enumerate(self._bootstrap)]
         errors = []
         try:
             for attempt in asyncio.as_completed(attempts):

@@ -226,13 +226,13 @@ def nearest(reason: str, properties: Mapping[str, str]) -> tuple[str, str] | Non
 
     Java clients accept wider ranges: -1 for the system's buffer size, or the maximum integer for "never".
     """
-    found = _OUT_OF_RANGE.search(reason)
-    if found is None:
+    match = _OUT_OF_RANGE.search(reason)
+    if match is None:
         return None
-    name = _ALIASES.get(found[1], found[1])
+    name = _ALIASES.get(match[1], match[1])
     if name not in properties:
         return None
-    return name, str(min(max(int(properties[name]), int(found[2])), int(found[3])))
+    return name, str(min(max(int(properties[name]), int(match[2])), int(match[3])))
 
 
 def kafka_name(name: str, properties: Mapping[str, str]) -> str:
@@ -299,13 +299,13 @@ def _may_be_idempotent(properties: Mapping[str, str]) -> bool:
 
 
 def _partitioner(value: str) -> str:
-    known = _PARTITIONERS.get(_class_name(value))
-    if known is None:
+    partitioner = _PARTITIONERS.get(_class_name(value))
+    if partitioner is None:
         raise usage(
             f"Unknown partitioner {value}.",
             "Set partitioner to murmur2_random (Java's), consistent_random or random.",
         )
-    return known
+    return partitioner
 
 
 def _class_name(value: str) -> str:

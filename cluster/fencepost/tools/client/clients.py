@@ -90,11 +90,13 @@ def intended_topic(client: Producer | Consumer, topic: str) -> str | None:
     from confluent_kafka import KafkaException
 
     try:
-        known = client.list_topics(timeout=_PROBE_TIMEOUT_S).topics
+        topics = client.list_topics(timeout=_PROBE_TIMEOUT_S).topics
     except KafkaException:  # the client's error callback reports unreachable brokers
         return None
     stem = _NUMBERS.sub("", topic)
-    return None if topic in known else similar_topic(topic, (name for name in known if _NUMBERS.sub("", name) != stem))
+    return (
+        None if topic in topics else similar_topic(topic, (name for name in topics if _NUMBERS.sub("", name) != stem))
+    )
 
 
 def why_unreachable(servers: str, timeout_s: float) -> str | None:

@@ -34,8 +34,8 @@ class ControllerRouter(BootstrapRouter):
         if cluster.error_code or getattr(cluster, "endpoint_type", None) != self.endpoint_type:
             raise failure(f"{await self.any_broker()} is a broker, not a controller.", "Pass it as --bootstrap-server.")
         nodes = [
-            SimpleNamespace(node_id=each.broker_id, host=each.host, port=each.port, rack=None)
-            for each in cluster.brokers
+            SimpleNamespace(node_id=broker.broker_id, host=broker.host, port=broker.port, rack=None)
+            for broker in cluster.brokers
         ]
         return SimpleNamespace(brokers=nodes, controller_id=cluster.controller_id, topics=())
 

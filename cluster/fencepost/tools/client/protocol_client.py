@@ -88,7 +88,7 @@ class ProtocolClient:
 
             use_engine(security.tls, engine, properties.get("ssl.engine.id", "dynamic"))
         self._client = KafkaClient(properties.get("client.id", _CLIENT_ID), security, uses_controllers=uses_controllers)
-        servers = [each.strip() for each in bootstrap.split(",")]
+        servers = [address.strip() for address in bootstrap.split(",")]
         retries_closed = waits_for_startup and security.tls is None
         router_type = ControllerRouter if uses_controllers else BootstrapRouter
         self._router = router_type(self._client, servers, self.timeout_s, retries_closed=retries_closed)
@@ -157,10 +157,11 @@ class ProtocolClient:
         """Send each leader a request for its partitions. Unknown and leaderless partitions are skipped."""
 
         async def requests() -> Mapping[str, Fields]:
-            metadata = await self._router.metadata(*sorted({each.topic for each in partitions}))
+            metadata = await self._router.metadata(*sorted({partition.topic for partition in partitions}))
             leaders = _leaders(metadata)
             by_node = {
-                node: [each for each in partitions if leaders.get(each) == node.node_id] for node in _nodes(metadata)
+                node: [partition for partition in partitions if leaders.get(partition) == node.node_id]
+                for node in _nodes(metadata)
             }
             return {node.address: request_for(led) for node, led in by_node.items() if led}
 
@@ -210,8 +211,8 @@ class ProtocolClient:
 
     def coordinator(self, key_type: int, name: str, error_prefix: str) -> BrokerNode:
         """Return the coordinator of a group or transactional ID."""
-        found = self._run(self._router.find_coordinator(key_type, name), f"{error_prefix}: {name}")
-        return BrokerNode(found.node_id, found.host, found.port, None)
+        located = self._run(self._router.find_coordinator(key_type, name), f"{error_prefix}: {name}")
+        return BrokerNode(located.node_id, located.host, located.port, None)
 
     def _send_routed(
         self,
@@ -266,13 +267,13 @@ def check_result(result: Any, error_prefix: str, remedy: str | None = None) -> N
 
 
 def _nodes(metadata: Any) -> list[BrokerNode]:
-    found = [BrokerNode(broker.node_id, broker.host, broker.port, broker.rack) for broker in metadata.brokers]
-    return sorted(found, key=lambda node: node.node_id)
+    nodes = [BrokerNode(broker.node_id, broker.host, broker.port, broker.rack) for broker in metadata.brokers]
+    return sorted(nodes, key=lambda node: node.node_id)
 
 
 def _leaders(metadata: Any) -> dict[TopicPartition, int]:
     return {
-        TopicPartition(topic.name, each.partition_index): each.leader_id
+        TopicPartition(topic.name, partition.partition_index): partition.leader_id
         for topic in metadata.topics
-        for each in topic.partitions
+        for partition in topic.partitions
     }

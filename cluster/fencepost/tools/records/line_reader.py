@@ -112,12 +112,12 @@ def is_true(text: str) -> bool:
 
 def _check_separators_differ(chosen: Mapping[str, str]) -> None:
     names = ("headers.delimiter", "headers.separator", "headers.key.separator")
-    pairs = [(one, other) for index, one in enumerate(names) for other in names[index + 1 :]]
+    pairs = [(name, other) for index, name in enumerate(names) for other in names[index + 1 :]]
     if "null.marker" in chosen:
         pairs += [("null.marker", other) for other in ("key.separator", *names)]
-    for one, other in pairs:
-        if chosen[one] == chosen[other]:
-            raise usage(f"{one} and {other} may not be equal", f"Both are {chosen[one]!r}; change one of them.")
+    for first, other in pairs:
+        if chosen[first] == chosen[other]:
+            raise usage(f"{first} and {other} may not be equal", f"Both are {chosen[first]!r}; change one of them.")
 
 
 def _java_split(separator: re.Pattern[str], text: str) -> list[str]:

@@ -166,9 +166,9 @@ def _dump_index(path: Path, content: bytes, options: DumpOptions) -> Iterator[tu
     log = _log_of(path)
     mismatches = []
     for relative, position in entries:
-        found = read_header(log, position).last_offset if len(log) - position >= 61 else -1
-        if found != base + relative:
-            mismatches.append((base + relative, found))
+        actual_offset = read_header(log, position).last_offset if len(log) - position >= 61 else -1
+        if actual_offset != base + relative:
+            mismatches.append((base + relative, actual_offset))
         if not options.verify_only:
             yield False, f"offset: {base + relative} position: {position}"
     if mismatches:
@@ -187,11 +187,11 @@ def _dump_time_index(path: Path, content: bytes, options: DumpOptions) -> Iterat
     before = -1
     wrong = []
     for timestamp, relative in _entries(_TIME_ENTRY, content):
-        found = stamps.get(base + relative)
-        if found is None:
+        actual_timestamp = stamps.get(base + relative)
+        if actual_timestamp is None:
             wrong.append(f"Indexed offset: {base + relative} is not found in the log")
-        elif found != timestamp:
-            wrong.append(f"  Index timestamp: {timestamp}, log timestamp: {found}")
+        elif actual_timestamp != timestamp:
+            wrong.append(f"  Index timestamp: {timestamp}, log timestamp: {actual_timestamp}")
         if before >= timestamp:
             wrong.append(f"  Index timestamp: {timestamp}, Previously indexed timestamp: {before}")
         before = timestamp

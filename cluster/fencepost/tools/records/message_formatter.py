@@ -183,11 +183,11 @@ def deserializer(class_name: str | None) -> Decoder:
     """Find one of Kafka's deserialisers by its Java class, with or without the package. Raises LabError (usage)."""
     if not class_name:
         return bytes
-    found = _DESERIALIZERS.get(class_name.rpartition(".")[2])
-    if found is None:
+    decoder = _DESERIALIZERS.get(class_name.rpartition(".")[2])
+    if decoder is None:
         raise usage(
             f"Unknown deserializer {class_name}.",
             f"Java classes cannot be loaded. Use {', '.join(_DESERIALIZERS)}, "
             "or --key-format and --value-format for Avro, JSON and Protobuf.",
         )
-    return found
+    return decoder

@@ -75,8 +75,8 @@ class PartitionReader:
         """Return the log's newest leader epoch up to the given one, and its end offset. Both are -1 if unknown."""
         partition = {"partition": self._key.partition, "leader_epoch": epoch}
         request = {"replica_id": -1, "topics": [{"topic": self._key.topic, "partitions": [partition]}]}
-        found = self._partition_in(ApiKey.OFFSET_FOR_LEADER_EPOCH, request)
-        return found.leader_epoch, found.end_offset
+        epoch_end = self._partition_in(ApiKey.OFFSET_FOR_LEADER_EPOCH, request)
+        return epoch_end.leader_epoch, epoch_end.end_offset
 
     def batch_at(self, offset: int) -> FetchedBatch | None:
         """Return the first batch from an offset on that this replica serves, which is below its high watermark."""
@@ -151,7 +151,11 @@ class PartitionReader:
         """Return the first offset of each open transaction, by producer ID."""
         request = {"topics": [{"name": self._key.topic, "partition_indexes": [self._key.partition]}]}
         producers = self._partition_in(ApiKey.DESCRIBE_PRODUCERS, request).active_producers
-        return {one.producer_id: one.current_txn_start_offset for one in producers if one.current_txn_start_offset >= 0}
+        return {
+            producer.producer_id: producer.current_txn_start_offset
+            for producer in producers
+            if producer.current_txn_start_offset >= 0
+        }
 
     def _fetch(self, offset: int, isolation: int, max_bytes: int) -> Any:
         partition = {"partition": self._key.partition, "fetch_offset": offset, "partition_max_bytes": max_bytes}
@@ -178,9 +182,9 @@ class PartitionReader:
         return batches
 
     def _partition_in(self, api: ApiKey, request: dict[str, Any]) -> Any:
-        found = self._client.send_to(self._node, api, request).topics[0].partitions[0]
-        self._check(found)
-        return found
+        result = self._client.send_to(self._node, api, request).topics[0].partitions[0]
+        self._check(result)
+        return result
 
     def _check(self, result: Any) -> None:
         check(result.error_code, None, f"Cannot read {self._key}")
@@ -188,7 +192,7 @@ class PartitionReader:
 
 def _with_aborts(batches: Sequence[FetchedBatch], aborted: Sequence[Any]) -> list[FetchedBatch]:
     """Decide the batches of a read_committed response, which lists where its aborted transactions begin."""
-    upcoming = sorted(((one.first_offset, one.producer_id) for one in aborted), reverse=True)
+    upcoming = sorted(((transaction.first_offset, transaction.producer_id) for transaction in aborted), reverse=True)
     aborting: set[int] = set()
     decided = []
     for batch in batches:

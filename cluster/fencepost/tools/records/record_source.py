@@ -76,10 +76,14 @@ def _commit_start_offsets(consumer: Consumer, partitions: list[TopicPartition], 
 
     try:
         committed = consumer.committed(partitions, timeout=_START_OFFSETS_TIMEOUT_S)
-        new = [TopicPartition(one.topic, one.partition, reset) for one in committed if one.offset < 0 and not one.error]
+        new = [
+            TopicPartition(commit.topic, commit.partition, reset)
+            for commit in committed
+            if commit.offset < 0 and not commit.error
+        ]
         starts = consumer.offsets_for_times(new, timeout=_START_OFFSETS_TIMEOUT_S) if new else []
-        if known := [one for one in starts if one.offset >= 0]:
-            consumer.commit(offsets=known, asynchronous=False)
+        if resolved := [start for start in starts if start.offset >= 0]:
+            consumer.commit(offsets=resolved, asynchronous=False)
     except KafkaException as error:
         say(f"The start position was not committed: {error.args[0].str()}.")
 

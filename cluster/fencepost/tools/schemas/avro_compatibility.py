@@ -68,9 +68,9 @@ class _Avro:
     def _record(self, reader: Any, writer: Any, path: str) -> Iterator[Problem]:
         written = {field["name"]: field for field in writer["fields"]}
         for field in reader["fields"]:
-            found = next((name for name in (field["name"], *field.get("aliases", ())) if name in written), None)
-            if found is not None:
-                yield from self._problems(field["type"], written[found]["type"], f"{path}/{field['name']}")
+            written_name = next((name for name in (field["name"], *field.get("aliases", ())) if name in written), None)
+            if written_name is not None:
+                yield from self._problems(field["type"], written[written_name]["type"], f"{path}/{field['name']}")
             elif "default" not in field:
                 yield Problem(f"{path}/{field['name']}", "only the reader has this field, and it has no default")
 
@@ -86,7 +86,7 @@ class _Avro:
 def _has_name(schema: Any, name: str) -> bool:
     """Whether a named type matches a full name. The namespace counts for an alias, but not for the name itself."""
     namespace, dot, short = schema["name"].rpartition(".")
-    aliases = [each.lstrip(".") if "." in each else namespace + dot + each for each in schema.get("aliases", ())]
+    aliases = [alias.lstrip(".") if "." in alias else namespace + dot + alias for alias in schema.get("aliases", ())]
     return name.rpartition(".")[2] == short or name in aliases
 
 

@@ -34,9 +34,9 @@ def parse_avro(text: str, imports: Mapping[str, str], *, as_stored: bool = False
 def check_declarations(schema: Any) -> None:
     """Raise ValueError for a parsed schema that fastavro accepts and the Java library rejects."""
     if isinstance(schema, list):
-        if any(isinstance(each, list) for each in schema):
+        if any(isinstance(branch, list) for branch in schema):
             raise ValueError("a union cannot directly contain another union")
-        names = [each if isinstance(each, str) else each.get("name", each["type"]) for each in schema]
+        names = [branch if isinstance(branch, str) else branch.get("name", branch["type"]) for branch in schema]
         children = schema
     elif isinstance(schema, dict):
         fields = schema.get("fields", ())
@@ -57,14 +57,14 @@ def check_declarations(schema: Any) -> None:
 def _self_contained(schema: Any, names: Mapping[str, Any], defined: set[str]) -> Any:
     """Return a parsed schema that defines each type where it first names it."""
     if isinstance(schema, list):
-        return [_self_contained(each, names, defined) for each in schema]
+        return [_self_contained(branch, names, defined) for branch in schema]
     if isinstance(schema, str) and schema in names and schema not in defined:
         return _self_contained(names[schema], names, defined)
     if not isinstance(schema, dict):
         return schema
     if "name" in schema and "type" in schema:
         defined.add(schema["name"])
-    parts = {name: each for name, each in schema.items() if not name.startswith("__")}
+    parts = {name: child for name, child in schema.items() if not name.startswith("__")}
     for name in parts.keys() & {"type", "items", "values"}:
         parts[name] = _self_contained(parts[name], names, defined)
     if "fields" in parts:

@@ -37,9 +37,11 @@ class AvroJson:
             return self._branch(given, schema, path)
         match kind_of(schema):
             case "array" if isinstance(given, list):
-                return [self._value(one, schema["items"], f"{path}[{index}]") for index, one in enumerate(given)]
+                return [
+                    self._value(element, schema["items"], f"{path}[{index}]") for index, element in enumerate(given)
+                ]
             case "map" if isinstance(given, dict):
-                return {key: self._value(one, schema["values"], f"{path}.{key}") for key, one in given.items()}
+                return {key: self._value(child, schema["values"], f"{path}.{key}") for key, child in given.items()}
             case "record" | "error" if isinstance(given, dict):
                 return self._record(given, schema, path)
         return _scalar(given, schema, path)
@@ -52,7 +54,7 @@ class AvroJson:
         for name, field in fields.items():
             if name not in given and "default" not in field:
                 raise ValueError(f"{path}: {schema['name']} needs the field {name}")
-        return {name: self._value(one, fields[name]["type"], f"{path}.{name}") for name, one in given.items()}
+        return {name: self._value(child, fields[name]["type"], f"{path}.{name}") for name, child in given.items()}
 
     def _branch(self, given: Any, union: list[Any], path: str) -> Any:
         branches = {_branch_name(self._defined(branch)): branch for branch in union}
@@ -62,7 +64,7 @@ class AvroJson:
             return None
         if isinstance(given, dict) and len(given) == 1:
             ((name, held),) = given.items()
-            full = [known for known in branches if name in (known, known.rpartition(".")[2])]
+            full = [branch for branch in branches if name in (branch, branch.rpartition(".")[2])]
             if len(full) == 1 and full[0] != "null":
                 return full[0], self._value(held, branches[full[0]], path)
         reasons = []
@@ -86,9 +88,9 @@ class AvroJson:
             case "float" | "double" if not math.isfinite(value):
                 return "NaN" if math.isnan(value) else "Infinity" if value > 0 else "-Infinity"
             case "array":
-                return [self._json(one, schema["items"]) for one in value]
+                return [self._json(element, schema["items"]) for element in value]
             case "map":
-                return {key: self._json(one, schema["values"]) for key, one in value.items()}
+                return {key: self._json(child, schema["values"]) for key, child in value.items()}
             case "record" | "error":
                 return {field["name"]: self._json(value[field["name"]], field["type"]) for field in schema["fields"]}
         return value
@@ -125,9 +127,9 @@ _KINDS_OF: Mapping[type, tuple[str, ...]] = {
 def without_logical_types(schema: Any) -> Any:
     """Remove logical types, so that dates and decimals stay raw numbers and bytes."""
     if isinstance(schema, list):
-        return [without_logical_types(each) for each in schema]
+        return [without_logical_types(branch) for branch in schema]
     if isinstance(schema, dict):
-        return {name: without_logical_types(each) for name, each in schema.items() if name != "logicalType"}
+        return {name: without_logical_types(child) for name, child in schema.items() if name != "logicalType"}
     return schema
 
 

@@ -37,11 +37,11 @@ class Comparisons:
         """Run a comparison unless its result is known. While it runs, the pair is assumed to be compatible."""
         if pair in self._compatible or pair in self._incompatible:
             return self._incompatible.get(pair, [])
-        known = len(self._compatible)
+        count_before = len(self._compatible)
         self._compatible[pair] = None
-        found = list(dict.fromkeys(problems))
-        if found:
-            self._incompatible[pair] = found
-            while len(self._compatible) > known:  # these results may depend on the wrong assumption
+        distinct = list(dict.fromkeys(problems))
+        if distinct:
+            self._incompatible[pair] = distinct
+            while len(self._compatible) > count_before:  # these results may depend on the wrong assumption
                 self._compatible.popitem()
-        return found
+        return distinct

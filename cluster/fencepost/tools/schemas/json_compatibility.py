@@ -81,17 +81,19 @@ class _ShapeComparer:
         if (writes, reads) in (("allOf", "oneOf"), ("anyOf", "oneOf"), ("anyOf", "allOf"), ("oneOf", "allOf")):
             yield _other_kind(reader, writer, path)
             return
-        results = [[self.compare(one, other, path) for one in read] for other in written]
+        results = [[self.compare(branch, other, path) for branch in read] for other in written]
         needed = len(read) if reads == "allOf" else min(len(read), len(written)) if writes == "allOf" else len(written)
         if _matching_size([[not problems for problems in row] for row in results]) >= needed:
             return
-        possible = [[not any(each.is_certain for each in problems) for problems in row] for row in results]
+        possible = [[not any(problem.is_certain for problem in problems) for problems in row] for row in results]
         if _matching_size(possible) >= needed:
-            yield from (each for row in results for problems in row for each in problems if not each.is_certain)
+            yield from (
+                problem for row in results for problems in row for problem in problems if not problem.is_certain
+            )
             return
         yield Problem(path, "the reader adds a constraint or drops an alternative")
         for other, row in zip(written, results, strict=True):
-            similar = [problems for one, problems in zip(read, row, strict=True) if one.kind == other.kind]
+            similar = [problems for branch, problems in zip(read, row, strict=True) if branch.kind == other.kind]
             if len(similar) == 1:
                 yield from similar[0]
 
@@ -110,9 +112,9 @@ class _ShapeComparer:
         yield from self.compare(others[0], others[1], f"{path}/additionalProperties")
         read, written = (shape.keywords.get("patternProperties", {}) for shape in (reader, writer))
         for pattern in {**written, **read}:
-            one = reader.child(read[pattern]) if pattern in read else others[0]
+            read_shape = reader.child(read[pattern]) if pattern in read else others[0]
             other = writer.child(written[pattern]) if pattern in written else others[1]
-            yield from self.compare(one, other, f"{path}/patternProperties/{pattern}")
+            yield from self.compare(read_shape, other, f"{path}/patternProperties/{pattern}")
 
     def _requirements(self, reader: Shape, writer: Shape, path: str) -> Iterator[Problem]:
         added = set(reader.keywords.get("required", ())) - set(writer.keywords.get("required", ()))
@@ -134,9 +136,9 @@ class _ShapeComparer:
         elif read_all is not None:
             yield from self.compare(reader.child(read_all), writer.child(written_all), f"{path}/items")
         for index in range(max(len(read), len(written))):
-            one = read[index] if index < len(read) else read_rest
+            read_shape = read[index] if index < len(read) else read_rest
             other = written[index] if index < len(written) else written_rest
-            yield from self.compare(reader.child(one), writer.child(other), f"{path}/items/{index}")
+            yield from self.compare(reader.child(read_shape), writer.child(other), f"{path}/items/{index}")
         yield from self.compare(reader.child(read_rest), writer.child(written_rest), f"{path}/additionalItems")
 
     def _without_rule(self, reader: Shape, writer: Shape, path: str) -> Iterator[Problem]:
@@ -148,8 +150,8 @@ class _ShapeComparer:
                 yield Problem(f"{path}/{keyword}", f"what {keyword} applies to has changed", is_certain=False)
             # References may differ although the text is the same.
             if _typed(read) != _typed(written) or any(
-                self.compare(one, other, path) or self.compare(other, one, path)
-                for one, other in zip(reader.references(read), writer.references(read), strict=False)
+                self.compare(reference, other, path) or self.compare(other, reference, path)
+                for reference, other in zip(reader.references(read), writer.references(read), strict=False)
             ):
                 yield Problem(f"{path}/{keyword}", f"there is no rule for a change of {keyword}", is_certain=False)
 
@@ -188,8 +190,8 @@ def _values(shape: Shape) -> list[Any]:
 def _typed(value: Any) -> Any:
     """Return a JSON value in a form in which true does not equal 1."""
     if isinstance(value, dict):
-        return {key: _typed(each) for key, each in value.items()}
-    return [_typed(each) for each in value] if isinstance(value, list) else (isinstance(value, bool), value)
+        return {key: _typed(child) for key, child in value.items()}
+    return [_typed(element) for element in value] if isinstance(value, list) else (isinstance(value, bool), value)
 
 
 def _is_open(shape: Shape) -> bool:

@@ -29,10 +29,10 @@ class JsonSchema:
                 if not kind(kind.META_SCHEMA).is_valid(schema):  # without $schema, Confluent's tools assume draft 7
                     kind = validator_for(schema, default=Draft7Validator)
                 kind.check_schema(schema)
-                known = [(name, DRAFT7.create_resource(json.loads(each))) for name, each in imports.items()]
+                resources = [(name, DRAFT7.create_resource(json.loads(imported))) for name, imported in imports.items()]
             except (ValueError, TypeError, AttributeError, SchemaError, RecursionError) as error:
                 raise usage(f"Invalid JSON Schema: {_first_line(error)}", "See json-schema.org.") from error
-            self._validator = kind(schema, registry=Registry().with_resources(known))
+            self._validator = kind(schema, registry=Registry().with_resources(resources))
 
     def encode(self, text: str, *, framed: bool) -> bytes:
         """Return the line unchanged. Raises ValueError if it is invalid."""

@@ -53,8 +53,8 @@ class Shape:
         """The distinct members of an `allOf`, `anyOf` or `oneOf`."""
         if self.implicit_parts:
             return list(self.implicit_parts)
-        distinct = {json.dumps(each, sort_keys=True): each for each in self.keywords[self.kind]}
-        return [self.child(each) for each in distinct.values()]
+        distinct = {json.dumps(branch, sort_keys=True): branch for branch in self.keywords[self.kind]}
+        return [self.child(branch) for branch in distinct.values()]
 
     def child(self, schema: Any) -> Shape:
         """Return the shape of a subschema. Raises ValueError if its `$ref` cannot be resolved."""
@@ -67,10 +67,10 @@ class Shape:
         if isinstance(schema, dict):
             if "$ref" in schema:
                 yield self.child({"$ref": schema["$ref"]})
-            for each in self.draft.subresources_of(schema):
-                if isinstance(each, dict):
-                    resolver = self.resolver.in_subresource(self.draft.create_resource(each))
-                    yield from replace(self, resolver=resolver).references(each)
+            for subschema in self.draft.subresources_of(schema):
+                if isinstance(subschema, dict):
+                    resolver = self.resolver.in_subresource(self.draft.create_resource(subschema))
+                    yield from replace(self, resolver=resolver).references(subschema)
 
 
 def draft_of(schema: Any, default: Specification[Any] = DRAFT7) -> Specification[Any]:
@@ -114,7 +114,7 @@ def _shape(schema: Any, resolver: Any, draft: Specification[Any]) -> Shape:
     ]
     types = schema.get("type")
     if isinstance(types, list):
-        parts.append(replace(whole, kind="anyOf", implicit_parts=tuple(replace(whole, kind=each) for each in types)))
+        parts.append(replace(whole, kind="anyOf", implicit_parts=tuple(replace(whole, kind=kind) for kind in types)))
     elif types is None:
         kinds += [kind for kind, keywords in _IMPLIED_TYPES.items() if schema.keys() & keywords.split()]
     else:

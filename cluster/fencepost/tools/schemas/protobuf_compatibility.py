@@ -23,7 +23,7 @@ _SAME_ENCODING = (
 
 def protobuf_problems(reader: SchemaSource, writer: SchemaSource) -> Iterator[Problem]:
     """Yield why messages written with `writer` cannot be read with `reader`."""
-    read, written = (ProtobufFile(each.text, each.imports).file for each in (reader, writer))
+    read, written = (ProtobufFile(source.text, source.imports).file for source in (reader, writer))
     if read.package != written.package:
         yield Problem(
             "package", f"the reader has {read.package or 'none'}, and the writer has {written.package or 'none'}"
@@ -56,10 +56,12 @@ def _message(reader: Any, writer: Any, comparisons: Comparisons) -> Iterator[Pro
     before = _oneofs(writer)
     for name, numbers in _oneofs(reader).items():
         path = f"{writer.full_name}/{name}"
-        origins = {next((old for old in before if each in before[old]), each) for each in numbers if each in written}
+        origins = {
+            next((old for old in before if number in before[old]), number) for number in numbers if number in written
+        }
         if len(origins) > 1:
             yield Problem(path, "the reader's oneof combines fields that the writer can set together")
-        renamed = [each for old in before if old in origins for each in before[old] if each not in read]
+        renamed = [number for old in before if old in origins for number in before[old] if number not in read]
         for number in before.get(name, renamed):
             if number not in numbers:
                 yield Problem(path, f"the reader's oneof does not have field {number}")
@@ -68,8 +70,10 @@ def _message(reader: Any, writer: Any, comparisons: Comparisons) -> Iterator[Pro
 
 def _field(reader: Any, writer: Any, path: str, comparisons: Comparisons) -> Iterator[Problem]:
     labels = _label(reader), _label(writer)
-    if reader.type != writer.type and not any(reader.type in each and writer.type in each for each in _SAME_ENCODING):
-        read, written = (Field.Type.Name(each.type).removeprefix("TYPE_").lower() for each in (reader, writer))
+    if reader.type != writer.type and not any(
+        reader.type in types and writer.type in types for types in _SAME_ENCODING
+    ):
+        read, written = (Field.Type.Name(field.type).removeprefix("TYPE_").lower() for field in (reader, writer))
         yield Problem(path, f"the reader's type {read} cannot read the writer's {written}")
     elif reader.message_type is not None:
         read, written = _local_name(reader.message_type), _local_name(writer.message_type)
@@ -91,7 +95,9 @@ def _label(field: Any) -> str:
 
 def _oneofs(message: Any) -> dict[str, list[int]]:
     """Return the field numbers of each oneof, except the synthetic oneofs of proto3's optional fields."""
-    return {each.name: [field.number for field in each.fields] for each in message.oneofs if not _label(each.fields[0])}
+    return {
+        oneof.name: [field.number for field in oneof.fields] for oneof in message.oneofs if not _label(oneof.fields[0])
+    }
 
 
 def _declaration(message: Any) -> DescriptorProto:

@@ -120,8 +120,8 @@ class ProtobufSchema(ProtobufFile):
         raise usage(f"The .proto file has no message {name}.", f"It has {names}.")
 
     def _indexed(self, indexes: list[int]) -> Descriptor:
-        for known, descriptor in self._messages:
-            if known == indexes:
+        for message_indexes, descriptor in self._messages:
+            if message_indexes == indexes:
                 return descriptor
         raise ValueError(f"the schema has no message with the indexes {indexes}")
 
@@ -226,7 +226,7 @@ def _add_well_known(name: str, files: dict[str, FileDescriptorProto]) -> None:
     files[name] = file
 
 
-def _compiled(text: str, name: str, known: Mapping[str, FileDescriptorProto]) -> FileDescriptorSet:
+def _compiled(text: str, name: str, compiled_files: Mapping[str, FileDescriptorProto]) -> FileDescriptorSet:
     """Return the descriptors of a file and of all that it imports, itself last. Raises LabError (usage)."""
     import grpc_tools
     from google.protobuf.descriptor_pb2 import FileDescriptorSet
@@ -235,7 +235,7 @@ def _compiled(text: str, name: str, known: Mapping[str, FileDescriptorProto]) ->
     with tempfile.TemporaryDirectory() as directory:
         source, imports, target = (Path(directory) / name for name in (_FILE, "imports", "descriptors"))
         source.write_text(text, encoding="utf-8")
-        imports.write_bytes(FileDescriptorSet(file=known.values()).SerializeToString())
+        imports.write_bytes(FileDescriptorSet(file=compiled_files.values()).SerializeToString())
         reason = _run_compiler(
             [
                 "protoc",
@@ -269,5 +269,5 @@ def _run_compiler(arguments: list[str]) -> str | None:
             return None
         output.seek(0)
         reasons = output.read().decode(errors="replace")
-    found = _REASON.search(reasons)
-    return shown(reasons) if found is None else f"line {found[1]}, column {found[2]}: {found[3]}"
+    match = _REASON.search(reasons)
+    return shown(reasons) if match is None else f"line {match[1]}, column {match[2]}: {match[3]}"

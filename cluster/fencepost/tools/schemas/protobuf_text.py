@@ -42,12 +42,14 @@ class _Printer:
             yield from _block(f"service {service.name}", [*self._option_lines(service), *methods])
 
     def _declarations(self, parent: Any, messages: Any, fields: Iterable[Any]) -> Iterator[str]:
-        groups = [_short(each.type_name) for each in (*fields, *parent.extension) if each.type == Field.TYPE_GROUP]
+        groups = [_short(field.type_name) for field in (*fields, *parent.extension) if field.type == Field.TYPE_GROUP]
         for message in messages:
             if not message.options.map_entry and message.name not in groups:
                 yield from _block(f"message {message.name}", self._message(message))
         for enum in parent.enum_type:
-            values = [f"{each.name} = {each.number}{_brackets(self._options(each))};" for each in enum.value]
+            values = [
+                f"{constant.name} = {constant.number}{_brackets(self._options(constant))};" for constant in enum.value
+            ]
             yield from _block(f"enum {enum.name}", [*self._option_lines(enum), *self._reserved(enum, 0), *values])
         for extension in parent.extension:
             yield from _block(f"extend {extension.extendee}", self._field(extension, messages))
@@ -55,16 +57,18 @@ class _Printer:
     def _message(self, message: Any) -> Iterator[str]:
         yield from self._option_lines(message)
         yield from self._reserved(message, 1)
-        for each in message.extension_range:
-            yield f"extensions {each.start} to {each.end - 1}{_brackets(self._options(each))};"
+        for span in message.extension_range:
+            yield f"extensions {span.start} to {span.end - 1}{_brackets(self._options(span))};"
         for field in message.field:
             if not _is_in_oneof(field):
                 yield from self._field(field, message.nested_type)
                 continue
-            members = [each for each in message.field if _is_in_oneof(each) and each.oneof_index == field.oneof_index]
+            members = [
+                member for member in message.field if _is_in_oneof(member) and member.oneof_index == field.oneof_index
+            ]
             if field == members[0]:
                 oneof = message.oneof_decl[field.oneof_index]
-                lines = [line for each in members for line in self._field(each, message.nested_type)]
+                lines = [line for member in members for line in self._field(member, message.nested_type)]
                 yield from _block(f"oneof {oneof.name}", [*self._option_lines(oneof), *lines])
         yield from self._declarations(message, message.nested_type, message.field)
 
@@ -74,13 +78,13 @@ class _Printer:
             value = field.default_value  # already escaped for bytes
             literals = {Field.TYPE_STRING: _quoted(value), Field.TYPE_BYTES: f'"{value}"'}
             options.append(f"default = {literals.get(field.type, value)}")
-        if field.json_name not in ("", re.sub(r"_+(.?)", lambda found: found[1].upper(), field.name)):
+        if field.json_name not in ("", re.sub(r"_+(.?)", lambda match: match[1].upper(), field.name)):
             options.append(f"json_name = {_quoted(field.json_name)}")
         number = f"= {field.number}{_brackets(options)}"
         has_label = field.label != Field.LABEL_OPTIONAL or field.proto3_optional or self._syntax == "proto2"
         label = Field.Label.Name(field.label).removeprefix("LABEL_").lower()
         label = f"{label} " if has_label and not _is_in_oneof(field) else ""
-        inner = next((each for each in nested if each.name == _short(field.type_name)), None)
+        inner = next((message for message in nested if message.name == _short(field.type_name)), None)
         if inner is not None and inner.options.map_entry:
             yield f"map<{', '.join(map(_type, inner.field))}> {field.name} {number};"
         elif inner is not None and field.type == Field.TYPE_GROUP:
@@ -95,9 +99,9 @@ class _Printer:
         return _block(head, options) if options else [f"{head};"]
 
     def _reserved(self, parent: Any, past_end: int) -> Iterator[str]:
-        for each in parent.reserved_range:
-            last = each.end - past_end
-            yield f"reserved {each.start};" if last == each.start else f"reserved {each.start} to {last};"
+        for span in parent.reserved_range:
+            last = span.end - past_end
+            yield f"reserved {span.start};" if last == span.start else f"reserved {span.start} to {last};"
         for name in parent.reserved_name:
             yield f"reserved {name if self._syntax == 'editions' else _quoted(name)};"
 
@@ -110,9 +114,9 @@ class _Printer:
             described = self._pool.FindMessageTypeByName(options.DESCRIPTOR.full_name)
             options = GetMessageClass(described).FromString(options.SerializeToString())
         return [
-            f"{f'({field.full_name})' if field.is_extension else field.name} = {_literal(field, each)}"
+            f"{f'({field.full_name})' if field.is_extension else field.name} = {_literal(field, element)}"
             for field, value in options.ListFields()
-            for each in (value if hasattr(value, "append") else [value])
+            for element in (value if hasattr(value, "append") else [value])
         ]
 
 

@@ -36,7 +36,7 @@ def _convert(value: Any, message: Any, leaf: Callable[[Any, str], Any], path: st
     if message is None or value is None or message.full_name.startswith("google.protobuf."):
         return value
     if isinstance(value, list):
-        return [_convert(one, message, leaf, f"{path}[{index}]") for index, one in enumerate(value)]
+        return [_convert(element, message, leaf, f"{path}[{index}]") for index, element in enumerate(value)]
     if message.full_name in (_DECIMAL, _DATE):
         try:
             return leaf(value, message.full_name)
@@ -46,14 +46,16 @@ def _convert(value: Any, message: Any, leaf: Callable[[Any, str], Any], path: st
         return value
     if message.GetOptions().map_entry:
         held = message.fields_by_name["value"].message_type
-        return {key: _convert(one, held, leaf, f"{path}.{key}") for key, one in value.items()}
-    fields = {name: (one.name, one.message_type) for one in message.fields for name in (one.json_name, one.name)}
+        return {key: _convert(child, held, leaf, f"{path}.{key}") for key, child in value.items()}
+    fields = {
+        name: (field.name, field.message_type) for field in message.fields for name in (field.json_name, field.name)
+    }
     converted = {}
-    for key, one in value.items():
+    for key, content in value.items():
         name, held = fields.get(key, (key, None))
         if name in converted:
             raise ValueError(f"{path}.{name} appears twice")
-        converted[name] = _convert(one, held, leaf, f"{path}.{name}")
+        converted[name] = _convert(content, held, leaf, f"{path}.{name}")
     return converted
 
 

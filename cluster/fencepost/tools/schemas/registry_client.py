@@ -54,31 +54,32 @@ class SchemaRegistry:
 
         Raises LabError if the schema does not exist or has another type.
         """
-        found, text, imports = self.lookup(schema_id)
-        if found != kind:
+        actual_format, text, imports = self.lookup(schema_id)
+        if actual_format != kind:
             raise failure(
-                f"The schema {schema_id} is {found}, not {kind}.", "Choose --key-format or --value-format to match."
+                f"The schema {schema_id} is {actual_format}, not {kind}.",
+                "Choose --key-format or --value-format to match.",
             )
         return text, imports
 
     def lookup(self, schema_id: int) -> tuple[str, str, dict[str, str]]:
         """Return a schema's type, followed by what `find` returns. Raises LabError."""
-        found = self._call("GET", f"/schemas/ids/{schema_id}", None)
-        return found.get("schemaType", "AVRO"), str(found["schema"]), self._imports(found)
+        response = self._call("GET", f"/schemas/ids/{schema_id}", None)
+        return response.get("schemaType", "AVRO"), str(response["schema"]), self._imports(response)
 
     def latest(self, subject: str) -> tuple[int, int] | None:
         """Return the number and the schema ID of a subject's newest version, if it has one. Raises LabError."""
         if subject not in self._call("GET", "/subjects", None):
             return None
-        found = self._call("GET", f"/subjects/{urllib.parse.quote(subject, safe='')}/versions/latest", None)
-        return int(found["version"]), int(found["id"])
+        response = self._call("GET", f"/subjects/{urllib.parse.quote(subject, safe='')}/versions/latest", None)
+        return int(response["version"]), int(response["id"])
 
-    def _imports(self, found: Any) -> dict[str, str]:
+    def _imports(self, response: Any) -> dict[str, str]:
         imports: dict[str, str] = {}
-        for each in found.get("references") or ():
-            subject = urllib.parse.quote(each["subject"], safe="")
-            imported = self._call("GET", f"/subjects/{subject}/versions/{each['version']}?deleted=true", None)
-            imports |= {**self._imports(imported), each["name"]: str(imported["schema"])}
+        for reference in response.get("references") or ():
+            subject = urllib.parse.quote(reference["subject"], safe="")
+            imported = self._call("GET", f"/subjects/{subject}/versions/{reference['version']}?deleted=true", None)
+            imports |= {**self._imports(imported), reference["name"]: str(imported["schema"])}
         return imports
 
     def _call(self, method: str, path: str, body: Any) -> Any:

@@ -76,7 +76,7 @@ def make_app(store: SchemaStore, on_change: OnChange | None = None) -> ASGIApp:
         return Route(path, endpoint, methods=[method])
 
     handlers = dict.fromkeys((RegistryError, HTTPException, ValidationError), _error_response)
-    app = Starlette(routes=[route(*each) for each in _ROUTES], exception_handlers=handlers)
+    app = Starlette(routes=[route(*definition) for definition in _ROUTES], exception_handlers=handlers)
 
     async def route_by_raw_path(scope: Scope, receive: Receive, send: Send) -> None:
         if scope["type"] == "http":  # subjects of Protobuf imports contain %2F
@@ -170,7 +170,7 @@ class _RegistryRequest:
             text = file.descriptor() if serialized else file.canonical_text()
         optional = {
             "schemaType": schema.kind != "AVRO" and schema.kind,
-            "references": [asdict(each) for each in schema.references],
+            "references": [asdict(reference) for reference in schema.references],
             "metadata": schema.metadata,
             "ruleSet": schema.rule_set,
         }
@@ -186,8 +186,8 @@ class _RegistryRequest:
 def _without_empty(value: Any) -> Any:
     """Drop empty members, which clients add or omit when they send back what they received."""
     if isinstance(value, dict):
-        return {name: _without_empty(each) for name, each in value.items() if each not in (None, [], {})}
-    return [_without_empty(each) for each in value] if isinstance(value, list) else value
+        return {name: _without_empty(child) for name, child in value.items() if child not in (None, [], {})}
+    return [_without_empty(element) for element in value] if isinstance(value, list) else value
 
 
 def _subjects(call: _RegistryRequest) -> Any:
@@ -195,13 +195,13 @@ def _subjects(call: _RegistryRequest) -> Any:
     hidden = call.store.subjects() if only_deleted else []
     subjects = call.store.subjects(deleted=only_deleted or call.flag("deleted"))
     prefix = call.query.get("subjectPrefix", "").removeprefix(":*:")  # the wildcard for all contexts
-    return call.page([each for each in subjects if each.startswith(prefix) and each not in hidden])
+    return call.page([subject for subject in subjects if subject.startswith(prefix) and subject not in hidden])
 
 
 def _versions(call: _RegistryRequest) -> Any:
     only_deleted = call.flag("deletedOnly")
     versions = call.store.history(call.subject, deleted=only_deleted or call.flag("deleted"))
-    return call.page([each.number for each in versions if each.is_deleted or not only_deleted])
+    return call.page([version.number for version in versions if version.is_deleted or not only_deleted])
 
 
 def _version(call: _RegistryRequest) -> Any:

@@ -103,9 +103,9 @@ class SchemaStore:
     def source(self, schema: StoredSchema) -> SchemaSource:
         """Return a schema's text and its transitive references. Raises RegistryError if one is missing."""
         imports: dict[str, str] = {}
-        for each in schema.references:
-            found = self._schemas[self._referenced(each).schema_id]
-            imports |= {**self.source(found).imports, each.name: found.text}
+        for reference in schema.references:
+            imported = self._schemas[self._referenced(reference).schema_id]
+            imports |= {**self.source(imported).imports, reference.name: imported.text}
         return SchemaSource(schema.text, imports)
 
     def referring(self, subject: str, number: int) -> list[int]:
@@ -148,7 +148,9 @@ class SchemaStore:
         for version in self._versions(subject, False):
             if self._is_same(canonical, self._schemas[version.schema_id]):
                 return version
-        known = next((number for number, each in self._schemas.items() if self._is_same(canonical, each)), None)
+        existing_id = next(
+            (number for number, stored in self._schemas.items() if self._is_same(canonical, stored)), None
+        )
         problems = self.problems(subject, canonical)
         if problems:
             raise RegistryError(
@@ -156,7 +158,7 @@ class SchemaStore:
                 f'Schema being registered is incompatible with an earlier schema for subject "{subject}", '
                 f"details: {problems}",
             )
-        schema_id = max(self._schemas, default=0) + 1 if known is None else known
+        schema_id = max(self._schemas, default=0) + 1 if existing_id is None else existing_id
         self._schemas.setdefault(schema_id, canonical)
         before = self._subjects.setdefault(subject, [])
         version = Version(before[-1].number + 1 if before else 1, schema_id)
@@ -181,22 +183,24 @@ class SchemaStore:
         elif not level.endswith("_TRANSITIVE"):
             earlier = earlier[-1:]
         new = self.source(self.validated(schema))
-        found: list[Problem] = []
+        incompatibilities: list[Problem] = []
         if level == "NONE":
             return []
         for version in reversed(earlier):
             other = self._schemas[version.schema_id]
             if other.kind != schema.kind:
-                found.append(Problem("", f"version {version.number} is {other.kind}, not {schema.kind}"))
+                incompatibilities.append(Problem("", f"version {version.number} is {other.kind}, not {schema.kind}"))
                 continue
             if level.startswith(("BACKWARD", "FULL")):
-                found += reading_problems(schema.kind, new, self.source(other))
+                incompatibilities += reading_problems(schema.kind, new, self.source(other))
             if level.startswith(("FORWARD", "FULL")):
-                found += reading_problems(schema.kind, self.source(other), new)
-        if found and not any(problem.is_certain for problem in found):
+                incompatibilities += reading_problems(schema.kind, self.source(other), new)
+        if incompatibilities and not any(problem.is_certain for problem in incompatibilities):
             remedy = "To register it without a check, set the subject's compatibility to NONE."
-            raise RegistryError(42201, f"Cannot decide whether the schema is compatible: {found[0]}. {remedy}")
-        return [str(problem) for problem in found]
+            raise RegistryError(
+                42201, f"Cannot decide whether the schema is compatible: {incompatibilities[0]}. {remedy}"
+            )
+        return [str(problem) for problem in incompatibilities]
 
     def delete_version(self, subject: str, number: str, *, permanent: bool) -> int:
         """Soft-delete a version, or permanently delete a soft-deleted one. Raises RegistryError."""
@@ -210,9 +214,9 @@ class SchemaStore:
                 f"Subject '{subject}' Version {version.number} was not deleted first before being permanently deleted",
             )
         self._reject_referred(subject, version.number)
-        kept = [each for each in self._subjects[subject] if each != version]
+        kept = [other for other in self._subjects[subject] if other != version]
         hidden = [] if permanent else [replace(version, is_deleted=True)]
-        self._subjects[subject] = sorted([*kept, *hidden], key=lambda each: each.number)
+        self._subjects[subject] = sorted([*kept, *hidden], key=lambda version: version.number)
         return version.number
 
     def delete_subject(self, subject: str, *, permanent: bool) -> list[int]:
@@ -271,14 +275,14 @@ class SchemaStore:
                     number,
                     schema.kind,
                     schema.text,
-                    [[each.name, each.subject, each.version] for each in schema.references],
+                    [[reference.name, reference.subject, reference.version] for reference in schema.references],
                     schema.metadata,
                     schema.rule_set,
                 ]
                 for number, schema in self._schemas.items()
             ],
             "subjects": {
-                name: [[each.number, each.schema_id, each.is_deleted] for each in versions]
+                name: [[version.number, version.schema_id, version.is_deleted] for version in versions]
                 for name, versions in self._subjects.items()
             },
             "levels": dict(self._levels),
@@ -297,9 +301,9 @@ class SchemaStore:
         """Replace the state with a result of `to_json`."""
         self._schemas = {}
         for number, kind, text, *rest in content["schemas"]:  # older files have fewer columns
-            references = tuple(Reference(*each) for each in (rest[0] if rest else ()))
+            references = tuple(Reference(*row) for row in (rest[0] if rest else ()))
             self._schemas[int(number)] = StoredSchema(kind, text, references, *rest[1:])
-        self._subjects = {name: [Version(*each) for each in rows] for name, rows in content["subjects"].items()}
+        self._subjects = {name: [Version(*row) for row in rows] for name, rows in content["subjects"].items()}
         self._levels = dict(content["levels"])
         self._level = content["level"]
         self._normalize = dict(content.get("normalize", {}))
@@ -319,7 +323,9 @@ class SchemaStore:
         if schema.kind != "PROTOBUF":
             text = json.dumps(json.loads(text), separators=(",", ":"), sort_keys=normalize and schema.kind == "JSON")
         # Version -1 means the latest one now, not whichever is the latest later.
-        references = tuple(replace(each, version=self._referenced(each).number) for each in schema.references)
+        references = tuple(
+            replace(reference, version=self._referenced(reference).number) for reference in schema.references
+        )
         return replace(schema, text=text, references=references)
 
     def _referenced(self, reference: Reference) -> Version:
@@ -383,12 +389,12 @@ def _identity(kind: str, text: str, imports: tuple[tuple[str, str], ...]) -> str
 def _unwrapped(schema: Any) -> Any:
     """Return a parsed schema with "int" for {"type": "int"}."""
     if isinstance(schema, list):
-        return [_unwrapped(each) for each in schema]
+        return [_unwrapped(branch) for branch in schema]
     if not isinstance(schema, dict):
         return schema
     if list(schema) == ["type"]:
         return _unwrapped(schema["type"])
-    return {name: _unwrapped(each) for name, each in schema.items() if not name.startswith("__")}
+    return {name: _unwrapped(child) for name, child in schema.items() if not name.startswith("__")}
 
 
 def _reject(reason: str) -> NoReturn:

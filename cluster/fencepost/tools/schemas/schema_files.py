@@ -23,9 +23,9 @@ def read_schema(path: Path, format_name: str) -> tuple[str, dict[str, str]]:
     An import without a local file is skipped, because it may be a well-known type.
     """
     text = _read(path, format_name)
-    found: dict[str, str] = {}
-    _collect(path.parent, text, format_name, found, {path.name})
-    return text, found
+    imports: dict[str, str] = {}
+    _collect(path.parent, text, format_name, imports, {path.name})
+    return text, imports
 
 
 def _read(path: Path, format_name: str) -> str:
@@ -39,7 +39,7 @@ def _read(path: Path, format_name: str) -> str:
 
 
 def _collect(
-    folder: Path, text: str, format_name: str, found: dict[str, str], seen: set[str], *, inside: str = ""
+    folder: Path, text: str, format_name: str, imports: dict[str, str], seen: set[str], *, inside: str = ""
 ) -> None:
     """Collect a schema's imports. `inside` is its subfolder, which is the base of a `$ref` but not of an `import`."""
     for written in imported_names(text, format_name):
@@ -48,8 +48,8 @@ def _collect(
             continue
         seen.add(name)
         imported = _read(folder / name, format_name)
-        _collect(folder, imported, format_name, found, seen, inside=posixpath.dirname(name))
-        found[name] = imported
+        _collect(folder, imported, format_name, imports, seen, inside=posixpath.dirname(name))
+        imports[name] = imported
 
 
 def imported_names(text: str, format_name: str) -> list[str]:

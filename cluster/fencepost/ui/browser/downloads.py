@@ -82,8 +82,8 @@ def wheels() -> list[Path]:
 def _pip() -> list[str]:
     if find_spec("pip") is not None:
         return [sys.executable, "-m", "pip"]
-    if found := shutil.which("pip3") or shutil.which("pip"):  # uv creates environments without pip
-        return [found]
+    if executable := shutil.which("pip3") or shutil.which("pip"):  # uv creates environments without pip
+        return [executable]
     raise LabError("Downloading the simulator's Python packages needs pip, which was not found.", "Install pip.")
 
 

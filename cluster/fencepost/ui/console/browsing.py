@@ -89,7 +89,7 @@ class PageScan:
         """Return the page so far."""
         total = sum(map(len, self._ranges.values()))
         return {
-            "rows": [self._row(found) for found in self.page],
+            "rows": [self._row(hit) for hit in self.page],
             "is_done": is_done,
             "progress": 1 if is_done else self._offsets_read / max(1, total),
             "matches": self.matches,
@@ -111,7 +111,7 @@ class PageScan:
         elif query.start == "offset":
             first = query.at
         elif query.start == "time":
-            first = found if (found := reader.offset_at(query.at)) >= 0 else end
+            first = offset_at_time if (offset_at_time := reader.offset_at(query.at)) >= 0 else end
         return range(max(first, log.start), min(end, log.stop))
 
     def _scan(self, number: int, offsets: range) -> Iterator[None]:
@@ -154,14 +154,14 @@ class PageScan:
         return selected
 
     def _merged(self, *parts: list[FoundRecord]) -> list[FoundRecord]:
-        merged = merge(*parts, key=lambda found: found.record.timestamp, reverse=self._is_backwards)
+        merged = merge(*parts, key=lambda hit: hit.record.timestamp, reverse=self._is_backwards)
         return list(islice(merged, self._query.size))
 
     def _rest(self) -> dict[int, tuple[int, int]]:
         """Return the offsets beyond this page, for the partitions that have more to show."""
         rest = {}
         for number, count in self._found.items():
-            shown = [found.record.offset for found in self.page if found.partition == number]
+            shown = [hit.record.offset for hit in self.page if hit.partition == number]
             first, end = self._ranges[number].start, self._ranges[number].stop
             if shown:
                 first, end = (first, shown[-1]) if self._is_backwards else (shown[-1] + 1, end)
@@ -169,14 +169,14 @@ class PageScan:
                 rest[number] = first, end
         return rest
 
-    def _row(self, found: FoundRecord) -> dict[str, Any]:
-        record = found.record
+    def _row(self, hit: FoundRecord) -> dict[str, Any]:
+        record = hit.record
         return {
-            "partition": found.partition,
+            "partition": hit.partition,
             "offset": record.offset,
-            "epoch": found.epoch,
+            "epoch": hit.epoch,
             "timestamp": record.timestamp,
-            "transaction": found.transaction,
+            "transaction": hit.transaction,
             "key": self.decoder.excerpt(record.key, self._folded),
             "value": self.decoder.excerpt(record.value, self._folded),
         }

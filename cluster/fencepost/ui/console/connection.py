@@ -54,9 +54,13 @@ class ClusterConnection(ProtocolClient):
         except BaseException:
             self.__exit__()
             raise
-        self._registered = [BrokerNode(one.node_id, one.host, one.port, one.rack) for one in metadata.brokers]
+        self._registered = [
+            BrokerNode(broker.node_id, broker.host, broker.port, broker.rack) for broker in metadata.brokers
+        ]
         for topic in metadata.topics:
-            self.layout[topic.name] = dict(sorted((one.partition_index, one) for one in topic.partitions))
+            self.layout[topic.name] = dict(
+                sorted((partition.partition_index, partition) for partition in topic.partitions)
+            )
         return self
 
     def partitions(self, topic: str, only: int | None = None) -> list[TopicPartition]:
@@ -112,8 +116,8 @@ class ClusterConnection(ProtocolClient):
         return shlex.join(map(str, [*words, *arguments]))
 
     def _leader(self, key: TopicPartition) -> int:
-        known = self.layout.get(key.topic, {}).get(key.partition)
-        return -1 if known is None else int(known.leader_id)
+        partition = self.layout.get(key.topic, {}).get(key.partition)
+        return -1 if partition is None else int(partition.leader_id)
 
     def _send_each(self, api_key: int, requests: dict[BrokerNode, Fields]) -> list[Any]:
         responses = []

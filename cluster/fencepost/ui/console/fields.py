@@ -63,8 +63,8 @@ class FieldDecoder:
 
     def newest_version(self, subject: str) -> tuple[int, RegisteredSchema] | None:
         """Return a subject's newest version and schema. Raises LabError if it is unknown whether there is one."""
-        found = self.schemas.registry.latest(subject) if self.url or self.running else None
-        return None if found is None else (found[0], self.schemas.by_id(found[1]))
+        latest = self.schemas.registry.latest(subject) if self.url or self.running else None
+        return None if latest is None else (latest[0], self.schemas.by_id(latest[1]))
 
     def decode(self, content: bytes) -> DecodedField:
         """Decode a key or value."""
@@ -79,7 +79,7 @@ class FieldDecoder:
 
     def matches(self, record: Record, folded: str) -> bool:
         """Whether a record contains a folded text, as it is stored or as it is shown."""
-        fields = [(one, self.decode(one)) for one in (record.value, record.key) if one is not None]
+        fields = [(field, self.decode(field)) for field in (record.value, record.key) if field is not None]
         self.undecoded += any(field.problem for _, field in fields)
         for content, field in fields:
             other_form = content.decode(errors="replace") if field.is_binary else field.formatted()
@@ -97,10 +97,10 @@ class FieldDecoder:
             return None
         field = self.decode(content)
         text = field.formatted()
-        found = fold(text).find(folded) if folded else 0
-        if found > 0 and not text.isascii():  # folding changes the length
-            found = bisect_left(range(len(text)), found, key=lambda end: len(fold(text[:end])))
-        first = found - _BEFORE_MATCH if found > 2 * _BEFORE_MATCH else 0
+        position = fold(text).find(folded) if folded else 0
+        if position > 0 and not text.isascii():  # folding changes the length
+            position = bisect_left(range(len(text)), position, key=lambda end: len(fold(text[:end])))
+        first = position - _BEFORE_MATCH if position > 2 * _BEFORE_MATCH else 0
         end = first + _EXCERPT_LENGTH
         shown = ("…" if first else "") + text[first:end] + ("…" if end < len(text) else "")
         return {

@@ -37,7 +37,7 @@ class ClusterListing(ConsoleRequest):
                 groups.append(describe_group(cluster, listing))  # noqa: PERF401  # keeps those before an error
         except LabError as error:
             problems.append(f"Groups may be missing. {error.cause}")
-        coordinators = {one.leader_id for one in cluster.layout.get("__consumer_offsets", {}).values()}
+        coordinators = {partition.leader_id for partition in cluster.layout.get("__consumer_offsets", {}).values()}
         if coordinators - {node.node_id for node in cluster.nodes()}:
             problems.append("A coordinator is down, so groups may be missing.")
         return {"topics": topics, "groups": groups, "brokers": len(cluster.names), "problems": problems}
@@ -59,19 +59,21 @@ def describe_group(cluster: ClusterConnection, listing: GroupListing) -> dict[st
         state = shared.state
         members = [
             (
-                one.consumer_id,
-                one.client_id,
-                one.host,
-                [(topic, n) for topic, own in one.assignment.items() for n in own],
+                member.consumer_id,
+                member.client_id,
+                member.host,
+                [(topic, n) for topic, own in member.assignment.items() for n in own],
             )
-            for one in shared.members
+            for member in shared.members
         ]
-        committed = {one.partition: one.offset for one in starts if one.offset >= 0}
-        lags = {one.partition: one.lag for one in starts if one.lag >= 0}
+        committed = {start.partition: start.offset for start in starts if start.offset >= 0}
+        lags = {start.partition: start.lag for start in starts if start.lag >= 0}
     else:
         (group,) = calls.describe([name])
         state, committed = group.state, calls.committed(name)
-        members = [(one.consumer_id, one.client_id, one.host, list(one.assignment)) for one in group.members]
+        members = [
+            (member.consumer_id, member.client_id, member.host, list(member.assignment)) for member in group.members
+        ]
     keys = sorted({*committed, *(key for *_, owned in members for key in owned)})
     ends = calls.log_ends(keys)
     if listing.type != SHARE:
@@ -110,7 +112,7 @@ class ResetGroup(ConsoleAction):
     """The offsets that the user has confirmed, by partition. The end of a log may have moved since the preview."""
 
     def respond(self, cluster: ClusterConnection) -> dict[str, Any]:
-        listing = next((one for one in list_groups(cluster) if one.name == self.group), None)
+        listing = next((listing for listing in list_groups(cluster) if listing.name == self.group), None)
         if listing is None:
             raise usage(f"No available coordinator has a group {self.group}.", "Select another one, or try again.")
         group, calls, is_share = describe_group(cluster, listing), GroupCalls(cluster), listing.type == SHARE
@@ -132,7 +134,7 @@ class ResetGroup(ConsoleAction):
         elif not self.group.isprintable():
             command = ""
             notes.append("The group's name has characters that are unsafe to paste into a terminal.")
-        before = {(one["topic"], one["partition"]): one["committed"] for one in group["offsets"]}
+        before = {(row["topic"], row["partition"]): row["committed"] for row in group["offsets"]}
         return {
             "command": command,
             "note": " ".join(notes),

@@ -60,7 +60,13 @@ class RecordCopies(_AtPlace):
     def respond(self, cluster: ClusterConnection) -> dict[str, Any]:
         cluster.partitions(*self.key)
         replicas = cluster.layout[self.topic][self.partition].replica_nodes
-        return {"copies": {cluster.names[one]: self._copy_on(cluster, one) for one in replicas if one in cluster.names}}
+        return {
+            "copies": {
+                cluster.names[node_id]: self._copy_on(cluster, node_id)
+                for node_id in replicas
+                if node_id in cluster.names
+            }
+        }
 
     def _copy_on(self, cluster: ClusterConnection, replica: int) -> str:
         try:

@@ -57,7 +57,7 @@ def console_routes(cluster_of: Callable[[Request], str]) -> list[Route]:
         reports = page_reports(cluster_of(request), PageQuery.model_validate_json(await request.body()))
         return StreamingResponse(_lines(reports), media_type="application/x-ndjson")
 
-    return [Route(_PREFIX + "messages", messages, methods=["POST"]), *(route(*one) for one in REQUESTS)]
+    return [Route(_PREFIX + "messages", messages, methods=["POST"]), *(route(*definition) for definition in REQUESTS)]
 
 
 def _respond(name: str, request: ConsoleRequest) -> str:

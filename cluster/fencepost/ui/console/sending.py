@@ -41,7 +41,9 @@ class _EncodedField(NamedTuple):
         if self.content is None:
             return _NULL_MARKER
         field = plain_field(self.schema.console_line(self.content).encode() if self.schema else self.content)
-        is_ambiguous = field.text == _NULL_MARKER or any(one in field.text for one in f"\r\n\x1b{separators}")
+        is_ambiguous = field.text == _NULL_MARKER or any(
+            character in field.text for character in f"\r\n\x1b{separators}"
+        )
         return None if field.is_binary or is_ambiguous else field.text
 
 
@@ -137,7 +139,7 @@ class SendRecord(ConsoleAction):
             "parse.key=true": key.content is not None,
             f"null.marker={_NULL_MARKER}": _NULL_MARKER in texts,
         }
-        options = [word for one, is_needed in properties.items() if is_needed for word in ("--property", one)]
+        options = [word for setting, is_needed in properties.items() if is_needed for word in ("--property", setting)]
         downloads = []
         for name, (_, schema), message in (("key", key, self.key.message), ("value", value, self.value.message)):
             if schema is not None:

@@ -57,11 +57,11 @@ class TopicConfigs(ConsoleRequest):
 
     def respond(self, cluster: ClusterConnection) -> dict[str, Any]:
         entity = Entity("topics", self.topic)
-        entries = sorted(ConfigCalls(cluster, "Cannot read the configs").settings(entity), key=lambda one: one.name)
+        entries = sorted(ConfigCalls(cluster, "Cannot read the configs").settings(entity), key=lambda entry: entry.name)
         return {
             "configs": [
-                {"name": one.name, "value": one.value or "", "is_set": one.source == entity.dynamic_source}
-                for one in entries
+                {"name": entry.name, "value": entry.value or "", "is_set": entry.source == entity.dynamic_source}
+                for entry in entries
             ]
         }
 
@@ -128,7 +128,7 @@ class EmptyTopic(ConsoleAction):
         _reject_internal(self.topic)
         # Every partition must be available before the first one is emptied.
         logs = {key: cluster.reader(key).bounds() for key in cluster.partitions(self.topic)}
-        configs = {one.name: one.value for one in ConfigCalls(cluster).settings(Entity("topics", self.topic))}
+        configs = {entry.name: entry.value for entry in ConfigCalls(cluster).settings(Entity("topics", self.topic))}
         if configs["cleanup.policy"] == "compact":
             cause = "Kafka does not delete records from a topic that is only compacted."
             raise usage(cause, "Set cleanup.policy to compact,delete first.")

@@ -18,7 +18,7 @@ from fencepost.ui.workers.job_table import IS_IN_BROWSER, Emit
 def bundled_exercise(source: Source) -> str:
     """Return the name of the source's exercise, or "" if it is a user's file."""
     path = scenario_file(Path(source.scenario))
-    return next((known.name for known in known_scenarios() if known.is_exercise and known.path == path), "")
+    return next((scenario.name for scenario in known_scenarios() if scenario.is_exercise and scenario.path == path), "")
 
 
 def grade(arguments: Mapping[str, Any], emit: Emit) -> dict[str, Any]:

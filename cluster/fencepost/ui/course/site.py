@@ -55,9 +55,9 @@ def write_course(
     """
     entries = {lesson: library_entry(lesson.name, lesson.path, lesson.number) for lesson in lessons}
     runs = [
-        (f"{one.name}-{variant}" if variant else one.name, one.path, variant)
-        for one in lessons
-        for variant in ("", *entries[one]["variants"])
+        (f"{lesson.name}-{variant}" if variant else lesson.name, lesson.path, variant)
+        for lesson in lessons
+        for variant in ("", *entries[lesson]["variants"])
     ]
     for name, count in Counter(name for name, _, _ in runs).items():
         if count > 1:
@@ -77,7 +77,7 @@ def write_course(
     (notes or directory / NOTES_FILE).write_text(teachers_notes(texts), encoding="utf-8")
     questions = {chapter.title: chapter.question for chapter in chapters()}
     contents = [
-        {"title": title or "More", "question": questions.get(title, ""), "lessons": [one.name for one in members]}
+        {"title": title or "More", "question": questions.get(title, ""), "lessons": [member.name for member in members]}
         for title, members in by_chapter.items()
     ]
     index = build_index(
@@ -100,7 +100,7 @@ def write_course(
 
 def _add_engine(directory: Path, lessons: Sequence[CourseLesson]) -> dict[str, Any]:
     chosen = {lesson.path for lesson in lessons}
-    course = [known.path for known in known_scenarios() if known.is_lesson or known.is_exercise]
+    course = [scenario.path for scenario in known_scenarios() if scenario.is_lesson or scenario.is_exercise]
     own = {lesson.name: lesson.path for lesson in lessons if lesson.is_own}
     files, manifest = engine_files(own, [path for path in course if path not in chosen])
     write_engine(directory, files)

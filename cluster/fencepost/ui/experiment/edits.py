@@ -65,8 +65,8 @@ def _with_typed(draft: ExperimentDraft, path: str, index: int, typed: str) -> Ex
         return _with_variations(draft, list((variations | {name: Variation(name, tuple(values))}).values()))
     written = written_values(draft.document)
     # Variants may have other values, so among them even the written value is a change.
-    differing = [one for one in paths if draft.source.variants or one_value(written.get(one)) != values[0]]
-    draft = draft.changed(changes=(*draft.source.changes, *(f"{one}={values[0]}" for one in differing)))
+    differing = [path for path in paths if draft.source.variants or one_value(written.get(path)) != values[0]]
+    draft = draft.changed(changes=(*draft.source.changes, *(f"{path}={values[0]}" for path in differing)))
     return _with_variations(draft, [variation for variation in variations.values() if variation.name != name])
 
 
@@ -84,7 +84,7 @@ def _without_item(draft: ExperimentDraft, path: str) -> ExperimentDraft:
     def is_outside(other: str) -> bool:
         return not f"{other}/".startswith(f"{path}/")
 
-    variations = [one for one in draft.variations if any(map(is_outside, draft.paths_of(one.name)))]
+    variations = [variation for variation in draft.variations if any(map(is_outside, draft.paths_of(variation.name)))]
     changes = tuple(change for change in _whole_changes(draft) if is_outside(_path(change)))
     draft = _with_variations(draft, variations).changed(changes=changes)
     is_written = path in items_of(draft.document, path.partition("/")[0])
@@ -101,7 +101,9 @@ def _with_variations(draft: ExperimentDraft, variations: Sequence[Variation]) ->
     def quoted(value: str) -> str:
         return value if split_values(value) == (value,) else one_value(value)
 
-    return draft.changed(vary=tuple(f"{one.name}={','.join(map(quoted, one.values))}" for one in variations))
+    return draft.changed(
+        vary=tuple(f"{variation.name}={','.join(map(quoted, variation.values))}" for variation in variations)
+    )
 
 
 def _with_names_kept(before: ExperimentDraft, after: ExperimentDraft) -> ExperimentDraft:
@@ -122,7 +124,9 @@ def _with_valid_base(draft: ExperimentDraft) -> ExperimentDraft:
     """
     if not draft.source.vary or valid_plan(draft) is not None:
         return draft
-    first = draft.changed(changes=(*draft.source.changes, *(f"{one.name}={one.values[0]}" for one in draft.variations)))
+    first = draft.changed(
+        changes=(*draft.source.changes, *(f"{variation.name}={variation.values[0]}" for variation in draft.variations))
+    )
     return first.as_file if valid_plan(first) is not None and not first.as_file.source.changes else draft
 
 

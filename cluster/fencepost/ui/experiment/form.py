@@ -71,7 +71,7 @@ def setting_groups(draft: ExperimentDraft) -> list[SettingGroup]:
     """Return the groups in the order of the column. Raises ScenarioError if the text cannot be read."""
     document, plan = draft.document, valid_plan(draft)
     written = written_values(document)
-    varied = {path: one.values for one in draft.variations for path in draft.paths_of(one.name)}
+    varied = {path: variation.values for variation in draft.variations for path in draft.paths_of(variation.name)}
     defaults = {} if plan is None else _common_defaults(draft, plan)
     groups = {group.path: group for group in _owners(document, plan)}
     shown = {path for path, value in written.items() if _is_prominent(path, value)}
@@ -108,7 +108,9 @@ def _common_defaults(draft: ExperimentDraft, plan: Plan) -> dict[str, str]:
     defaults, changes = known_settings(plan), draft.source.changes
     others = [draft.changed(variant=name, variants=()) for name in draft.source.variants]
     others += [
-        draft.changed(changes=(*changes, f"{one.name}={text}")) for one in draft.variations for text in one.values
+        draft.changed(changes=(*changes, f"{variation.name}={text}"))
+        for variation in draft.variations
+        for text in variation.values
     ]
     if len(others) > _COMPARED_PLANS_MAX:
         return dict.fromkeys(defaults, "")

@@ -128,7 +128,7 @@ def _form(draft: ExperimentDraft) -> dict[str, Any]:
             form["has_programs"] = bool(plan.programs)
             form["warnings"] = list(filter(None, (override_warning(path, plan) for path in draft.changed_paths)))
             form["targets"] = fault_targets(plan)
-            form["stated"] = [] if draft.source.vary else [one.name for one in draft.stated.variations]
+            form["stated"] = [] if draft.source.vary else [variation.name for variation in draft.stated.variations]
     return form
 
 

@@ -85,42 +85,44 @@ def open_frames(
     shown: ShownPartitions | None = None,
 ) -> tuple[Frames, list[tuple[Any, ...]]]:
     """Return a running cluster's frames at time zero, and the record rows of its newest batches."""
-    found, activities = _BrokerState(), read_activities(name)
+    broker_state, activities = _BrokerState(), read_activities(name)
     frames = _folded(snapshot, past)
     keys = list(frames.cluster.partitions if shown is None else map(TopicPartition.parse, shown(frames.state)))
     # A group's lag leaves out the transaction markers of all its partitions.
     read = list(frames.cluster.partitions) if frames.cluster.transactions else keys
     try:
         with ClusterConnection(name) as brokers:
-            _read_logs(brokers, frames.cluster, read, found)
+            _read_logs(brokers, frames.cluster, read, broker_state)
             if shown is None:
-                _read_groups(brokers, found)
+                _read_groups(brokers, broker_state)
     except LabError as error:  # a broken cluster needs its page most, and the views say what was not read
         log.info("The page of %s opens without some of its state: %s", name, error.cause)
-    if found.earlier_appends:
-        frames = _folded([*found.earlier_appends, *snapshot], past)
+    if broker_state.earlier_appends:
+        frames = _folded([*broker_state.earlier_appends, *snapshot], past)
     frames.partitions.describe(keys)
-    frames.take(_compactions(frames, found.tails))
+    frames.take(_compactions(frames, broker_state.tails))
     frames.take(
-        Traced(0, broker, SegmentRolled(one.topic, one.partition, tuple(one.base_offsets)))
+        Traced(0, broker, SegmentRolled(segment.topic, segment.partition, tuple(segment.base_offsets)))
         for broker, activity in activities.items()
-        for one in activity.segments
+        for segment in activity.segments
     )
-    appends = [one.event for one in snapshot if isinstance(one.event, ProduceAppended)]
-    clients = {(one.topic, one.partition, one.base_offset): one.client for one in appends}
+    appends = [traced.event for traced in snapshot if isinstance(traced.event, ProduceAppended)]
+    clients = {(append.topic, append.partition, append.base_offset): append.client for append in appends}
     frames.begin(0, "")
     for key in read:
-        partition, tail = frames.cluster.partitions[key], found.tails.get(key)
-        batches = [replace(one, client=clients.get((*key, one.first), "")) for one in tail.batches] if tail else []
-        partition.markers = [one.first for one in batches if one.marker]
+        partition, tail = frames.cluster.partitions[key], broker_state.tails.get(key)
+        batches = (
+            [replace(batch, client=clients.get((*key, batch.first), "")) for batch in tail.batches] if tail else []
+        )
+        partition.markers = [batch.first for batch in batches if batch.marker]
         frames.transactions.restore(key, None if tail is None else tail.first, batches)
     frames.clients.restart_counts()
     frames.metrics.rates_from_us = RATE_WINDOW_US
     for broker, activity in activities.items():
         _restore_activity(frames, broker, activity)
-    for group, protocol in found.protocols.items():
+    for group, protocol in broker_state.protocols.items():
         frames.groups.restore(group, protocol)
-    for group, starts in found.shares.items():
+    for group, starts in broker_state.shares.items():
         for start in starts:
             frames.shares.restore(group, TopicPartition(*start.partition), start.offset, start.lag)
     if reports := connections.read(activities):
@@ -136,18 +138,18 @@ def unseen_logs(cluster: ClusterState, events: Sequence[Traced]) -> dict[tuple[s
         if isinstance(event := traced.event, PartitionRoleChanged):
             replica = traced.node, TopicPartition(event.topic, event.partition)
             opened.setdefault(replica, range(event.log_start_offset, event.log_end_offset))
-    known = {replica for replica in opened if (seen := cluster.replica(*replica)) and seen.log.end}
-    return {replica: offsets for replica, offsets in opened.items() if offsets and replica not in known}
+    with_records = {replica for replica in opened if (seen := cluster.replica(*replica)) and seen.log.end}
+    return {replica: offsets for replica, offsets in opened.items() if offsets and replica not in with_records}
 
 
 def read_unseen_logs(name: str, cluster: ClusterState, unseen: Mapping[tuple[str, TopicPartition], range]) -> None:
     """Add the records of those logs to the state, which would otherwise present them as deleted."""
     for broker, activity in read_activities(name).items():
-        for one in activity.logs:
-            offsets = unseen.get((broker, TopicPartition(one.topic, one.partition)), range(0))
-            for epoch, (first, end) in zip(one.epochs, pairwise([*one.start_offsets, offsets.stop]), strict=True):
+        for log in activity.logs:
+            offsets = unseen.get((broker, TopicPartition(log.topic, log.partition)), range(0))
+            for epoch, (first, end) in zip(log.epochs, pairwise([*log.start_offsets, offsets.stop]), strict=True):
                 if run := range(max(first, offsets.start), min(end, offsets.stop)):
-                    cluster.replica_of(one.topic, one.partition, broker).log.append(run[0], run[-1], epoch)
+                    cluster.replica_of(log.topic, log.partition, broker).log.append(run[0], run[-1], epoch)
 
 
 def read_activities(name: str) -> dict[str, Activity]:
@@ -156,7 +158,10 @@ def read_activities(name: str) -> dict[str, Activity]:
     They are newer than the snapshot, so the trace may repeat a change that they include, but omits none.
     """
     try:
-        return {node: Activity.FromString(bytes.fromhex(one)) for node, one in send_command(name, "activity").items()}
+        return {
+            node: Activity.FromString(bytes.fromhex(encoded))
+            for node, encoded in send_command(name, "activity").items()
+        }
     except LabError as error:  # the supervisor may be of an earlier release
         log.info("The page of %s lacks its brokers' activity: %s", name, error.cause)
         return {}
@@ -168,8 +173,8 @@ def _restore_activity(frames: Frames, broker: str, activity: Activity) -> None:
         frames.producers.add(writer, f"{write.topic}-{write.partition}")
     for read in activity.reads:
         # A member that has lost a partition may have sent no fetch since, so its successor's offset takes precedence.
-        known = frames.state.get(f"position/{read.topic}-{read.partition}/{read.client}") or 0
-        if read.offset >= known and read.client not in OWN_CLIENTS:
+        position = frames.state.get(f"position/{read.topic}-{read.partition}/{read.client}") or 0
+        if read.offset >= position and read.client not in OWN_CLIENTS:
             frames.clients.restore_position(broker, read)
     for share in activity.shares:
         if frames.cluster.leader(TopicPartition(share.topic, share.partition)) == broker:
@@ -195,19 +200,21 @@ def _at_time_zero(traced: Traced) -> Traced:
 
 
 def _read_logs(
-    brokers: ClusterConnection, cluster: ClusterState, keys: Sequence[TopicPartition], found: _BrokerState
+    brokers: ClusterConnection, cluster: ClusterState, keys: Sequence[TopicPartition], broker_state: _BrokerState
 ) -> None:
     leaders = {key: cluster.acting_leader(key) for key in keys if key.topic not in INTERNAL_TOPICS}
-    logs = {key: range(one.log_start_offset, one.log.end) for key, one in leaders.items() if one is not None}
+    logs = {
+        key: range(leader.log_start_offset, leader.log.end) for key, leader in leaders.items() if leader is not None
+    }
     filled = sum(map(bool, logs.values()))
     for key, offsets in logs.items():
         if not offsets:
-            found.tails[key] = _LogTail(offsets.start)
+            broker_state.tails[key] = _LogTail(offsets.start)
             continue
         try:
             reader = brokers.reader(key)
-            found.tails[key] = _tail(reader, offsets, filled)
-            found.earlier_appends += _earlier_appends(reader, cluster.partitions[key])
+            broker_state.tails[key] = _tail(reader, offsets, filled)
+            broker_state.earlier_appends += _earlier_appends(reader, cluster.partitions[key])
         except LabError as error:
             log.info("The page opens without the batches of %s: %s", key, error.cause)
 
@@ -234,7 +241,7 @@ def _logged(batch: FetchedBatch, offsets: range) -> LoggedBatch:
     header = batch.header
     record = None if header.compression else next(batch.records(offsets), None)
     fields = (record.key, record.value) if record and record.offset == header.base_offset else (None, None)
-    key, value = ((one or b"")[:_TEXT_BYTES].decode(errors="replace") for one in fields)
+    key, value = ((field or b"")[:_TEXT_BYTES].decode(errors="replace") for field in fields)
     return LoggedBatch(
         first=header.base_offset,
         end=header.next_offset,
@@ -279,15 +286,15 @@ def _compactions(frames: Frames, tails: dict[TopicPartition, _LogTail]) -> Itera
             )
 
 
-def _read_groups(brokers: ClusterConnection, found: _BrokerState) -> None:
+def _read_groups(brokers: ClusterConnection, broker_state: _BrokerState) -> None:
     # `top --once` does without these imports.
     from fencepost.tools.admin.share_groups import SHARE, ShareGroupCalls  # noqa: PLC0415
     from fencepost.ui.console.groups import list_groups  # noqa: PLC0415
 
-    found.protocols = {listing.name: listing.type.lower() for listing in list_groups(brokers)}
-    leaders = (one.leader_id for partitions in brokers.layout.values() for one in partitions.values())
+    broker_state.protocols = {listing.name: listing.type.lower() for listing in list_groups(brokers)}
+    leaders = (partition.leader_id for partitions in brokers.layout.values() for partition in partitions.values())
     if any(brokers.down.get(leader) == "paused" for leader in leaders):
         return  # a coordinator gets share offsets from other brokers, and would wait for that one until the timeout
-    for group, protocol in found.protocols.items():
+    for group, protocol in broker_state.protocols.items():
         if protocol == SHARE:
-            found.shares[group] = ShareGroupCalls(brokers).starts(group)
+            broker_state.shares[group] = ShareGroupCalls(brokers).starts(group)

@@ -74,10 +74,10 @@ async def _follow(name: str, recording: Recording, shown: ShownPartitions | None
     origin_us = start["time_us"] if memory is None else memory.now_us
     opened_s = time.time() if memory is None else trace_origin_s + origin_us / US_PER_SECOND
     past, origin_s = EarlierMeasurements(opened_s, memory), time.monotonic()
-    known = await asyncio.to_thread(send_command, name, "ps")
-    head = {"name": name, "target": "live", "bootstrap": known["bootstrap"], "opened_ms": round(opened_s * 1000)}
-    if "unsupported_faults" in known:
-        head["unsupported_faults"] = known["unsupported_faults"]
+    status = await asyncio.to_thread(send_command, name, "ps")
+    head = {"name": name, "target": "live", "bootstrap": status["bootstrap"], "opened_ms": round(opened_s * 1000)}
+    if "unsupported_faults" in status:
+        head["unsupported_faults"] = status["unsupported_faults"]
     recording.add({"head": head})
     batches = follow_segments(cluster_home(name) / TRACE_DIRECTORY, start["position"])
     connections = ConnectionReader()
@@ -164,7 +164,9 @@ async def _tail(
 
 def _without_inspection(events: Sequence[Traced]) -> list[Traced]:
     """Leave out the page's own connections and reads."""
-    return [one for one in events if not (isinstance(one.event, _Inspection) and one.event.client == OPERATOR)]
+    return [
+        traced for traced in events if not (isinstance(traced.event, _Inspection) and traced.event.client == OPERATOR)
+    ]
 
 
 class _LiveFrames:

@@ -92,13 +92,13 @@ class Experiment:
 
     def with_action(self, action: Action) -> Experiment:
         """Return this experiment with one more action, which replaces those that come later."""
-        kept = [one for one in self.actions if one.at_us <= action.at_us]
+        kept = [earlier for earlier in self.actions if earlier.at_us <= action.at_us]
         at_us = max(action.at_us, _earliest_us(action, kept))
         return Experiment(self.setup, [*kept, Action(at_us, action.verb, action.arguments)], self.stage)
 
     def until(self, time_us: int) -> Experiment:
         """Return this experiment without the actions after a time."""
-        return Experiment(self.setup, [one for one in self.actions if one.at_us <= time_us], self.stage)
+        return Experiment(self.setup, [action for action in self.actions if action.at_us <= time_us], self.stage)
 
     def open_document(self) -> Document:
         """Return the scenario without steps, and with every part that an action could add."""
@@ -234,9 +234,9 @@ def _invalid(reason: str) -> LabError:
     return LabError(f"This experiment is invalid: {reason}.", "Copy its link again, or start over.", USAGE)
 
 
-def _is_subset(names: Sequence[str], known: Collection[str]) -> bool:
+def _is_subset(names: Sequence[str], allowed: Collection[str]) -> bool:
     """Whether there is at least one name, and all are known and distinct."""
-    return bool(names) and len(set(names)) == len(names) and all(name in known for name in names)
+    return bool(names) and len(set(names)) == len(names) and all(name in allowed for name in names)
 
 
 def _duration(time_us: int) -> str:
@@ -247,8 +247,8 @@ def _number_or_all(text: str) -> int | str:
     return text if text == "all" else int(text)
 
 
-def _is_link(ends: Sequence[str], known: Collection[str]) -> bool:
-    return len(ends) == 2 and _is_subset(ends, known)
+def _is_link(ends: Sequence[str], allowed: Collection[str]) -> bool:
+    return len(ends) == 2 and _is_subset(ends, allowed)
 
 
 def _earliest_us(action: Action, earlier: Sequence[Action]) -> int:

@@ -55,12 +55,12 @@ def decode_link(link: str, mission: Stage | None = None) -> Experiment:
         raise LabError("This link is from a newer version of Fencepost.", "Open it with that version.", USAGE)
     text, _, checksum = link.rpartition("_")
     first, *rest = text.split("_")
-    setup, actions = _SETUP.fullmatch(first), [found for field in rest if (found := _ACTION.fullmatch(field))]
+    setup, actions = _SETUP.fullmatch(first), [match for field in rest if (match := _ACTION.fullmatch(field))]
     if setup is None or len(actions) < len(rest):
         raise _damaged()
     experiment = Experiment(
         ExperimentSetup(*map(int, filter(None, setup.groups()))),
-        [Action(int(found[1]), found[2], tuple(found[3].split(".")[1:])) for found in actions],
+        [Action(int(action[1]), action[2], tuple(action[3].split(".")[1:])) for action in actions],
         mission,
     )
     if checksum != _checksum(text):  # checked last: an exceeded limit is the more useful message

@@ -24,9 +24,9 @@ from fencepost.ui.workers.job_table import IS_IN_BROWSER
 def bundled_missions() -> list[dict[str, str]]:
     """Return the name and title of each bundled mission, in order."""
     return [
-        {"name": known.name, "title": read_document(read_text(known.path))["lesson"]["title"]}
-        for known in known_scenarios()
-        if known.is_mission
+        {"name": scenario.name, "title": read_document(read_text(scenario.path))["lesson"]["title"]}
+        for scenario in known_scenarios()
+        if scenario.is_mission
     ]
 
 
@@ -90,7 +90,7 @@ class MissionStage(Stage):
         """Add a correct answer to the learner's progress. Raises LabError."""
         if IS_IN_BROWSER:
             return  # an exported site stores progress itself
-        is_bundled = any(one["name"] == self.source for one in bundled_missions())
+        is_bundled = any(mission["name"] == self.source for mission in bundled_missions())
         try:
             save_attempt(Path(self.source).stem, answer, is_solved=True, is_bundled=is_bundled)
         except OSError as error:

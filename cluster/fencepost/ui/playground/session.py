@@ -143,8 +143,8 @@ class Playground:
             self._answer = self._mission.answer(experiment, run.now_us)
             self._mission.save(self._answer)
         actions = [
-            {"at": one.at_us, "verb": one.verb, "arguments": one.arguments, "text": label}
-            for one, label in zip(experiment.actions, experiment.labels, strict=True)
+            {"at": action.at_us, "verb": action.verb, "arguments": action.arguments, "text": label}
+            for action, label in zip(experiment.actions, experiment.labels, strict=True)
         ]
         return {
             "link": encode_link(experiment),

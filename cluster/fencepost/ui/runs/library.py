@@ -46,7 +46,7 @@ def library(cluster: str = "") -> dict[str, Any]:
 
 def _scenario_files() -> list[str]:
     """Return the scenario files in the current directory and in its folder `scenarios`, even those with mistakes."""
-    found = []
+    paths = []
     for pattern in ("*.yaml", "*.yml", "scenarios/*.yaml", "scenarios/*.yml"):
         for path in sorted(Path().glob(pattern)):
             with suppress(LabError, OSError):  # what cannot be read is not known to be a scenario
@@ -55,38 +55,40 @@ def _scenario_files() -> list[str]:
                     and path.is_file()
                     and is_scenario(read_text(path, bytes_max=LIST_BYTES_MAX))
                 ):
-                    found.append(str(path))
-    return found
+                    paths.append(str(path))
+    return paths
 
 
 def _running(names: list[str]) -> list[dict[str, Any]]:
-    found = []
+    clusters = []
     for name in filter(is_running, names):
         try:
-            known = send_command(name, "ps")
+            status = send_command(name, "ps")
         except LabError:
             continue  # it has just stopped
         brokers = [
-            {"name": node["name"], "state": node["state"]} for node in known["nodes"] if "broker" in node["roles"]
+            {"name": node["name"], "state": node["state"]} for node in status["nodes"] if "broker" in node["roles"]
         ]
-        found.append({"name": name, "bootstrap": known["bootstrap"], "brokers": brokers})
-    return found
+        clusters.append({"name": name, "bootstrap": status["bootstrap"], "brokers": brokers})
+    return clusters
 
 
 def _sweeps() -> list[dict[str, str]]:
     """Return the newest saved sweeps under the current directory."""
     folders = sorted((path.parent for path in RUNS.glob("*/*/sweep.csv")), key=lambda folder: folder.name, reverse=True)
-    return [{"run": str(one), "scenario": one.parent.name, "detail": one.name} for one in folders[:_RUNS_MAX]]
+    return [
+        {"run": str(folder), "scenario": folder.parent.name, "detail": folder.name} for folder in folders[:_RUNS_MAX]
+    ]
 
 
 def _runs() -> list[dict[str, Any]]:
     """Return the newest saved runs under the current directory, including those of variants."""
-    found = []
+    runs = []
     for path in sorted(RUNS.glob("*/*/**/result.json"), key=lambda path: path.parts[2], reverse=True)[:_RUNS_MAX]:
         try:
             result = json.loads(path.read_text(encoding="utf-8"))
         except (OSError, ValueError):
             result = {"scenario": str(path.parent), "verdict": "unreadable"}
         fields = {name: result.get(name) for name in ("scenario", "variant", "seed", "verdict", "lost", "target")}
-        found.append({"run": str(path.parent), **fields})
-    return found
+        runs.append({"run": str(path.parent), **fields})
+    return runs

@@ -50,7 +50,7 @@ def planned(source: Source) -> Plan:
             step = read_value(text)
             if not isinstance(step, dict):
                 raise ScenarioError([f"{text!r} is not a step; write one like {{at: 5s, kill: b1}}"])
-            number = 1 + sum(str(one["id"]).startswith("what-if-") for one in steps)
+            number = 1 + sum(str(step["id"]).startswith("what-if-") for step in steps)
             steps.append({"id": f"what-if-{number}", **step})
         plan = replace(make_plan({**document, "steps": steps}), variant=plan.variant, is_overridden=True)
     require_contained(plan)

@@ -71,7 +71,7 @@ class ClusterApi:
 
     async def run_checks(self, body: schema.ChecksRequest) -> Any:
         """Evaluate checks on what the brokers have observed since the start or the last mark."""
-        checks = [expectations([one], {})[0] if isinstance(one, str) else one for one in body.checks]
+        checks = [expectations([check], {})[0] if isinstance(check, str) else check for check in body.checks]
         return await self._execute("check", checks=checks, **self._scope(body.timeout))
 
     async def verify(self, body: schema.VerifyRequest) -> Any:
@@ -202,7 +202,10 @@ async def _body(request: Request, model: type[BaseModel]) -> BaseModel:
 
 def openapi() -> dict[str, Any]:
     """Return the OpenAPI document."""
-    types: list[Any] = [schema.Error, *(kind for one in _OPERATIONS for kind in (one.request, one.response))]
+    types: list[Any] = [
+        schema.Error,
+        *(kind for operation in _OPERATIONS for kind in (operation.request, operation.response)),
+    ]
     schemas, definitions = TypeAdapter.json_schemas(
         [(kind, "validation", TypeAdapter(kind)) for kind in dict.fromkeys(types)],
         ref_template="#/components/schemas/{model}",
@@ -213,21 +216,21 @@ def openapi() -> dict[str, Any]:
         return {"description": description, "content": {media: {"schema": schemas[kind, "validation"]}}}
 
     paths: dict[str, dict[str, Any]] = {}
-    for one in _OPERATIONS:
+    for definition in _OPERATIONS:
         responses = {
-            "200": body(one.response, "Success."),
+            "200": body(definition.response, "Success."),
             "400": body(schema.Error, "The request is invalid."),
             "403": {"description": "The token is missing or wrong."},
             "422": body(schema.Error, "The cluster cannot do this in its current state."),
         }
-        entry: dict[str, Any] = {"operationId": one.handler.__name__, "summary": one.handler.__doc__}
-        if one.has_passed is not None:
-            responses["409"] = body(one.response, "It timed out, was violated, or is inconclusive.")
-        if one.request is not None:
-            entry["requestBody"] = {"required": True, **body(one.request, one.request.__doc__ or "")}
-        if "{fault_id}" in one.path:
+        entry: dict[str, Any] = {"operationId": definition.handler.__name__, "summary": definition.handler.__doc__}
+        if definition.has_passed is not None:
+            responses["409"] = body(definition.response, "It timed out, was violated, or is inconclusive.")
+        if definition.request is not None:
+            entry["requestBody"] = {"required": True, **body(definition.request, definition.request.__doc__ or "")}
+        if "{fault_id}" in definition.path:
             entry["parameters"] = [{"name": "fault_id", "in": "path", "required": True, "schema": {"type": "string"}}]
-        paths.setdefault(PREFIX + one.path, {})[one.method.lower()] = entry | {"responses": responses}
+        paths.setdefault(PREFIX + definition.path, {})[definition.method.lower()] = entry | {"responses": responses}
     return {
         "openapi": "3.1.0",
         "info": {"title": "Fencepost", "version": __version__},

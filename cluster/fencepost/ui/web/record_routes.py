@@ -80,11 +80,12 @@ def _consumer(cluster: str, prefetched: int) -> Consumer:
 def _newest_offsets(consumer: Consumer, topic: str) -> dict[int, range]:
     """Return the offsets to search in each partition that has any."""
     try:
-        known = consumer.list_topics(timeout=_TIMEOUT_S).topics.get(topic)  # naming the topic could create it
-        if known is None:
+        metadata = consumer.list_topics(timeout=_TIMEOUT_S).topics.get(topic)  # naming the topic could create it
+        if metadata is None:
             raise LabError(f"There is no topic {topic}.", "Select another one.", USAGE)
         bounds = {
-            one: consumer.get_watermark_offsets(TopicPartition(topic, one), _TIMEOUT_S) for one in known.partitions
+            partition: consumer.get_watermark_offsets(TopicPartition(topic, partition), _TIMEOUT_S)
+            for partition in metadata.partitions
         }
     except KafkaException as error:
         raise LabError(f"Cannot read {topic}: {error.args[0].str()}.", _CHECK_CLUSTER) from error
@@ -143,12 +144,12 @@ def send_record(cluster: str, topic: str, key: str | None, value: str, headers: 
 
 
 def _client_config(cluster: str) -> dict[str, Any]:
-    known = send_command(cluster, "ps")
-    require_published(known.get("routes", ()), "The client of this route")
-    path = Path(known["data_directory"]) / "security" / "librdkafka.properties"
+    status = send_command(cluster, "ps")
+    require_published(status.get("routes", ()), "The client of this route")
+    path = Path(status["data_directory"]) / "security" / "librdkafka.properties"
     lines = path.read_text(encoding="utf-8").splitlines() if path.exists() else []
     security = dict(line.split("=", 1) for line in lines if "=" in line)
-    return {**security, "bootstrap.servers": known["bootstrap"], "client.id": UI_CLIENT, "log_level": 0}
+    return {**security, "bootstrap.servers": status["bootstrap"], "client.id": UI_CLIENT, "log_level": 0}
 
 
 def _plain(content: bytes | None, decoded: bytes | None = None, note: str = "") -> dict[str, str] | None:

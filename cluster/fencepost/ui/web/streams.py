@@ -38,7 +38,7 @@ class Streams:
         """Return the recording of a source, starting it if necessary."""
         key = source, _content_hash(source)
         recording = self.recordings.pop(key, None)
-        idle = [other for other, one in self.recordings.items() if not one.is_followed]
+        idle = [other for other, recording in self.recordings.items() if not recording.is_followed]
         for other in idle[: max(0, len(self.recordings) + 1 - _RECORDINGS_MAX)]:
             if (task := self._tasks.get(self.recordings.pop(other))) is not None:
                 task.cancel()

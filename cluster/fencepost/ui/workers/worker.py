@@ -84,7 +84,9 @@ def problem_of(error: ScenarioError | LabError | ValidationError) -> dict[str, s
         cause = "; ".join(error.problems)
         return {"cause": cause if cause.endswith((".", "?")) else f"{cause}.", "remedy": "Correct it and try again."}
     if isinstance(error, ValidationError):
-        problems = [f"{'/'.join(map(str, one['loc'])) or 'the request'}: {one['msg']}" for one in error.errors()]
+        problems = [
+            f"{'/'.join(map(str, problem['loc'])) or 'the request'}: {problem['msg']}" for problem in error.errors()
+        ]
         return {"cause": f"{'; '.join(problems)}.", "remedy": "Correct the request."}
     return {"cause": error.cause, "remedy": error.remedy}
 

@@ -229,8 +229,8 @@ def _sources(batches: Sequence[LedgerBatch], copies: Iterable[StoredCopy]) -> di
     for copy in copies:
         for number, (batch, offset) in enumerate(_stored_positions(batches, copy)):
             is_assumed = number > 0 and copy.repetition.kind == "resend"
-            known = sources[batch].get(offset)
-            if known is None or (known.is_assumed and not is_assumed):
+            earlier_source = sources[batch].get(offset)
+            if earlier_source is None or (earlier_source.is_assumed and not is_assumed):
                 sources[batch][offset] = _Source(copy.repetition, is_assumed)
     return sources
 

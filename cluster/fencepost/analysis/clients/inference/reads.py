@@ -657,9 +657,11 @@ class LedgerReads(GroupCursors):
         elif event.group:
             cursors = [self.cursor(event.group, event.topic, event.partition)]
         else:
-            known = self.cursors[partition_key(event.topic, event.partition)].values()
+            group_cursors = self.cursors[partition_key(event.topic, event.partition)].values()
             # Prefer the groups that were active in this test to those that have only had a client at some time.
-            cursors = [cursor for cursor in known if cursor.is_active] or [cursor for cursor in known if cursor.clients]
+            cursors = [cursor for cursor in group_cursors if cursor.is_active] or [
+                cursor for cursor in group_cursors if cursor.clients
+            ]
         if len(cursors) == 1:
             self._adopt_only_reader(cursors[0], event.offset)
             self._process(cursors[0], event.offset, traced.time_us, workload="")

@@ -382,8 +382,8 @@ def _paired_with_polls_in_order(reports: Sequence[Work]) -> list[Work]:
 
 def _assignments(cursor: ReadCursor, steps: Sequence[Step]) -> list[Step]:
     """Return the steps in which a coordinator assigned the partition to a member of a cursor's group."""
-    found = (step for step in steps if isinstance(step.event, GroupAssigned | ConsumerAssigned))
-    return [step for step in found if step.event.group == cursor.group]
+    assignments = (step for step in steps if isinstance(step.event, GroupAssigned | ConsumerAssigned))
+    return [step for step in assignments if step.event.group == cursor.group]
 
 
 def _is_report_of(cursor: ReadCursor, step: Step) -> bool:

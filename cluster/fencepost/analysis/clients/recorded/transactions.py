@@ -115,10 +115,10 @@ class Transactions:
     @cached_property
     def _accepted_offsets(self) -> Mapping[tuple[str, int], Sequence[TxnOffsetCommitted]]:
         """The transactional offsets that coordinators accepted, by partition and offset."""
-        found: defaultdict[tuple[str, int], list[TxnOffsetCommitted]] = defaultdict(list)
+        by_producer: defaultdict[tuple[str, int], list[TxnOffsetCommitted]] = defaultdict(list)
         for event in (traced.event for traced in select(self._run.trace, TxnOffsetCommitted)):
-            found[f"{event.topic}-{event.partition}", event.offset].append(event)
-        return found
+            by_producer[f"{event.topic}-{event.partition}", event.offset].append(event)
+        return by_producer
 
     def _group_of(self, transaction: Transaction, partition: str, offset: int) -> str:
         """Return the group for which a transaction sent an offset, or "" unless exactly one group fits.
@@ -155,15 +155,15 @@ class Transactions:
         For each distinct record, the result has the first such transaction to end. It is empty if any record was not
         committed again, or has no checksum by which to recognize it.
         """
-        found = []
+        rewrites = []
         for topic, checksum in dict.fromkeys(transaction.output):
             has_checksum = checksum >= 0
             equal = self._committed.get((topic, checksum), ()) if has_checksum else ()
             later = [candidate for candidate in equal if candidate.began.number > transaction.began.number]
             if not later:
                 return []
-            found.append(min(later, key=lambda candidate: candidate.end))
-        return found
+            rewrites.append(min(later, key=lambda candidate: candidate.end))
+        return rewrites
 
     def rollback(self, work: Work, cursor: ReadCursor) -> Rollback | None:
         """Return the transaction that has, or may have, undone some work. None means that the work counts.

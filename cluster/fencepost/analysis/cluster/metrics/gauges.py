@@ -78,10 +78,10 @@ def per_handler_pool(read: Callable[[LoadMeasured], float]) -> Reader:
 
 
 def _hosted(state: ClusterState, node: ObservedNode) -> list[Hosted]:
-    known = {} if state.hosted is None else state.hosted
-    if node.name not in known:
-        known[node.name] = list(_find_hosted(state, node))
-    return known[node.name]
+    hosted_partitions = {} if state.hosted is None else state.hosted
+    if node.name not in hosted_partitions:
+        hosted_partitions[node.name] = list(_find_hosted(state, node))
+    return hosted_partitions[node.name]
 
 
 def _find_hosted(state: ClusterState, node: ObservedNode) -> Iterator[Hosted]:

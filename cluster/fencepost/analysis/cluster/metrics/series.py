@@ -90,9 +90,9 @@ class MetricSampler:
         state.hosted = internal_replicas(state)
         self.internal = {name: CHARTED[name].value(state, now_us, {}) for name in _REPLICA_COUNTS}
         if (active := state.active_controller()) is not None:
-            known = state.node(active).beliefs.values()
+            beliefs = state.node(active).beliefs.values()
             self.internal[_OFFLINE] = sum(
-                metadata.leader == NO_NODE and metadata.topic.startswith("__") for metadata in known
+                metadata.leader == NO_NODE and metadata.topic.startswith("__") for metadata in beliefs
             )
 
 

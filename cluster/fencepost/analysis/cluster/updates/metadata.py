@@ -23,10 +23,10 @@ def _on_metadata(cluster: ClusterView, traced: Traced, event: PartitionMetadataA
     if cluster.incarnations.is_of_deleted_topic(traced):
         return
     partition = cluster.partition(topic, event.partition)
-    known = partition.metadata
-    if known is None or known.is_older_than(event):
-        if known is not None:
-            _count_election(cluster, traced, known, event)
+    previous = partition.metadata
+    if previous is None or previous.is_older_than(event):
+        if previous is not None:
+            _count_election(cluster, traced, previous, event)
         partition.metadata = event
         cluster.leader_gaps.look(key, traced.time_us, is_led=cluster.is_led(key))
     replica = partition.replicas.get(node)
@@ -57,17 +57,17 @@ def count_isr_change(cluster: ClusterView, replica: ObservedReplica, isr: tuple[
 
 
 def _on_config(cluster: ClusterView, traced: Traced, event: TopicConfigApplied) -> None:
-    known = cluster.node(traced.node).min_isr
+    min_isr_by_topic = cluster.node(traced.node).min_isr
     values = configs_by_name(event.configs)
     if "min.insync.replicas" in values:
-        known[event.topic] = int(values["min.insync.replicas"])
+        min_isr_by_topic[event.topic] = int(values["min.insync.replicas"])
     else:
-        known.pop(event.topic, None)
+        min_isr_by_topic.pop(event.topic, None)
 
 
 def _on_topic_deleted(cluster: ClusterView, traced: Traced, event: TopicDeleted) -> None:
     beliefs = cluster.node(traced.node).beliefs
-    for key in [known for known in beliefs if known.topic == event.topic]:
+    for key in [key for key in beliefs if key.topic == event.topic]:
         del beliefs[key]
     if not cluster.incarnations.is_first_report(traced):
         return

@@ -149,8 +149,8 @@ def _on_broker_state(cluster: ClusterView, traced: Traced, event: BrokerStateCha
         fenced.pop(event.broker, None)
     elif event.state != "shutting-down":
         fenced[event.broker] = event.state != "unfenced"
-    known = cluster.broker_states.get(event.broker)
-    if known is None or _age(event) > _age(known):
+    previous = cluster.broker_states.get(event.broker)
+    if previous is None or _age(event) > _age(previous):
         cluster.broker_states[event.broker] = event
 
 

@@ -49,11 +49,11 @@ def _on_role(cluster: ClusterView, traced: Traced, event: PartitionRoleChanged) 
         partition.inherited_end = min(partition.committed.end, event.log_end_offset)
         partition.transactions.truncated(event.log_end_offset)
         del partition.markers[bisect_left(partition.markers, event.log_end_offset) :]
-    known = partition.metadata
-    if known is not None:
+    metadata = partition.metadata
+    if metadata is not None:
         cluster.leader_gaps.look(partition.key, traced.time_us, is_led=cluster.is_led(partition.key))
-    if known is not None and event.role == "leader" and not replica.isr:
-        replica.isr = known.isr
+    if metadata is not None and event.role == "leader" and not replica.isr:
+        replica.isr = metadata.isr
 
 
 def _may_lose_records(cluster: ClusterView, node: str, key: TopicPartition) -> bool:

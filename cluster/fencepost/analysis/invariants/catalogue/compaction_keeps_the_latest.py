@@ -320,20 +320,20 @@ class CompactionKeepsTheLatest(Invariant):
         }
         for record in self._records.last_records(partition):
             if record.last_offset < end and not self._records.may_be_removed(record, evidence.time_us):
-                for node, found in latest.items():
-                    stored_offset, _ = found.get(record.key, (-1, None))
+                for node, last in latest.items():
+                    stored_offset, _ = last.get(record.key, (-1, None))
                     if stored_offset < record.last_offset:
                         message = (
-                            f"{node} has {_last_record_text(found, record.key)} of {record.key}, without {record.value}"
+                            f"{node} has {_last_record_text(last, record.key)} of {record.key}, without {record.value}"
                         )
                         message = f"{_at(partition, record.last_offset)}: {message}"
                         self._violated(evidence.time_us, message, partition, record.last_offset, record.value)
         (first, reference), *others = latest.items() or [("", {})]  # without replicas, there is nothing to compare
-        for node, found in others:
-            for key in dict.fromkeys((*reference, *found)):
+        for node, last in others:
+            for key in dict.fromkeys((*reference, *last)):
                 # One replica may have removed a tombstone that another still has.
-                if _live_value(reference, key) != _live_value(found, key):
-                    expected_text, found_text = _last_record_text(reference, key), _last_record_text(found, key)
+                if _live_value(reference, key) != _live_value(last, key):
+                    expected_text, found_text = _last_record_text(reference, key), _last_record_text(last, key)
                     message = f"of {key}, {first} has {expected_text}, {node} has {found_text}"
                     self._violated(evidence.time_us, f"{partition}: {message}", partition, offset=-1, value="")
 
@@ -344,7 +344,7 @@ class CompactionKeepsTheLatest(Invariant):
 def _last_records(evidence: Evidence, partition: TopicPartition, replica: ReplicaLog, offsets: range) -> Latest:
     """Return each key's last record, ignoring aborted records, which each replica removes at its next compaction."""
     writes, transactions = evidence.ledger.writes, evidence.ledger.transactions
-    found: dict[str, tuple[int, str | None]] = {}
+    by_key: dict[str, tuple[int, str | None]] = {}
     for batch in replica.batches:
         at_offset = writes.at(partition, batch.base_offset)
         appends = [appended for appended in at_offset if appended.leader.epoch == batch.leader_epoch]
@@ -353,8 +353,8 @@ def _last_records(evidence: Evidence, partition: TopicPartition, replica: Replic
             for record in batch.records:
                 if record.key is not None and record.offset in offsets:
                     value = None if record.value is None else record.value.decode("utf-8", "replace")
-                    found[record.key.decode("utf-8", "replace")] = (record.offset, value)
-    return found
+                    by_key[record.key.decode("utf-8", "replace")] = (record.offset, value)
+    return by_key
 
 
 def _live_value(latest: Latest, key: str) -> tuple[int, str] | None:

@@ -53,8 +53,8 @@ class EpochsNeverGoBack(Invariant):
                 self.violated(Violation(traced.time_us, message, where))
             epochs[key] = event.leader_epoch
         elif isinstance(event, TopicDeleted):
-            for known in (self._applied_metadata, self._role_epochs):
-                of_node = known.get(traced.node, {})
+            for by_key in (self._applied_metadata, self._role_epochs):
+                of_node = by_key.get(traced.node, {})
                 for key in [(topic, partition) for topic, partition in of_node if topic == event.topic]:
                     del of_node[key]
         else:  # a restarted node replays the metadata log

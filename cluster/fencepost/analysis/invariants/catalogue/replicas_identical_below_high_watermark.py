@@ -89,9 +89,11 @@ class ReplicasIdentical(Invariant):
         (reference_node, reference), *others = committed.items()
         for node, batches in others:
             for offset in sorted({**reference, **batches}):
-                expected, found = reference.get(offset), batches.get(offset)
-                if offset >= common_start and not _agree(expected, found, has_gaps=has_gaps):
-                    message = f"{partition}@{offset}: {reference_node} has {_text(expected)}, {node} has {_text(found)}"
+                expected, actual = reference.get(offset), batches.get(offset)
+                if offset >= common_start and not _agree(expected, actual, has_gaps=has_gaps):
+                    message = (
+                        f"{partition}@{offset}: {reference_node} has {_text(expected)}, {node} has {_text(actual)}"
+                    )
                     self.violated(Violation(time_us, message, partition, offset))
                     break
 

@@ -80,16 +80,16 @@ class OneWriterPerLog(Invariant):
     def _on_deleted(self, traced: Traced, event: TopicDeleted) -> None:
         replicas = self._replicas[traced.node]
         self._replicas[traced.node] = {
-            (topic, number): known for (topic, number), known in replicas.items() if topic != event.topic
+            (topic, number): replica for (topic, number), replica in replicas.items() if topic != event.topic
         }
 
     def _on_started(self, traced: Traced, event: NodeStarted) -> None:
         """Forget a restarted node's replicas, until it reports their roles and log ends again."""
         self._replicas[traced.node].clear()
 
-    def _check(self, traced: Traced, event: BatchAppended, known: tuple[str, int, int]) -> None:
+    def _check(self, traced: Traced, event: BatchAppended, replica_state: tuple[str, int, int]) -> None:
         """Report an append that has the wrong role, epoch or offset, unless it is a follower's permitted gap."""
-        role, epoch, end = known
+        role, epoch, end = replica_state
         where = TopicPartition(event.topic, event.partition)
         place = f"{where}@{event.base_offset}"
         if event.role != role:

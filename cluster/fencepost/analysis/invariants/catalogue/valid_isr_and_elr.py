@@ -69,8 +69,8 @@ class ValidIsrAndElr(Invariant):
         event with a higher metadata offset shows that the whole batch has been applied.
         """
         if isinstance(event, NodeStarted):
-            for known in (self._fenced, self._views, self._unchecked_fencings, self._has_elr):
-                known.pop(traced.node, None)
+            for by_node in (self._fenced, self._views, self._unchecked_fencings, self._has_elr):
+                by_node.pop(traced.node, None)
             return
         assert isinstance(event, (BrokerStateChanged, FeatureApplied, PartitionMetadataApplied, TopicDeleted))
         if self._unchecked_fencings.get(traced.node, event.metadata_offset) < event.metadata_offset:

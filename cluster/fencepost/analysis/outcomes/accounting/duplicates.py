@@ -61,8 +61,8 @@ def _compare_summaries(evidence: Evidence, batches: Sequence[LedgerBatch]) -> No
     for batch in batches:
         event, is_fully_on_disk = batch.event, _is_fully_on_disk(evidence, batch)
         # Report a batch that repeats an earlier one, unless the comparison of contents on disk has covered both.
-        if found := original_of(batch, visible.__contains__):
-            original, copied_records = found
+        if repetition := original_of(batch, visible.__contains__):
+            original, copied_records = repetition
             was_compared_by_content = is_fully_on_disk and _is_fully_on_disk(evidence, original)
             if not was_compared_by_content:
                 offsets = original.offsets[:copied_records]

@@ -427,8 +427,8 @@ class _ShareAccounting(Struct):
 
     def _cause_text(self, finding: Finding) -> str:
         """Return the reason that explains a finding, or an empty string if there is none."""
-        found = self.explain(finding)
-        return "" if found is None else found.reason
+        cause = self.explain(finding)
+        return "" if cause is None else cause.reason
 
     def _repeats_us(self, seen: SharedRecords) -> dict[int, int]:
         """Return when each offset was finished for the second time: by the group's reports if it has any."""

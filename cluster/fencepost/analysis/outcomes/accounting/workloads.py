@@ -48,7 +48,7 @@ def compare_reports(
     missing, others = Findings(), Findings()
     writes.lost_writes(versions, missing)
     # These two checks need a final read of the logs.
-    if evidence.read_back or any(known.final_read_at for known in versions.values()):
+    if evidence.read_back or any(order.final_read_at for order in versions.values()):
         writes.unseen(versions, missing)
         writes.vanished(versions, missing)
     for finding in (replace(finding, incarnation=incarnation) for finding in missing.all()):

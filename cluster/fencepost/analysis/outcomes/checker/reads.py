@@ -135,7 +135,7 @@ def _first_seen_us(versions: Versions, operations: list[HistoryOperation]) -> di
     Each partition has a list with one entry for each seen offset, in order.
     """
     seen_us: dict[str, list[int | None]] = {
-        partition: [None] * len(known.rank_of_offset) for partition, known in versions.items()
+        partition: [None] * len(order.rank_of_offset) for partition, order in versions.items()
     }
     for operation in operations:
         if operation.outcome != OK:

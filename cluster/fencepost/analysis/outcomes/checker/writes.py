@@ -20,17 +20,17 @@ def lost_writes(versions: Versions, findings: Findings) -> None:
     A consumer does not return to offsets that it has passed, so no final read is needed. A transaction with an unknown
     outcome counts as committed if a read_committed consumer received any of its values.
     """
-    for partition, known in versions.items():
-        unread = list(filterfalse(known.values_read.__contains__, known.senders))
-        highest_read_rank = max(map(known.first_rank, known.values_read), default=-1) if unread else -1
+    for partition, order in versions.items():
+        unread = list(filterfalse(order.values_read.__contains__, order.senders))
+        highest_read_rank = max(map(order.first_rank, order.values_read), default=-1) if unread else -1
         for value in unread:
-            operation, rank = known.senders[value], known.last_rank(value)
+            operation, rank = order.senders[value], order.last_rank(value)
             was_read_past = 0 <= rank <= highest_read_rank  # a rank orders offsets, and is -1 without one
             if not (was_read_past and _is_committed(versions, operation)):
                 continue
-            if known.may_be_compacted(value):
+            if order.may_be_compacted(value):
                 continue
-            offset = known.sorted_offsets[rank]
+            offset = order.sorted_offsets[rank]
             message = f"{value} was acknowledged to {operation.process} at {partition}@{offset} and never read"
             time_us = operation.ended_us
             findings.add(Finding("lost-write", message, partition, offset, value, operation.process, time_us))
@@ -47,11 +47,11 @@ def _is_committed(versions: Versions, operation: HistoryOperation) -> bool:
 
 def unseen(versions: Versions, findings: Findings) -> None:
     """Find acknowledged values that no consumer had read by the end. The history must have a final read."""
-    for partition, known in versions.items():
-        for value in filterfalse(known.values_read.__contains__, known.senders):
-            operation = known.senders[value]
-            if operation.outcome == OK and not known.may_be_compacted(value):
-                offset = known.offset_of.get(value, -1)
+    for partition, order in versions.items():
+        for value in filterfalse(order.values_read.__contains__, order.senders):
+            operation = order.senders[value]
+            if operation.outcome == OK and not order.may_be_compacted(value):
+                offset = order.offset_of.get(value, -1)
                 message = f"{value} was acknowledged to {operation.process} at {partition}@{offset} and is gone"
                 if offset < 0:  # with acks=0, no broker has acknowledged it
                     message = f"{operation.process} counted {value} as delivered, and it is not in {partition}"
@@ -62,18 +62,18 @@ def unseen(versions: Versions, findings: Findings) -> None:
 
 def vanished(versions: Versions, findings: Findings) -> None:
     """Find values that a consumer read but that are missing from the final read, although it started below them."""
-    for partition, known in versions.items():
-        if known.final_read_start < 0:  # this partition had no final read
+    for partition, order in versions.items():
+        if order.final_read_start < 0:  # this partition had no final read
             continue
-        for value in filterfalse(known.values_in_final_read.__contains__, known.offset_of):
-            offset = known.offset_of[value]
-            if value not in known.values_read or offset < known.final_read_start:
+        for value in filterfalse(order.values_in_final_read.__contains__, order.offset_of):
+            offset = order.offset_of[value]
+            if value not in order.values_read or offset < order.final_read_start:
                 continue
-            if known.may_be_compacted(value):
+            if order.may_be_compacted(value):
                 continue
-            if known.may_have_failed(value):
+            if order.may_have_failed(value):
                 continue  # an aborted record must be absent; reading it is reported as aborted-read
-            sender = known.senders.get(value)
+            sender = order.senders.get(value)
             process = "" if sender is None else sender.process
             time_us = 0 if sender is None else sender.ended_us
             is_acked = sender is not None and sender.outcome == OK
@@ -87,17 +87,17 @@ def vanished(versions: Versions, findings: Findings) -> None:
 
 def inconsistent_offsets(versions: Versions, findings: Findings) -> None:
     """Find offsets at which two values were seen."""
-    for partition, known in versions.items():
-        for offset, others in known.other_values_at.items():
+    for partition, order in versions.items():
+        for offset, others in order.other_values_at.items():
             for value, process in others.items():
                 if value == probe_value(partition):
                     continue  # the run itself wrote this record after its clients had stopped, so none was misled
-                first = known.value_at[offset]
+                first = order.value_at[offset]
                 message = f"{partition}@{offset} was {first}, and {process} was shown {value}"
                 # Attribute the anomaly to the sender of the value that was overwritten. That is the first value if the
                 # final read found the other, and otherwise the other. Without a sender, use the client of the message.
-                gone = first if value in known.values_in_final_read else value
-                sender = known.senders.get(gone)
+                gone = first if value in order.values_in_final_read else value
+                sender = order.senders.get(gone)
                 owner, time_us = (process, 0) if sender is None else (sender.process, sender.ended_us)
                 findings.add(Finding("inconsistent-offsets", message, partition, offset, gone, owner, time_us))
 
@@ -108,15 +108,15 @@ def duplicates(versions: Versions, findings: Findings, *, needs_sender: bool) ->
     A moved value was lost in a truncation and sent again. Without a final read, a value counts as stored at every
     offset at which it was seen. With `needs_sender`, values that the history did not send are left out.
     """
-    for partition, known in versions.items():
-        for value, offsets in known.duplicate_offsets.items():
-            operation = known.senders.get(value)
+    for partition, order in versions.items():
+        for value, offsets in order.duplicate_offsets.items():
+            operation = order.senders.get(value)
             if operation is None and needs_sender:
                 continue
             process = "" if operation is None else operation.process
             time_us = 0 if operation is None else operation.ended_us
             seen = sorted(offsets)
-            stored = [offset for offset in seen if known.is_stored_at(offset, value)]
+            stored = [offset for offset in seen if order.is_stored_at(offset, value)]
             if not stored:
                 continue
             first, *copies = stored
@@ -175,20 +175,20 @@ def send_orders(
         process, time_us = operation.process, operation.ended_us
         partitions_of_operation: set[str] = set()
         for partition, value, _ in operation.sends:
-            known = versions[partition]
-            rank = known.first_rank(value) if rank_of is None else rank_of(partition, value)
+            order = versions[partition]
+            rank = order.first_rank(value) if rank_of is None else rank_of(partition, value)
             if rank < 0:  # no client saw its offset
                 continue
             previous_rank = last_ranks.get((process, partition), -1)
             last_ranks[process, partition] = rank
             # A transaction's records in one partition should be consecutive.
             if partition in partitions_of_operation and rank != previous_rank + 1:
-                offset = known.sorted_offsets[rank]
+                offset = order.sorted_offsets[rank]
                 anomaly = "int-nonmonotonic-send" if rank <= previous_rank else "int-send-skip"
                 message = f"{process} sent {value} after another record of its transaction, to {partition}@{offset}"
                 findings.add(Finding(anomaly, message, partition, offset, value, process, time_us))
             elif rank <= previous_rank:
-                offset, previous = known.sorted_offsets[rank], known.sorted_offsets[previous_rank]
+                offset, previous = order.sorted_offsets[rank], order.sorted_offsets[previous_rank]
                 message = f"{value} at {partition}@{offset} overtook a record that {process} sent earlier"
                 findings.add(
                     Finding("nonmonotonic-send", message, partition, offset, value, process, time_us, previous=previous)

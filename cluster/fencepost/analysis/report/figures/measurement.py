@@ -298,7 +298,9 @@ def _of_run(result: RunResult) -> Iterator[_Reading]:
     yield _Reading(Figure("unknown"), result.unknown)
     yield _Reading(Figure("leaderless"), result.leaderless_s)
     if result.is_read_back and result.sent and not result.lost:  # lost offsets are reused, which also breaks the order
-        yield _harm(Figure("reordered"), sum(found.count for found in result.anomalies if found.name in _REORDERED))
+        yield _harm(
+            Figure("reordered"), sum(anomaly.count for anomaly in result.anomalies if anomaly.name in _REORDERED)
+        )
     quorum = next((downtime for downtime in result.downtimes if downtime.kind == "controllers"), None)
     yield _downtime(Figure("inactive"), quorum.total_s, quorum.periods) if quorum else _Reading(Figure("inactive"), 0.0)
     if result.elections is not None:

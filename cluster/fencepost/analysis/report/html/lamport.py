@@ -201,13 +201,13 @@ class _Joiner:
         self._names = names
 
     def arrows(self) -> tuple[Arrow, ...]:
-        found = [
+        all_arrows = [
             Arrow(source, target)
             for target, traced in enumerate(self._events)
             for source in self._sources(target, traced)
             if self._events[source].node != traced.node
         ]
-        return tuple(dict.fromkeys(found))
+        return tuple(dict.fromkeys(all_arrows))
 
     def _sources(self, target: int, traced: Traced) -> Iterable[int]:
         event = traced.event

@@ -151,13 +151,13 @@ def summarize_run(
 
 def leaderless(gaps: Sequence[LeaderGap], clock: RunClock, topics: Sequence[str]) -> tuple[Leaderless, ...]:
     """Return the leaderless periods of the given topics' partitions, clipped to the fault phase."""
-    found = []
+    periods = []
     for gap in gaps:
         begin_us = max(gap.begin_us, clock.start_us)
         end_us = clock.heal_us if gap.end_us < 0 else min(gap.end_us, clock.heal_us)
         if gap.partition.topic in topics and begin_us < end_us:
-            found.append(Leaderless(str(gap.partition), clock.seconds(begin_us), clock.seconds(end_us)))
-    return tuple(found)
+            periods.append(Leaderless(str(gap.partition), clock.seconds(begin_us), clock.seconds(end_us)))
+    return tuple(periods)
 
 
 def render_page(
@@ -204,7 +204,7 @@ def _seconds(value: float) -> str:
 
 def _subjects(result: RunResult, bands: Sequence[FaultBand]) -> list[tuple[str, str, ViolationLocation]]:
     """Return a diagram subject for each second with a violation, or for the first fault if there is no violation."""
-    found: list[tuple[str, str, ViolationLocation]] = []
+    subjects: list[tuple[str, str, ViolationLocation]] = []
     for check in result.checks:
         groups: list[list[ViolationLocation]] = []
         for location in sorted(check.sightings, key=lambda location: location.at_s):
@@ -215,9 +215,9 @@ def _subjects(result: RunResult, bands: Sequence[FaultBand]) -> list[tuple[str, 
         for group in groups:
             others = f", and {len(group) - 1} more in this second" if len(group) > 1 else ""
             record = f" by {group[0].value}" if group[0].value else ""
-            found.append((f"{check.id} is violated{record}{others}", check.statement, group[0]))
-    if found:
-        return found
+            subjects.append((f"{check.id} is violated{record}{others}", check.statement, group[0]))
+    if subjects:
+        return subjects
     broken = [band for band in bands if not band.is_moment]
     severe = [band for band in broken if _is_severe(band.action)] or broken
     return [

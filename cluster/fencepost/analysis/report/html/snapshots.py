@@ -111,8 +111,12 @@ class Snapshots:
         if isinstance(event, NodeFaulted) and event.target in cluster.replicas(key):
             yield f"{event.target} {shown_state(event)}", _NODE, None
         elif isinstance(event, PartitionMetadataApplied):
-            known = cluster.metadata(key)
-            if known and known.metadata_offset < event.metadata_offset and sorted(known.isr) != sorted(event.isr):
+            previous = cluster.metadata(key)
+            if (
+                previous
+                and previous.metadata_offset < event.metadata_offset
+                and sorted(previous.isr) != sorted(event.isr)
+            ):
                 yield f"ISR is {', '.join(cluster.named(event.isr)) or 'empty'}", _ISR, None
         elif isinstance(event, LogTruncated | PartitionRoleChanged):
             end = event.to_offset if isinstance(event, LogTruncated) else event.log_end_offset

@@ -99,7 +99,9 @@ def _located(harm: Harm, result: RunResult) -> Harm:
 def _times_of_record(harm: Harm, result: RunResult) -> list[float]:
     """Return the times of the facts about a harmed record, and of the checks that it violated."""
     record = harm.partition, harm.offset
-    facts = [fact for found in result.anomalies if (found.partition, found.offset) == record for fact in found.proof]
+    facts = [
+        fact for anomaly in result.anomalies if (anomaly.partition, anomaly.offset) == record for fact in anomaly.proof
+    ]
     places = [
         place for check in result.checks for place in check.sightings if (place.partition, place.offset) == record
     ]

@@ -36,7 +36,12 @@ def table_summary(
         return {"text": row.cell(figure), "share": round(share, 3), "is_harm": table.is_worse(row, figure)}
 
     rows = [
-        {"labels": row.labels, "verdict": row.verdict, "runs": runs, "cells": [cell(row, one) for one in table.columns]}
+        {
+            "labels": row.labels,
+            "verdict": row.verdict,
+            "runs": runs,
+            "cells": [cell(row, column) for column in table.columns],
+        }
         for row, runs in zip(table.rows, runs_by_row, strict=True)
     ]
     return {

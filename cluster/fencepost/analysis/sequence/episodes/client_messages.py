@@ -43,7 +43,11 @@ def new_leaders(
 def client_failures(conversation: Conversation, clients: Collection[str], start_us: int, end_us: int) -> Events:
     """Return the failed connections and logins of some clients, and the problems that they reported."""
     events = conversation.events(start_us, end_us, ConnectionFailed, WorkloadFailed, LoginFailed)
-    return [one for one in events if (one.event.client if isinstance(one.event, LoginFailed) else one.node) in clients]
+    return [
+        traced
+        for traced in events
+        if (traced.event.client if isinstance(traced.event, LoginFailed) else traced.node) in clients
+    ]
 
 
 def throttling(messages: Iterable[CapturedMessage], time_us: int) -> str:

@@ -24,28 +24,28 @@ _EVENTS = (RaftRoleChanged, RaftVoted, ControllerActivated, ControllerResigned)
 
 def elections(conversation: Conversation) -> list[Events]:
     """Return the role changes of each election. One fails when its candidates follow the earlier leader again."""
-    found: list[Events] = []
+    episodes: list[Events] = []
     candidates: set[str] = set()
     for traced in select(conversation.trace, RaftRoleChanged):
         role = traced.event.role
         if role in ("pre-candidate", "candidate"):
             if not candidates:
-                found.append([])
+                episodes.append([])
             candidates.add(traced.node)
         if candidates:
-            found[-1].append(traced)
+            episodes[-1].append(traced)
         if role == "leader":
             candidates.clear()
         elif role == "follower" and traced.event.leader >= 0:
             candidates.discard(traced.node)
-    return found
+    return episodes
 
 
-def _by_term(found: list[Events]) -> dict[str, Events]:
+def _by_term(episodes: list[Events]) -> dict[str, Events]:
     """Return the election in which each term was won, or else one in which a controller sought it."""
     sought: dict[int, Events] = {}
     won: dict[int, Events] = {}
-    for changes in found:
+    for changes in episodes:
         for traced in changes:
             match traced.event.role:
                 case "pre-candidate":
@@ -59,17 +59,21 @@ def _by_term(found: list[Events]) -> dict[str, Events]:
 
 def election_episode(conversation: Conversation, query: Query) -> Episode:
     """Return an election. By default, one that has a winner is preferred. Raises QueryError."""
-    found = elections(conversation)
-    if not found:
+    episodes = elections(conversation)
+    if not episodes:
         raise QueryError("No controller election was observed.")
     if query.subject:
-        by_term = _by_term(found)
+        by_term = _by_term(episodes)
         if query.subject not in by_term:
             raise QueryError(f"No election of term {query.subject} was observed. Terms that had one: {some(by_term)}.")
-        found = [by_term[query.subject]]
-    won = [one for one in found if one[-1].event.role == "leader" and follows_fault(conversation, one)]
+        episodes = [by_term[query.subject]]
+    won = [
+        election
+        for election in episodes
+        if election[-1].event.role == "leader" and follows_fault(conversation, election)
+    ]
     has_period = query.from_us is not None or query.to_us is not None
-    changes = choose(conversation, query, won if won and not has_period else found, "election")
+    changes = choose(conversation, query, won if won and not has_period else episodes, "election")
     return episode_of_election(conversation, changes)
 
 
@@ -78,7 +82,9 @@ def episode_of_election(conversation: Conversation, changes: Events) -> Episode:
     start_us, last = changes[0].time_us, changes[-1]
     term = last.event.term
     has_winner = last.event.role == "leader"
-    activations = [one for one in select(conversation.trace, ControllerActivated) if one.event.epoch == term]
+    activations = [
+        activation for activation in select(conversation.trace, ControllerActivated) if activation.event.epoch == term
+    ]
     is_complete = has_winner and bool(activations)
     end_us = max(last.time_us, activations[0].time_us) if is_complete else last.time_us
     events = list(conversation.events(start_us, end_us, *_EVENTS))

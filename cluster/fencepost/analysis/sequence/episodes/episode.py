@@ -103,8 +103,10 @@ def last_delivered(
     step_us = 1000
     while end_us >= 0:
         messages = conversation.messages.between(end_us - step_us, end_us, apis)
-        if found := deque((one for one in messages if one.outcome == DELIVERED and accepts(one)), maxlen=1):
-            return list(found)
+        if latest := deque(
+            (message for message in messages if message.outcome == DELIVERED and accepts(message)), maxlen=1
+        ):
+            return list(latest)
         end_us -= step_us
         step_us *= 4
     return []
@@ -123,19 +125,23 @@ def last_request(
 
 def with_responses(conversation: Conversation, messages: Iterable[CapturedMessage]) -> list[CapturedMessage]:
     """Return messages in time order, followed by the responses that refer to them."""
-    found = list(messages)
+    exchanged = list(messages)
     if not conversation.has_fields:
-        return found
-    requests = [one for one in found if one.outcome == DELIVERED and not one.is_response and one.field("acks") != 0]
+        return exchanged
+    requests = [
+        message
+        for message in exchanged
+        if message.outcome == DELIVERED and not message.is_response and message.field("acks") != 0
+    ]
     # A node that dies never responds. Searching by node keeps that from decoding the traffic of its successor.
     for target in dict.fromkeys(request.target for request in requests):
-        found += _responses(conversation, [request for request in requests if request.target == target])
-    return found
+        exchanged += _responses(conversation, [request for request in requests if request.target == target])
+    return exchanged
 
 
 def _responses(conversation: Conversation, requests: list[CapturedMessage]) -> Iterator[CapturedMessage]:
     """Yield the responses to some requests to one node."""
-    awaited, apis = {one.id for one in requests}, {one.api for one in requests}
+    awaited, apis = {request.id for request in requests}, {request.api for request in requests}
     first, end_us = requests[0], requests[-1].time_us + RESPONSE_US_MAX
     for message in conversation.messages.between(first.time_us, end_us, apis, (first.target,)):
         if message.request_id in awaited:
@@ -165,4 +171,6 @@ def request_of(conversation: Conversation, response: CapturedMessage) -> list[Ca
     """Return the request of a response, if it was observed."""
     if response.request_id is None:
         return []
-    return last_delivered(conversation, response.time_us, (response.api,), lambda one: one.id == response.request_id)
+    return last_delivered(
+        conversation, response.time_us, (response.api,), lambda message: message.id == response.request_id
+    )

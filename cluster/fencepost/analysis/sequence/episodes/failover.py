@@ -42,7 +42,7 @@ from fencepost.protocol.capture.message import GRPC, CapturedMessage, errors_in
 def failovers(conversation: Conversation) -> dict[str, list[Events]]:
     """Return each partition's changes of leader, as the events with which the old and the new one began to lead."""
     leaders: dict[tuple[str, int | None], Traced[Any]] = {}
-    found: dict[str, list[Events]] = {}
+    by_partition: dict[str, list[Events]] = {}
     for traced, incarnation in with_incarnations(conversation.trace, PartitionRoleChanged):
         event = traced.event
         if event.role != "leader":
@@ -52,32 +52,41 @@ def failovers(conversation: Conversation) -> dict[str, list[Events]]:
         if event.leader_epoch > old.event.leader_epoch:
             leaders[partition, incarnation] = traced
             if old.node != traced.node:
-                found.setdefault(partition, []).append([old, traced])
-    return found
+                by_partition.setdefault(partition, []).append([old, traced])
+    return by_partition
 
 
 def failover_episode(conversation: Conversation, query: Query) -> Episode:
     """Return a change of a partition's leader. Raises QueryError."""
-    partition, found = query.subject, failovers(conversation)
-    if partition not in found:
-        others = some(sorted(found, key=lambda name: name.startswith("__")))
+    partition, by_partition = query.subject, failovers(conversation)
+    if partition not in by_partition:
+        others = some(sorted(by_partition, key=lambda name: name.startswith("__")))
         raise QueryError(f"No failover of {partition} was observed. Partitions that had one: {others}.")
-    predecessors = {new: old for old, new in found[partition]}
-    (new,) = choose(conversation, query, [[one] for one in predecessors], "failover")
+    predecessors = {new: old for old, new in by_partition[partition]}
+    (new,) = choose(conversation, query, [[predecessor] for predecessor in predecessors], "failover")
     old_leader = predecessors[new].node
-    next_us = min((one.time_us for one in predecessors if one.time_us > new.time_us), default=inf)
+    next_us = min(
+        (predecessor.time_us for predecessor in predecessors if predecessor.time_us > new.time_us), default=inf
+    )
 
     def of_partition(start_us: int, end_us: float, kind: Any) -> Iterator[Traced[Any]]:
-        return (one for one in conversation.events(start_us, end_us, kind) if partition_of(one.event) == partition)
+        return (
+            traced for traced in conversation.events(start_us, end_us, kind) if partition_of(traced.event) == partition
+        )
 
-    write = next((one for one in of_partition(new.time_us, next_us, BatchAppended) if one.node == new.node), None)
+    write = next(
+        (append for append in of_partition(new.time_us, next_us, BatchAppended) if append.node == new.node), None
+    )
     truncations = list(of_partition(new.time_us, next_us, LogTruncated))
     heartbeat = last_delivered(
-        conversation, new.time_us, ("BrokerHeartbeat",), lambda one: one.source == old_leader and not one.is_response
+        conversation,
+        new.time_us,
+        ("BrokerHeartbeat",),
+        lambda message: message.source == old_leader and not message.is_response,
     )
     start_us = heartbeat[0].time_us if heartbeat else new.time_us
     roles = of_partition(start_us, write.time_us if write else next_us, PartitionRoleChanged)
-    events = [one for one in roles if one.event.leader_epoch == new.event.leader_epoch]
+    events = [role for role in roles if role.event.leader_epoch == new.event.leader_epoch]
     messages = with_responses(conversation, heartbeat) + _metadata_updates(conversation, events, partition)
     messages += _attempts(conversation, start_us, (write or new).time_us, old_leader, new)
     if write is not None:
@@ -89,12 +98,12 @@ def failover_episode(conversation: Conversation, query: Query) -> Episode:
     circumstances = Circumstances(conversation, partition)
     commit_messages, commit_events = _raft_commit(conversation, circumstances, new)
     messages += commit_messages
-    faults = faults_in_the_way(conversation, start_us, max(one.time_us for one in events), {old_leader}, messages)
+    faults = faults_in_the_way(conversation, start_us, max(traced.time_us for traced in events), {old_leader}, messages)
     states = conversation.events(start_us, new.time_us, BrokerStateChanged)
-    fencing = [one for one in states if conversation.name(one.event.broker) == old_leader][:1]
+    fencing = [change for change in states if conversation.name(change.event.broker) == old_leader][:1]
     title = f"{new.node} replaces {old_leader} as the leader of {partition}."
-    for one in truncations:
-        title += f" {one.node} truncates {count(one.event.from_offset - one.event.to_offset)}."
+    for truncation in truncations:
+        title += f" {truncation.node} truncates {count(truncation.event.from_offset - truncation.event.to_offset)}."
     awaited = ""
     if diverged := _diverged_replicas(conversation, new, next_us):
         title += f" Records that {new.node} lacks remain on {listed(diverged)}."
@@ -117,17 +126,19 @@ def _raft_commit(
     conversation: Conversation, circumstances: Circumstances, new: Traced[Any]
 ) -> tuple[list[CapturedMessage], Events]:
     """Return how the controllers replicated and committed the entry that names the new leader."""
-    states = [one for one in circumstances.states if one.event.leader_epoch == new.event.leader_epoch]
+    states = [change for change in circumstances.states if change.event.leader_epoch == new.event.leader_epoch]
     if (state := latest(states, new.time_us)) is None:
         return [], []
     index = state.event.metadata_offset
     proposals = (
-        one for one in select(conversation.trace, RaftAppended) if one.event.index == index and one.event.summary
+        append
+        for append in select(conversation.trace, RaftAppended)
+        if append.event.index == index and append.event.summary
     )
     if (proposal := latest(proposals, state.time_us)) is None:
         return [], []
     commits = conversation.events(proposal.time_us, state.time_us, RaftCommitted)
-    commit = next((one for one in commits if one.event.index >= index), state)
+    commit = next((commit for commit in commits if commit.event.index >= index), state)
 
     def has_entry(message: CapturedMessage) -> bool:
         if message.is_response:
@@ -167,8 +178,12 @@ def _metadata_updates(conversation: Conversation, roles: Events, partition: str)
     """Return the last update of the partition that each replica received before it changed its role."""
 
     def update_before(role: Traced) -> list[CapturedMessage]:
-        def matches(one: CapturedMessage) -> bool:
-            return one.target == role.node and one.is_response and (one.fields is None or bool(part_of(one, partition)))
+        def matches(message: CapturedMessage) -> bool:
+            return (
+                message.target == role.node
+                and message.is_response
+                and (message.fields is None or bool(part_of(message, partition)))
+            )
 
         return last_delivered(conversation, role.time_us, ("FollowMetadata",), matches)
 
@@ -202,12 +217,14 @@ def _first_write(conversation: Conversation, write: Traced[Any], start_us: int) 
     """Return the request of a write, and its producer's last lookup of the leader."""
     partition = partition_of(write.event)
     requests = last_request(
-        conversation, write, ("Produce",), lambda one: not one.fields or bool(part_of(one, partition))
+        conversation, write, ("Produce",), lambda message: not message.fields or bool(part_of(message, partition))
     )
     if not requests or requests[0].time_us < start_us:  # a coordinator wrote it
         return []
     producer = requests[0].source
-    lookups = last_delivered(conversation, requests[0].time_us, ("Metadata",), lambda one: one.target == producer)
+    lookups = last_delivered(
+        conversation, requests[0].time_us, ("Metadata",), lambda message: message.target == producer
+    )
     if not lookups or lookups[0].time_us < start_us:
         return requests
     return request_of(conversation, lookups[0]) + lookups + requests

@@ -28,37 +28,40 @@ _SETTLED = ("Stable", "Empty", "Dead")
 
 def rebalances(conversation: Conversation) -> dict[str, list[Events]]:
     """Return the state changes of each group's rebalances. One that leaves no member is not counted."""
-    found: dict[str, list[Events]] = {}
+    by_group: dict[str, list[Events]] = {}
     latest: dict[str, GroupStateChanged] = {}
     for traced in select(conversation.trace, GroupStateChanged):
         event = traced.event
         before, latest[event.group] = latest.get(event.group), event
-        of_group = found.setdefault(event.group, [])
+        of_group = by_group.setdefault(event.group, [])
         if before is not None and before.state not in _SETTLED:
             of_group[-1].append(traced)
         elif before is None or event.state not in _SETTLED or event.generation != before.generation:
             of_group.append([traced])
-    with_members = {group: [one for one in changes if one[-1].event.members] for group, changes in found.items()}
+    with_members = {
+        group: [rebalance for rebalance in changes if rebalance[-1].event.members]
+        for group, changes in by_group.items()
+    }
     return {group: changes for group, changes in with_members.items() if changes}
 
 
 def group_episode(conversation: Conversation, query: Query) -> Episode:
     """Return a rebalance. Raises QueryError."""
-    group, found = query.subject, rebalances(conversation)
-    if group not in found:
-        raise QueryError(f"No rebalance of the group {group} was observed. Groups that had one: {some(found)}.")
-    return rebalance_episode(conversation, group, choose(conversation, query, found[group], "rebalance"))
+    group, by_group = query.subject, rebalances(conversation)
+    if group not in by_group:
+        raise QueryError(f"No rebalance of the group {group} was observed. Groups that had one: {some(by_group)}.")
+    return rebalance_episode(conversation, group, choose(conversation, query, by_group[group], "rebalance"))
 
 
 def rebalance_episode(conversation: Conversation, group: str, changes: Events) -> Episode:
     """Return the episode of one of `rebalances`."""
     first, last = changes[0], changes[-1]
     later = conversation.events(last.time_us + 1, inf, GroupStateChanged)
-    next_us = next((one.time_us for one in later if one.event.group == group), inf)
+    next_us = next((change.time_us for change in later if change.event.group == group), inf)
     assigned = conversation.events(first.time_us, next_us - 1, GroupAssigned, ConsumerAssigned, ShareMemberAssigned)
-    assignments = [one for one in assigned if one.event.group == group]
+    assignments = [assignment for assignment in assigned if assignment.event.group == group]
     is_complete = last.event.state == "Stable"
-    end_us = max(one.time_us for one in (last, *assignments)) if is_complete else conversation.trace[-1].time_us
+    end_us = max(traced.time_us for traced in (last, *assignments)) if is_complete else conversation.trace[-1].time_us
 
     def is_of_group(message: CapturedMessage) -> bool:
         if message.fields is None:
@@ -73,7 +76,9 @@ def rebalance_episode(conversation: Conversation, group: str, changes: Events) -
         members = count(len(last.event.members), "member")
         title = f"The group {group} rebalances to {members} in {generation_text(last.event)}."
         leaders = (
-            one.event.client for one in select(assignments, GroupAssigned) if one.event.member == last.event.leader
+            assignment.event.client
+            for assignment in select(assignments, GroupAssigned)
+            if assignment.event.member == last.event.leader
         )
         if leader := next(leaders, ""):
             title += f" Its leader {leader} assigns the partitions."

@@ -38,13 +38,19 @@ _COMMIT_APIS = ("OffsetCommit", "TxnOffsetCommit")
 def members_of(conversation: Conversation, harm: Harm) -> list[str]:
     """Return the built-in clients that a harm concerns. Only they report what they process."""
     started = select(conversation.trace, WorkloadStarted)
-    return sorted({one.node for one in started if one.node == harm.client or "" != harm.group == one.event.group})
+    return sorted(
+        {start.node for start in started if start.node == harm.client or "" != harm.group == start.event.group}
+    )
 
 
 def processed_by(conversation: Conversation, members: list[str]) -> Events:
     """Return the events with which some consumers finished records. A record that is released is not finished."""
     events: Iterator[Traced[Any]] = select(conversation.trace, RecordConsumed, ShareRecordProcessed)
-    return [one for one in events if one.node in members and getattr(one.event, "acknowledgement", "") != "release"]
+    return [
+        traced
+        for traced in events
+        if traced.node in members and getattr(traced.event, "acknowledgement", "") != "release"
+    ]
 
 
 def read_episode(conversation: Conversation, harm: Harm, record: FollowedRecord) -> Episode:
@@ -66,25 +72,33 @@ class _Read:
         self._write = Write(conversation, record, self._circumstances)
         self._members = members_of(conversation, harm)
         self._progress = [
-            one for one in processed_by(conversation, self._members) if partition_of(one.event) == self._partition
+            traced
+            for traced in processed_by(conversation, self._members)
+            if partition_of(traced.event) == self._partition
         ]
-        since_append = [one for one in self._progress if one.time_us >= self._path.append.time_us]
+        since_append = [traced for traced in self._progress if traced.time_us >= self._path.append.time_us]
         self._processings = list(filter(self._is_of_record, since_append))
         self._ends = self._processings[: 2 if harm.kind == "read" else 1]
         """The processings that are drawn, or else the event with which the reader moved past the record."""
         self._ends = self._ends or self._passing(since_append)[:1]
-        read_back = [one for one in select(conversation.trace, PhaseBegan) if one.event.phase == "read-back"]
+        read_back = [began for began in select(conversation.trace, PhaseBegan) if began.event.phase == "read-back"]
         self._start_us = max(record.start_us, conversation.zero_us)
         self._end_us = (self._ends or read_back or conversation.trace)[-1].time_us
         self._of_members = list(conversation.messages.between(self._start_us, self._end_us, parties=self._members))
         self._states = self._of_group(GroupStateChanged)
         assignments = self._of_group(GroupAssigned, ConsumerAssigned)
-        self._assignments = [one for one in assignments if self._partition in one.event.partitions]
+        self._assignments = [assignment for assignment in assignments if self._partition in assignment.event.partitions]
 
     def _of_group(self, *kinds: Any) -> Events:
         """Return the group's events of some kinds, except those about other partitions."""
-        events: Events = [one for one in select(self._conversation.trace, *kinds) if one.event.group == self._group]
-        return [one for one in events if not hasattr(one.event, "topic") or partition_of(one.event) == self._partition]
+        events: Events = [
+            traced for traced in select(self._conversation.trace, *kinds) if traced.event.group == self._group
+        ]
+        return [
+            traced
+            for traced in events
+            if not hasattr(traced.event, "topic") or partition_of(traced.event) == self._partition
+        ]
 
     def _is_of_record(self, processed: Traced[Any]) -> bool:
         send = self._record.send
@@ -92,8 +106,8 @@ class _Read:
 
     def _passing(self, processed: Events) -> Events:
         if starts := self._of_group(ShareStartOffsetStored):  # a share group finishes records in any order
-            return [one for one in starts if one.event.start_offset > self._offset]
-        return [one for one in processed if one.event.offset > self._offset]
+            return [start for start in starts if start.event.start_offset > self._offset]
+        return [traced for traced in processed if traced.event.offset > self._offset]
 
     def title(self) -> str:
         name, reader = f"{self._partition}@{self._offset}", "The group" if self._group else self._members[0]
@@ -110,7 +124,9 @@ class _Read:
 
     def messages(self) -> list[CapturedMessage]:
         """Return the record's write and fetches, and what moved or held up the reader's position."""
-        chosen = [one for one in self._write.messages if one.api == "Produce" and one.time_us > self._start_us]
+        chosen = [
+            message for message in self._write.messages if message.api == "Produce" and message.time_us > self._start_us
+        ]
         commits: set[int | None] = set()
         is_committed = False
         for message in self._of_members:
@@ -144,7 +160,7 @@ class _Read:
         locks = self._of_group(ShareRecordsAcquired)
         sent = conversation.events(start_us, self._path.append.time_us, RecordSent)
         events = [
-            *(one for one in sent if self._record.send and one.event == self._record.send.record),
+            *(traced for traced in sent if self._record.send and traced.event == self._record.send.record),
             *self._path.events("appended", "committed"),
             *self._path.events("deleted", "topic-deleted")[:1],
             *self._circumstances.changes(start_us, end_us),
@@ -158,13 +174,15 @@ class _Read:
         if self._is_blocked((start_us + end_us) // 2):
             markers = conversation.events(start_us, end_us, TransactionEnded)
             events += [marker for marker in markers if partition_of(marker.event) == self._partition][-1:]
-            parties |= {one.node for one in select(conversation.trace, WorkloadStarted) if one.event.transactional_id}
+            parties |= {
+                start.node for start in select(conversation.trace, WorkloadStarted) if start.event.transactional_id
+            }
         faults = faults_in_the_way(conversation, start_us, end_us, parties, messages)
         return faults + [traced for traced in events if start_us <= traced.time_us <= end_us]
 
     def _is_blocked(self, time_us: int) -> bool:
         """Whether the reader's last fetch with read_committed found the record beyond the last stable offset."""
-        fetches = [one for one in self._of_members if one.api == "Fetch" and one.time_us <= time_us]
+        fetches = [message for message in self._of_members if message.api == "Fetch" and message.time_us <= time_us]
         if not any(fetch.field("isolation_level") for fetch in fetches):
             return False
         responses = (part_of(fetch, self._partition) for fetch in reversed(fetches) if fetch.is_response)
@@ -204,7 +222,9 @@ class _Read:
         settled = latest((state for state in self._states if state.event.state in ("Stable", "Empty")), time_us)
         faults = self._conversation.events(settled.time_us if settled else time_us, time_us, ClientFaulted)
         killed = [
-            one.event.client for one in faults if one.event.state == "killed" and one.event.client in self._members
+            fault.event.client
+            for fault in faults
+            if fault.event.state == "killed" and fault.event.client in self._members
         ]
         return "the group is rebalancing" + (f"; {killed[-1]} was killed without leaving it" if killed else "")
 

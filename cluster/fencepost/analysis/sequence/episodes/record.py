@@ -190,7 +190,9 @@ class Write:
         if record.send and record.send.producer.transactional_id:  # a late EndTxn can end the next transaction
             earlier = list(conversation.messages.between(first_us, start_us, ("EndTxn",), (record.producer,)))
             finished = {message.request_id for message in earlier}
-            self.messages += [one for one in earlier if not one.is_response and one.id not in finished][-1:]
+            self.messages += [message for message in earlier if not message.is_response and message.id not in finished][
+                -1:
+            ]
 
     def _setbacks(self) -> Iterator[CapturedMessage]:
         """Yield the producer's other messages that held the record up. Other batches do so only until it is sent."""
@@ -266,7 +268,9 @@ class Write:
             return f"{producer} waits for a response from {last.source if last.is_response else last.target}{overload}"
         if send and time_us < send.queued_us:
             return f"the call of send blocks in {producer}"
-        if self._attempts or (self._conversation.has_fields and all(one.api != "Produce" for one in self._of_producer)):
+        if self._attempts or (
+            self._conversation.has_fields and all(message.api != "Produce" for message in self._of_producer)
+        ):
             return f"it waits in the buffer of {producer}{overload}"
         return f"{producer} has no outcome yet"
 
@@ -275,8 +279,10 @@ class Write:
         record, conversation = self.record, self._conversation
         if record.copies and record.copies[0].append.time_us <= time_us:
             return ""
-        appends = (one.event for one in conversation.events(0, time_us, ProduceAppended))
-        own = [one for one in appends if one.client == record.producer and partition_of(one) == self._partition]
+        appends = (traced.event for traced in conversation.events(0, time_us, ProduceAppended))
+        own = [
+            append for append in appends if append.client == record.producer and partition_of(append) == self._partition
+        ]
         if not own or own[-1].acks >= 0:
             return ""
         for path in record_paths(conversation.trace, record.partition, own[-1].base_offset):
@@ -337,9 +343,9 @@ def _coinciding_messages(conversation: Conversation, path: RecordPath, end_us: i
         if traced.time_us > end_us:
             return []
         if source:
-            return last_request(conversation, traced, (api,), lambda one: one.source == source)
+            return last_request(conversation, traced, (api,), lambda message: message.source == source)
         return last_delivered(
-            conversation, traced.time_us, (api,), lambda one: one.target == traced.node and one.is_response
+            conversation, traced.time_us, (api,), lambda message: message.target == traced.node and message.is_response
         )
 
     if path.produced is not None:

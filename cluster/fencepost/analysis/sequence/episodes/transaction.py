@@ -27,7 +27,7 @@ _OUTCOMES = {"CompleteCommit": "commits", "CompleteAbort": "aborts"}
 
 def transactions(conversation: Conversation) -> dict[str, list[Events]]:
     """Return the state changes of each transaction, by transactional ID."""
-    found: dict[str, list[Events]] = {}
+    by_id: dict[str, list[Events]] = {}
     ongoing: dict[str, Events] = {}
     for traced in select(conversation.trace, TransactionStateChanged):
         name, state = traced.event.transactional_id, traced.event.state
@@ -37,22 +37,22 @@ def transactions(conversation: Conversation) -> dict[str, list[Events]]:
                 del ongoing[name]
         elif state == "Ongoing":
             ongoing[name] = [traced]
-            found.setdefault(name, []).append(ongoing[name])
-    return found
+            by_id.setdefault(name, []).append(ongoing[name])
+    return by_id
 
 
 def transaction_episode(conversation: Conversation, query: Query) -> Episode:
     """Return a transaction, by default one that commits. Raises QueryError."""
-    name, found = query.subject, transactions(conversation)
-    if name not in found:
-        raise QueryError(f"No transaction of {name} was observed. Transactional IDs that had one: {some(found)}.")
-    commits = [one for one in found[name] if one[-1].event.state == "CompleteCommit"]
-    changes = choose(conversation, query, commits if commits and query.from_us is None else found[name], "transaction")
+    name, by_id = query.subject, transactions(conversation)
+    if name not in by_id:
+        raise QueryError(f"No transaction of {name} was observed. Transactional IDs that had one: {some(by_id)}.")
+    commits = [transaction for transaction in by_id[name] if transaction[-1].event.state == "CompleteCommit"]
+    changes = choose(conversation, query, commits if commits and query.from_us is None else by_id[name], "transaction")
     first, last = changes[0], changes[-1]
     producer_id = first.event.producer_id
     is_complete = last.event.state in _OUTCOMES
     end_us = last.time_us if is_complete else inf
-    decided_us = next((one.time_us for one in changes if one.event.state != "Ongoing"), inf)
+    decided_us = next((change.time_us for change in changes if change.event.state != "Ongoing"), inf)
 
     def is_of_transaction(message: CapturedMessage) -> bool:
         if message.fields is None:  # a Produce could be any producer's
@@ -68,10 +68,10 @@ def transaction_episode(conversation: Conversation, query: Query) -> Episode:
         *conversation.messages.between(decided_us, end_us, ("WriteMarkers",)),
     ]
     ended = conversation.events(first.time_us, end_us, TransactionEnded)
-    markers = [one for one in ended if one.event.producer_id == producer_id]
+    markers = [marker for marker in ended if marker.event.producer_id == producer_id]
     title = f"The transaction of {name} has not ended."
     if is_complete:
-        partitions = some(partition_of(one.event) for one in markers)
+        partitions = some(partition_of(marker.event) for marker in markers)
         title = f"{last.node} {_OUTCOMES[last.event.state]} the transaction of {name}, with markers in {partitions}."
     events = [*conversation.events(start_us, end_us, *FAULT_EVENTS), *markers, *changes]
     own = with_responses(conversation, filter(is_of_transaction, messages))

@@ -66,7 +66,7 @@ def _rebalance_episode(conversation: Conversation, harm: Harm) -> Episode:
 def _write_episode(conversation: Conversation, harm: Harm, record: FollowedRecord) -> Episode:
     if harm.kind == "order" and (later := record.send) and (earlier := _overtaken_by(conversation, later)):
         circumstances = Circumstances(conversation, str(record.partition))
-        writes = [Write(conversation, one, circumstances) for one in (record_of(conversation, earlier), record)]
+        writes = [Write(conversation, written, circumstances) for written in (record_of(conversation, earlier), record)]
         offsets = f"{earlier.offset} and {later.offset}"
         return write_episode(
             f"{value_of(earlier)} is sent before {value_of(later)}, but they get the offsets {offsets}.", writes
@@ -75,7 +75,7 @@ def _write_episode(conversation: Conversation, harm: Harm, record: FollowedRecor
         return offset_episode(conversation, -1, record, ())
     first = record.copies[0]
     at_offset = records_at(conversation, record.partition, first.offset) if first.loss else []
-    successors = [one for one in at_offset if one.copies[0].append.time_us > first.append.time_us]
+    successors = [candidate for candidate in at_offset if candidate.copies[0].append.time_us > first.append.time_us]
     return replace(
         offset_episode(conversation, first.offset, record, successors), selection=Query("record", record.name)
     )
@@ -117,7 +117,7 @@ def _harmed_send(conversation: Conversation, harm: Harm) -> Send | None:
             waiting = [send for send in own if not send.outcome or send.ended_us >= end_us - _ROUNDING_US]
         case "read-wait":
             processed = processed_by(conversation, members_of(conversation, harm))
-            finished_us = {one.event.value: one.time_us for one in reversed(processed)}
+            finished_us = {traced.event.value: traced.time_us for traced in reversed(processed)}
             waiting = [
                 send
                 for value, send in sends.by_value.items()
@@ -142,7 +142,11 @@ def _outage_episode(conversation: Conversation, harm: Harm) -> Episode:
             return failover_episode(conversation, query)
     circumstances = Circumstances(conversation, harm.partition)
     clients = members_of(conversation, harm) or [harm.client]
-    messages = [one for one in conversation.messages.between(start_us, end_us, parties=clients) if is_setback(one, "")]
+    messages = [
+        message
+        for message in conversation.messages.between(start_us, end_us, parties=clients)
+        if is_setback(message, "")
+    ]
     parties = {*clients, *(circumstances.replicas or conversation.nodes.values()), *conversation.controllers}
     events = faults_in_the_way(conversation, start_us, end_us, parties, messages)
     events += circumstances.changes(start_us - _ROUNDING_US, end_us)

@@ -176,12 +176,12 @@ class ClientFold:
         batch = self._out.ledger.writes.latest
         if batch is None or batch.event is not event or event.client in OWN_CLIENTS:
             return {}
-        found = original_of(batch, self._is_visible)
-        if found is None:
+        repetition = original_of(batch, self._is_visible)
+        if repetition is None:
             return {}
-        original = found[0].event
+        original = repetition[0].event
         place = {"partition": f"{original.topic}-{original.partition}", "offset": original.base_offset}
-        return {"repeats": {**place, "epoch": original.leader_epoch}, "copies": found[1]}
+        return {"repeats": {**place, "epoch": original.leader_epoch}, "copies": repetition[1]}
 
     def _is_visible(self, batch: LedgerBatch) -> bool:
         """Whether a batch is in its leader's log, and was not aborted."""

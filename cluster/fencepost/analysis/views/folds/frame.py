@@ -85,9 +85,9 @@ class FrameBuilder:
 
     def include(self, key: str, name: str) -> None:
         """Add a name to a list, once."""
-        known = self.state.get(key) or ()
-        if name not in known:
-            self.put(key, [*known, name])
+        names = self.state.get(key) or ()
+        if name not in names:
+            self.put(key, [*names, name])
 
     def mark(self, kind: str, text: str, subject: str = "", node: str = "") -> None:
         """Put a mark on the timeline."""

@@ -145,9 +145,9 @@ class NodeFold:
             )
 
     def _on_directory(self, traced: Traced, event: log_dirs.LogDirectoryChanged) -> None:
-        known = self._cluster.directories.of_broker[traced.node]
+        directories = self._cluster.directories.of_broker[traced.node]
         self._out.put(
-            f"node/{traced.node}/directories", [[path, directory.is_online] for path, directory in known.items()]
+            f"node/{traced.node}/directories", [[path, directory.is_online] for path, directory in directories.items()]
         )
         self._out.topology_changed()
         if not event.is_online:

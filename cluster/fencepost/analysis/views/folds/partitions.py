@@ -229,8 +229,10 @@ class PartitionFold:
         self._put_waits(tracked)
 
     def _put_followers(self, tracked: _Tracked, node: str) -> None:
-        known = {self._cluster.name(number): end for number, end in tracked.partition.replicas[node].followers.items()}
-        self._put(f"replica/{tracked.name}/{node}/followers", known or None)
+        follower_ends = {
+            self._cluster.name(number): end for number, end in tracked.partition.replicas[node].followers.items()
+        }
+        self._put(f"replica/{tracked.name}/{node}/followers", follower_ends or None)
 
     def _on_compacted(self, traced: Traced, event: events.LogCompacted) -> None:
         tracked = self._track(event)
@@ -496,8 +498,8 @@ class PartitionFold:
             now_us = self._out.frame.time_us
             is_at_risk = tracked.alone_first >= 0 and now_us - tracked.alone_since_us >= _ALONE_US
             return int(is_at_risk or now_us - tracked.at_risk_us < _RISK_SHOWN_US)
-        known = tracked.partition.metadata
-        return 0 if known is None else tracked.only.get(self._cluster.name(known.leader), (0, 0, 0))[2]
+        metadata = tracked.partition.metadata
+        return 0 if metadata is None else tracked.only.get(self._cluster.name(metadata.leader), (0, 0, 0))[2]
 
     def _put_status(self, tracked: _Tracked) -> None:
         key = tracked.partition.key

@@ -164,18 +164,18 @@ class ProgressFold:
         if offsets.start <= shown.undecided and offsets.stop >= shown.highest:
             shown.undecided = END_OF_LOG
         for log, appender in progress.by_appender():
-            found = progress.outcomes(log, appender, offsets)
-            if found.overtaken:
-                shown.undecided = min(shown.undecided, found.overtaken.first)
+            outcomes = progress.outcomes(log, appender, offsets)
+            if outcomes.overtaken:
+                shown.undecided = min(shown.undecided, outcomes.overtaken.first)
             rewound = (run for run in cursor.redeliveries if run.follows_rewind)
-            fetched_again = offsets_of(rewound, appender, offsets) & found.done
-            repeated = found.repeated if progress.is_reported else fetched_again
+            fetched_again = offsets_of(rewound, appender, offsets) & outcomes.done
+            repeated = outcomes.repeated if progress.is_reported else fetched_again
             unseen_end = min(appender.end_before(_AFTER_SNAPSHOT_US), self._followed_from.get(cursor, END_OF_LOG))
-            for name, records in (("skipped", found.skipped.within(unseen_end)), ("repeated", repeated)):
-                known = shown.offsets[name, appender]
-                known.remove(offsets.start, offsets.stop)
+            for name, records in (("skipped", outcomes.skipped.within(unseen_end)), ("repeated", repeated)):
+                shown_offsets = shown.offsets[name, appender]
+                shown_offsets.remove(offsets.start, offsets.stop)
                 for span in records:
-                    known.add(span.start, span.stop)
+                    shown_offsets.add(span.start, span.stop)
         self._put_totals(cursor, shown)
 
     def _put_totals(self, cursor: ReadCursor, shown: _Shown) -> None:

@@ -81,8 +81,8 @@ class TransactionFold:
         clients = {batch.producer_id: batch.client for batch in batches if batch.client}
 
         def span_at(producer_id: int, first: int) -> _TransactionSpan:
-            found = {"id": ids.get(producer_id, ""), "client": clients.get(producer_id, ""), "is_found": True}
-            return self._span(key, producer_id, first, **found)
+            identity = {"id": ids.get(producer_id, ""), "client": clients.get(producer_id, ""), "is_found": True}
+            return self._span(key, producer_id, first, **identity)
 
         for batch in batches:
             span = None if batch.producer_id is None else span_at(batch.producer_id, batch.first)
@@ -103,13 +103,13 @@ class TransactionFold:
             span.fields = {**span.fields, "first": transaction.first_offset}
             self._update(key, span, "open")
 
-    def _span(self, event: Any, producer_id: int, first: int, **known: Any) -> _TransactionSpan:
+    def _span(self, event: Any, producer_id: int, first: int, **known_fields: Any) -> _TransactionSpan:
         """Return the producer's open transaction, or begin one."""
         key = event.topic, event.partition
         span = self._open[key].get(producer_id)
         if span is None:
             spans = self._spans.setdefault(key, [])
-            fields = {"id": "", "client": "", "first": first, "since": self._out.cluster.now_us, **known}
+            fields = {"id": "", "client": "", "first": first, "since": self._out.cluster.now_us, **known_fields}
             span = self._open[key][producer_id] = _TransactionSpan(len(spans), producer_id, fields)
             spans.append(span)
             self._out.put(f"spans/{event.topic}-{event.partition}", len(spans))

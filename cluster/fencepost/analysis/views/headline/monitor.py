@@ -182,9 +182,9 @@ class PartitionMonitor:
     def restore_losses(self, memory: MonitorMemory, origin_us: int) -> None:
         """Add another monitor's losses. `origin_us` is this monitor's time zero on the other's clock."""
         self._restored_losses = {
-            known.key: replace(known.loss, at_us=known.loss.at_us - origin_us)
-            for known in memory.partitions
-            if known.loss.ranges
+            partition.key: replace(partition.loss, at_us=partition.loss.at_us - origin_us)
+            for partition in memory.partitions
+            if partition.loss.ranges
         }
 
     def restore_waits(self, memory: MonitorMemory, origin_us: int) -> None:
@@ -192,15 +192,15 @@ class PartitionMonitor:
         self._last_fault_us = None if memory.last_fault_us is None else memory.last_fault_us - origin_us
         for progress in self.waits.progress.values():
             progress.committed_us, progress.elected_us = {}, -origin_us
-        for known in memory.partitions:
-            progress = self.waits.progress[known.key]
-            if max(known.leader_epoch, 0) >= progress.leader_epoch:
-                earlier = [(end, at_us - origin_us) for end, at_us in known.uncommitted]
+        for remembered in memory.partitions:
+            progress = self.waits.progress[remembered.key]
+            if max(remembered.leader_epoch, 0) >= progress.leader_epoch:
+                earlier = [(end, at_us - origin_us) for end, at_us in remembered.uncommitted]
                 progress.uncommitted = deque([*earlier, *progress.uncommitted])
-            progress.served = {client: (node, at_us - origin_us) for client, (node, at_us) in known.served.items()}
+            progress.served = {client: (node, at_us - origin_us) for client, (node, at_us) in remembered.served.items()}
             progress.errors = {
                 client: ProduceErrors(errors.name, errors.first_us - origin_us, errors.last_us - origin_us)
-                for client, errors in known.errors.items()
+                for client, errors in remembered.errors.items()
             }
 
     def _is_new(self, loss: PartitionLoss, waits: Waits, now_us: int) -> bool:

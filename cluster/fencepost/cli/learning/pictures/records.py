@@ -22,15 +22,15 @@ def record_lines(scene: Scene, partition: str, point: str, width: int) -> list[s
     pointed, _, number = point.partition("@")
     anchors = [int(number)] if pointed == partition and number.isdecimal() else []
     records = {offset: log.record_at(offset) for offset in range(log.start, log.end) if not log.removal_at(offset)}
-    known = {offset: record for offset, record in records.items() if record is not None}
-    if any(map(_is_serialized, known.values())):
+    available = {offset: record for offset, record in records.items() if record is not None}
+    if any(map(_is_serialized, available.values())):
         position = scene.state.get(f"position/{partition}/{point}")
         anchors.append(log.end if position is None else position)
-        return [clipped(line, width) for line in _serialized_lines(scene, log, known, anchors[0])]
-    has_several_writers = len({record.client for record in known.values()}) > 1
+        return [clipped(line, width) for line in _serialized_lines(scene, log, available, anchors[0])]
+    has_several_writers = len({record.client for record in available.values()}) > 1
 
     def cells_at(offset: int) -> tuple[str, str, str]:
-        if (record := known.get(offset)) is None:
+        if (record := available.get(offset)) is None:
             removal = log.removal_at(offset)
             return "", "", f"({removal})" if removal else markers.get(offset, "?")
         return record.client if has_several_writers else "", record.details.get("key", ""), record.value
@@ -38,7 +38,7 @@ def record_lines(scene: Scene, partition: str, point: str, width: int) -> list[s
     pointers = _positions(scene, partition)
     if log.start:
         pointers.append((log.start, "log start offset"))
-    strip = Strip(partition, log.end, ("from", "key", "value"), cells_at, pointers, known, anchors)
+    strip = Strip(partition, log.end, ("from", "key", "value"), cells_at, pointers, available, anchors)
     return [*strip.lines(width), *_segment_lines(log)]
 
 

@@ -65,9 +65,9 @@ async def _poll(
     addresses: Sequence[tuple[str, int]], key: str, token: str, *, accepts_starting: bool
 ) -> tuple[Voter, ...]:
     """A broker waits for a running controller, because its own list may have only some of them."""
-    found: dict[tuple[str, int], Voter] = {}
+    by_address: dict[tuple[str, int], Voter] = {}
     polls = itertools.count(1)
-    while missing := [address for address in addresses if address not in found]:
+    while missing := [address for address in addresses if address not in by_address]:
         responses = await asyncio.gather(*(_identify(*address, key, token) for address in addresses))
         for address, response in zip(addresses, responses, strict=True):
             if response is None:
@@ -77,11 +77,11 @@ async def _poll(
                 peers = [peer for peer in response.peers if peer.is_controller]
                 return voter, *(Voter(NodeId(peer.node_id), peer.host, peer.rpc_port) for peer in peers)
             if accepts_starting:
-                found[address] = voter
+                by_address[address] = voter
         if next(polls) % _POLLS_PER_MESSAGE == 0:
             say(f"Waiting for the controllers at {', '.join(host_and_port(*address) for address in missing)}.")
         await asyncio.sleep(_POLL_S)
-    return tuple(found.values())
+    return tuple(by_address.values())
 
 
 async def _identify(host: str, port: int, key: str, token: str) -> Identity | None:

@@ -44,7 +44,7 @@ def to_pem(store: bytes, password: str, key_password: str, *, with_key: bool) ->
     if key is not None and not isinstance(key, _TLS_KEYS):
         raise ValueError("its key is not RSA, EC or EdDSA; create one with `keytool -keyalg RSA`")
     key_text = key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()) if key else b""
-    return (key_text + b"".join(each.public_bytes(Encoding.PEM) for each in certificates)).decode()
+    return (key_text + b"".join(certificate.public_bytes(Encoding.PEM) for certificate in certificates)).decode()
 
 
 def _read_pkcs12(store: bytes, password: str, with_key: bool) -> _Content:
@@ -53,7 +53,7 @@ def _read_pkcs12(store: bytes, password: str, with_key: bool) -> _Content:
     if not with_key:
         return None, chain + others
     # Java's clients reject a chain with unrelated or repeated certificates, which a keystore often has.
-    issuers = {each.subject: each for each in others}
+    issuers = {certificate.subject: certificate for certificate in others}
     while chain and chain[-1].issuer != chain[-1].subject and chain[-1].issuer in issuers:
         chain.append(issuers.pop(chain[-1].issuer))
     return key, chain

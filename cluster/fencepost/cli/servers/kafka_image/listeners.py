@@ -64,7 +64,7 @@ def take_listeners(settings: Settings, *, is_broker: bool) -> Listeners:
         if not clients:
             raise settings.error("listeners", "has no listener for clients", "Add one, such as PLAINTEXT://:9092.")
         first = settings.take("inter.broker.listener.name", "security.inter.broker.protocol", default=PLAINTEXT)
-        clients.sort(key=lambda each: (each.name != first.upper(), each.name))
+        clients.sort(key=lambda listener: (listener.name != first.upper(), listener.name))
     return Listeners(tuple(clients), bound.get(controller_names[0]), protocols[controller_names[0]])
 
 
@@ -86,7 +86,7 @@ def brokers_need_sasl(settings: Settings) -> bool:
 def listener_names(listener: Listener, config: str) -> tuple[str, ...]:
     """Return the names of a listener's own value of a config. In a variable, its name's `_` may have become a dot."""
     name = listener.name.lower()
-    return tuple(f"listener.name.{each}.{config}" for each in (name, re.sub("[_-]", ".", name)))
+    return tuple(f"listener.name.{spelling}.{config}" for spelling in (name, re.sub("[_-]", ".", name)))
 
 
 def rpc_address(settings: Settings, listeners: Listeners, node_id: int, as_voter: tuple[str, int] | None) -> RpcAddress:
@@ -96,13 +96,13 @@ def rpc_address(settings: Settings, listeners: Listeners, node_id: int, as_voter
     else:
         bind_host = listeners.clients[0].host if listeners.clients else _EVERYWHERE
         port = as_voter[1] if as_voter else _spare_port(settings, listeners, node_id, bind_host)
-    if any(each.port == port for each in listeners.clients):
+    if any(listener.port == port for listener in listeners.clients):
         remedy = f"Give this node another port in {settings.source('controller.quorum.voters')} or FENCEPOST_RPC_PORT."
         raise LabError(f"Port {port} cannot serve both clients and other nodes.", remedy, USAGE)
     if bind_host not in WILDCARD_HOSTS:
         return RpcAddress(bind_host, port, bind_host)
     # A name outlasts the container's address. But the Docker host's name leads only to published ports.
-    names = [*(as_voter[:1] if as_voter else ()), *(each.advertised_host for each in listeners.clients[:1])]
+    names = [*(as_voter[:1] if as_voter else ()), *(listener.advertised_host for listener in listeners.clients[:1])]
     host = next((name for name in names if not is_loopback(name) and _can_bind(name, 0)), None)
     return RpcAddress(host or own_address(), port, bind_host)
 
@@ -113,7 +113,7 @@ def _parse(settings: Settings, config: str) -> dict[str, Listener]:
     except ValueError as error:
         remedy = "Write a list such as INTERNAL://kafka:29092,HOST://localhost:9092."
         raise settings.error(config, f"has invalid {error}", remedy) from None
-    by_name = {each.name.upper(): each for each in parsed}
+    by_name = {listener.name.upper(): listener for listener in parsed}
     if len(by_name) < len(parsed):
         raise settings.error(config, "names a listener twice", "Give each listener its own name.")
     return by_name
@@ -124,7 +124,7 @@ def _default_listeners(settings: Settings, advertised: dict[str, Listener]) -> d
     if settings.is_bitnami and advertised.keys() == {PLAINTEXT}:
         return {PLAINTEXT: Listener(PLAINTEXT, 9092)}
     if advertised:
-        return {name: replace(each, host="") for name, each in advertised.items()}
+        return {name: replace(listener, host="") for name, listener in advertised.items()}
     advertises_host_name = settings.is_bitnami or ZOOKEEPER in settings.values
     host = settings.take("advertised.host.name", default="" if advertises_host_name else "localhost")
     port = _port(settings.take("advertised.port", default="9092"), settings.source("advertised.port"))
@@ -169,7 +169,7 @@ def _spare_port(settings: Settings, listeners: Listeners, node_id: int, host: st
     if given := settings.take_variable("FENCEPOST_RPC_PORT"):
         return _port(given, "FENCEPOST_RPC_PORT")
     port = _FIRST_RPC_PORT + node_id % _RPC_PORTS
-    if all(each.port != port for each in listeners.clients) and _can_bind(host, port):
+    if all(listener.port != port for listener in listeners.clients) and _can_bind(host, port):
         return port
     with create_server("127.0.0.1", 0) as probe:
         return int(probe.getsockname()[1])

@@ -99,7 +99,7 @@ def _own_user(settings: Settings, listener: Listener, mechanisms: list[str], pla
 def bitnami_file(path: str) -> Path | None:
     """Find a file of Bitnami's config folder, into which its scripts copy the mounted one."""
     folders = (_BITNAMI_CONFIG.removeprefix("/opt"), _BITNAMI_CONFIG)
-    return next(filter(os.path.exists, (Path(each, path.removeprefix(_BITNAMI_CONFIG)) for each in folders)), None)
+    return next(filter(os.path.exists, (Path(folder, path.removeprefix(_BITNAMI_CONFIG)) for folder in folders)), None)
 
 
 def bitnami_secret(settings: Settings, *variables: str, default: str = "") -> str:

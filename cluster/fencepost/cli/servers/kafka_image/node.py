@@ -106,8 +106,10 @@ def plan(
     key = _take_node_key(settings, stated, listeners, key_folder)
     rpc = rpc_address(settings, listeners, stated.node_id, stated.own_address)
     directory, log_dirs = take_directory(settings, stated.node_id)
-    uses_tls = any(each.uses_tls for each in listeners.clients)
-    configs = take_configs(settings, uses_tls=uses_tls, uses_sasl=any(each.uses_sasl for each in listeners.clients))
+    uses_tls = any(listener.uses_tls for listener in listeners.clients)
+    configs = take_configs(
+        settings, uses_tls=uses_tls, uses_sasl=any(listener.uses_sasl for listener in listeners.clients)
+    )
     login = NO_LOGIN
     if not key:
         login = rpc_login(
@@ -214,7 +216,9 @@ def _log_plan(settings: Settings, spec: LaunchSpec) -> None:
     for warning in settings.warnings():
         say(warning)
     port = f"Nodes use gRPC with each other, here on port {config.rpc_port}"
-    restricts_clients = AUTHORIZER in config.properties or any(each.protocol != PLAINTEXT for each in config.listeners)
+    restricts_clients = AUTHORIZER in config.properties or any(
+        listener.protocol != PLAINTEXT for listener in config.listeners
+    )
     if spec.identity:
         say(f"{port}. It requires the key {spec.identity}.")
     elif spec.login.is_required:

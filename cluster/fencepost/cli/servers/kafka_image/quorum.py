@@ -49,7 +49,7 @@ class StatedQuorum:
     @property
     def own_address(self) -> tuple[str, int] | None:
         """This node's address among the stated voters."""
-        return next(((each.host, each.rpc_port) for each in self.voters if each.node_id == self.node_id), None)
+        return next(((voter.host, voter.rpc_port) for voter in self.voters if voter.node_id == self.node_id), None)
 
     @property
     def is_self_contained(self) -> bool:
@@ -127,8 +127,8 @@ def find_in_zookeeper(
 
 def require_same_membership(settings: Settings, directory: Path, previous: Membership, current: Membership) -> None:
     """New voters have empty logs, and could elect one of themselves, which would lose all topics."""
-    old_voters, new_voters = ([voter.node_id for voter in each.voters] for each in (previous, current))
-    old_source, new_source = (settings.source(ZOOKEEPER if each.origin else VOTERS) for each in (previous, current))
+    old_voters, new_voters = ([voter.node_id for voter in quorum.voters] for quorum in (previous, current))
+    old_source, new_source = (settings.source(ZOOKEEPER if quorum.origin else VOTERS) for quorum in (previous, current))
     comparisons: list[tuple[str, object, object]] = [
         ("the cluster ID", previous.cluster_id, current.cluster_id),
         ("the node ID", previous.node_id, current.node_id),

@@ -129,7 +129,7 @@ def of_container(environment: Mapping[str, str]) -> Settings:
     if file is None or not image.file_disables_variables:
         names = replace(image, reads_plain=True, reads_cfg=True).config_names(environment)
         own_names = image.config_names(environment)
-        for variable in [*(each for each in names if each not in own_names), *own_names]:
+        for variable in [*(name for name in names if name not in own_names), *own_names]:
             settings.put(names[variable], environment[variable], variable)
     return settings
 

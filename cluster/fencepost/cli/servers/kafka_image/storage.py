@@ -95,9 +95,9 @@ def _is_ours(folder: Path) -> bool:
 
 
 def _is_on_volume(folder: Path) -> bool:
-    return any(os.path.ismount(each) for each in (folder, *folder.parents) if each not in _SYSTEM_FOLDERS)
+    return any(os.path.ismount(path) for path in (folder, *folder.parents) if path not in _SYSTEM_FOLDERS)
 
 
 def _is_writable(folder: Path) -> bool:
-    existing = next(each for each in (folder, *folder.parents) if os.path.exists(each))
+    existing = next(path for path in (folder, *folder.parents) if os.path.exists(path))
     return os.access(existing, os.R_OK | os.W_OK | os.X_OK)

@@ -88,8 +88,8 @@ def _files(settings: Settings, listener: Listener, store: str) -> list[Path]:
     if location := settings.take(config) or settings.take_variable(f"KAFKA_TLS_{store.upper()}_FILE"):
         return [bitnami_file(location) or Path(location)]
     is_pem = settings.take("tls.type").upper() == "PEM"
-    found = [bitnami_file(f"certs/kafka.{store}.{suffix}") for suffix in (("key", "pem") if is_pem else ("jks",))]
-    return [file for file in found if file is not None]
+    paths = [bitnami_file(f"certs/kafka.{store}.{suffix}") for suffix in (("key", "pem") if is_pem else ("jks",))]
+    return [file for file in paths if file is not None]
 
 
 def _password(settings: Settings, listener: Listener, subject: str) -> str:

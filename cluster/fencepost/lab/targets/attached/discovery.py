@@ -101,8 +101,8 @@ async def discover(addresses: str, key: str, token: str = "") -> FoundCluster:
     responses = [seed]
     while responses:  # a node that is cut off may not know the newest brokers
         new = {peer.node_id: peer for node in responses for peer in node.peers if peer.node_id not in members}
-        found = await asyncio.gather(*(identify_peer(peer, seed.cluster_id, key, token) for peer in new.values()))
-        responses = [node for node in found if node is not None]
+        identities = await asyncio.gather(*(identify_peer(peer, seed.cluster_id, key, token) for peer in new.values()))
+        responses = [node for node in identities if node is not None]
         members |= new
         members |= {node.node.node_id: node.node for node in responses}
     check_names(member.name for member in members.values())
@@ -114,17 +114,17 @@ async def discover(addresses: str, key: str, token: str = "") -> FoundCluster:
 async def identify_peer(peer: Member, cluster_id: str, key: str, token: str) -> Identity | None:
     """Return the identity of a node that another has named, or None if it is unreachable. Raises LabError."""
     try:
-        found = await identify(peer.host, peer.rpc_port, key, token)
+        identity = await identify(peer.host, peer.rpc_port, key, token)
     except NodeUnreachable:
         return None
     address = host_and_port(peer.host, peer.rpc_port)
-    if found.cluster_id != cluster_id:
-        cause = f"The node at {address} belongs to the cluster {found.cluster_id}, not to {cluster_id}."
+    if identity.cluster_id != cluster_id:
+        cause = f"The node at {address} belongs to the cluster {identity.cluster_id}, not to {cluster_id}."
         raise LabError(cause, "Give all nodes the same --cluster-id, or correct --voters.")
-    if found.node.node_id != peer.node_id:
-        cause = f"The node at {address} has the ID {found.node.node_id}, but its peers expect {peer.node_id}."
+    if identity.node.node_id != peer.node_id:
+        cause = f"The node at {address} has the ID {identity.node.node_id}, but its peers expect {peer.node_id}."
         raise LabError(cause, f"Check --voters, and what {peer.host} resolves to on this machine.")
-    return found
+    return identity
 
 
 async def identify(host: str, port: int, key: str, token: str) -> Identity:
@@ -132,7 +132,7 @@ async def identify(host: str, port: int, key: str, token: str) -> Identity:
     address = host_and_port(host, port)
     async with open_lab_channel(key, host, port, token) as channel:
         try:
-            found: Identity = await WatchStub(channel).Identify(
+            identity: Identity = await WatchStub(channel).Identify(
                 IdentifyRequest(), timeout=_TIMEOUT_S, metadata=(NO_DELEGATION,)
             )
         except grpc.aio.AioRpcError as error:
@@ -145,10 +145,10 @@ async def identify(host: str, port: int, key: str, token: str) -> Identity:
             if error.code() == grpc.StatusCode.UNIMPLEMENTED and await _is_older_node(channel):
                 raise NodeTooOld(_other_release(address, "0.5.0 or older"), _RELEASE_REMEDY) from None
             raise await asyncio.to_thread(_connection_error, host, port, key) from None
-    if not can_watch(found.release):
-        raise LabError(_other_release(address, found.release), _RELEASE_REMEDY)
-    found.node.host, found.node.rpc_port = host, port
-    return found
+    if not can_watch(identity.release):
+        raise LabError(_other_release(address, identity.release), _RELEASE_REMEDY)
+    identity.node.host, identity.node.rpc_port = host, port
+    return identity
 
 
 def check_names(names: Iterable[str]) -> None:

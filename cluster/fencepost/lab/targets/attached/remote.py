@@ -39,19 +39,19 @@ class RemoteTarget(AttachedTarget):
     kind = "remote"
 
     def __init__(
-        self, found: FoundCluster, security: Path | None, *, name: str, directory: Path | None, trace: bool
+        self, discovered: FoundCluster, security: Path | None, *, name: str, directory: Path | None, trace: bool
     ) -> None:
-        self._security_files = _read_security(security, found.seed.protocol)
+        self._security_files = _read_security(security, discovered.seed.protocol)
         self._log_positions: dict[str, LogLines] = {}
         self._reading_logs = asyncio.Lock()
         super().__init__(
-            found.spec,
+            discovered.spec,
             name=name,
             directory=directory,
             trace=trace,
             launcher=_NoProcesses(),
-            addresses=found.addresses,
-            cluster_id=found.seed.cluster_id,
+            addresses=discovered.addresses,
+            cluster_id=discovered.seed.cluster_id,
         )
         self._calls.token = token_in(security)
 
@@ -127,25 +127,25 @@ class RemoteTarget(AttachedTarget):
     async def _update_member(self, peer: Member) -> None:
         name = next((name for name, node_id in self.node_ids.items() if node_id == peer.node_id), "")
         if name:
-            known = self.addresses[name]
-            has_moved = self.is_unreachable(name) and (known.host, known.rpc_port) != (peer.host, peer.rpc_port)
+            previous = self.addresses[name]
+            has_moved = self.is_unreachable(name) and (previous.host, previous.rpc_port) != (peer.host, peer.rpc_port)
             is_new_broker = peer.is_broker and name not in self.broker_addresses
             if not has_moved and not is_new_broker:
                 return
-        found = await identify_peer(peer, self.cluster_id, self.access.identity, self._calls.token)
-        if found is None:
+        identity = await identify_peer(peer, self.cluster_id, self.access.identity, self._calls.token)
+        if identity is None:
             return
-        address = address_of(found.node)
+        address = address_of(identity.node)
         if name:
             self._calls.move(name, address.host, address.rpc_port)
         else:
-            name = found.node.name
+            name = identity.node.name
             check_names((*self.node_names, name))
             self._calls.add(name, NodeId(peer.node_id), address)
             self.tracing.node_runs(name, is_starting=False)
         self.addresses = {**self.addresses, name: address}
-        if found.node.is_broker:
-            self._set_broker(name, found.node)
+        if identity.node.is_broker:
+            self._set_broker(name, identity.node)
 
     def _set_broker(self, name: str, broker: Member) -> None:
         if name not in self.broker_addresses:

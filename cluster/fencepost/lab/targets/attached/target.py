@@ -64,8 +64,8 @@ class AttachedTarget(LocalTarget, ABC):
             self.tracing.node_runs(name, is_starting=False)
         self._in_background(self._follow_changes())
         await self.tracing.catch_up(timeout_s=None)
-        for name, found in (await self._calls.identify_all(self._awake_nodes())).items():
-            self._compare_names(name, found)
+        for name, identity in (await self._calls.identify_all(self._awake_nodes())).items():
+            self._compare_names(name, identity)
         if self.after_start is not None:
             await self.after_start()
 
@@ -181,21 +181,21 @@ class AttachedTarget(LocalTarget, ABC):
     async def _update_rules(self, name: str) -> None:
         """A new process has no rules, and a node that was unreachable may have those of faults that have ended."""
         await self._calls.reconnect(name)
-        found = (await self._calls.identify_all([name])).get(name)
-        if found is None:
+        identity = (await self._calls.identify_all([name])).get(name)
+        if identity is None:
             return
-        self._compare_names(name, found)
-        if self._notes.has_faults or found.faults.faults or name in self._notes.holders:
+        self._compare_names(name, identity)
+        if self._notes.has_faults or identity.faults.faults or name in self._notes.holders:
             try:
                 await self._push_rules([name])
             except LabError as error:
                 log.warning("The faults on %s are not up to date: %s", name, error.cause)
 
-    def _compare_names(self, name: str, found: Identity) -> None:
+    def _compare_names(self, name: str, identity: Identity) -> None:
         """Note whether a node knows the nodes by their own names, on which its link rules depend."""
         names = {int(node_id): other for other, node_id in self.node_ids.items()}
         self._misnamed.pop(name, None)
-        for member in (found.node, *found.peers):
+        for member in (identity.node, *identity.peers):
             if names.get(member.node_id, member.name) != member.name:
                 self._misnamed[name] = f"{name} knows {names[member.node_id]} as {member.name}"
 

@@ -240,12 +240,12 @@ class ComposeTarget(AttachedTarget, DockerTarget):
             if self._compose.containers[name].status == "paused":
                 self.paused[name] = None
         responses = await asyncio.gather(*(self._identify(name) for name in alive if name not in self.paused))
-        if found := max(filter(None, responses), key=lambda one: one.node.is_broker, default=None):
-            self.cluster_id = self.tracing.subscription.cluster_id = found.cluster_id
-            self.spec = replace(self.spec, profile=found.profile, properties=configs_of(found))
+        if identity := max(filter(None, responses), key=lambda response: response.node.is_broker, default=None):
+            self.cluster_id = self.tracing.subscription.cluster_id = identity.cluster_id
+            self.spec = replace(self.spec, profile=identity.profile, properties=configs_of(identity))
             self.remarks += [
                 f"Warning: node {peer.node_id} ({peer.host}) was not found in the project, so no fault selects it."
-                for peer in found.peers
+                for peer in identity.peers
                 if peer.node_id not in self.node_ids.values()
             ]
         if self.tracing.is_complete:

@@ -208,20 +208,20 @@ def container_launch_spec(order: LaunchSpec) -> LaunchSpec:
     config = order.config
     outside = tuple(
         replace(
-            each,
+            listener,
             host="",
             port=HOST_PORT + number,
-            advertised_host=each.advertised(config.host)[0],
-            advertised_port=each.advertised(config.host)[1],
+            advertised_host=listener.advertised(config.host)[0],
+            advertised_port=listener.advertised(config.host)[1],
         )
-        for number, each in enumerate(config.kafka_listeners)
+        for number, listener in enumerate(config.kafka_listeners)
     )
     inside = replace(
         config,
         host=config.name,
         rpc_port=RPC_PORT,
         properties={name: _absolute(name, value) for name, value in config.properties.items()},
-        voters=tuple(replace(each, host=order.names[each.node_id], rpc_port=RPC_PORT) for each in config.voters),
+        voters=tuple(replace(voter, host=order.names[voter.node_id], rpc_port=RPC_PORT) for voter in config.voters),
         listeners=(*outside, Listener("NETWORK", NETWORK_PORT, outside[0].protocol)) if outside else (),
     )
     return replace(order, config=inside, bind_host="0.0.0.0")
@@ -246,8 +246,8 @@ def mounts(order: LaunchSpec) -> Mapping[str, Mapping[str, str]]:
 def _published(config: NodeConfig) -> Mapping[str, tuple[str, int]]:
     """Return the container ports to publish for clients and the lab on the host."""
     kafka = {
-        f"{HOST_PORT + number}/tcp": (each.host or config.host, each.port)
-        for number, each in enumerate(config.kafka_listeners)
+        f"{HOST_PORT + number}/tcp": (listener.host or config.host, listener.port)
+        for number, listener in enumerate(config.kafka_listeners)
     }
     return {f"{RPC_PORT}/tcp": (config.host, config.rpc_port), **kafka}
 

@@ -84,12 +84,12 @@ def find_nodes(engine: Any, project: str) -> list[ComposeNode]:
     """Return a project's nodes by ID, once all have started. Raises LabError unless they form a cluster."""
     deadline_s = time.monotonic() + _START_S
     while True:
-        found = [(container, node_in(container)) for container in candidates(engine, project)]
-        others = [container for container, node in found if node is None]
+        inspected = [(container, node_in(container)) for container in candidates(engine, project)]
+        others = [container for container, node in inspected if node is None]
         if not any(map(_may_be_starting, others)) or time.monotonic() > deadline_s:
             break
         time.sleep(_POLL_S)
-    nodes = sorted((node for _, node in found if node is not None), key=lambda node: node.record.node_id)
+    nodes = sorted((node for _, node in inspected if node is not None), key=lambda node: node.record.node_id)
     if not nodes:
         raise _no_node_error(engine, project, others)
     _require_one_cluster(project, nodes)
@@ -170,8 +170,8 @@ def _no_node_error(engine: Any, project: str, others: Sequence[Any]) -> LabError
             f"cluster, use the commands there: docker compose -p {project} exec SERVICE fencepost top"
         )
     else:
-        known = ", ".join(sorted({container.labels[_PROJECT] for container in candidates(engine)})) or "none"
-        remedy = f"Projects with Fencepost's image: {known}. `docker compose ls` shows all."
+        projects = ", ".join(sorted({container.labels[_PROJECT] for container in candidates(engine)})) or "none"
+        remedy = f"Projects with Fencepost's image: {projects}. `docker compose ls` shows all."
     return LabError(f"The Compose project {project} has no Fencepost node.", remedy, USAGE)
 
 

@@ -42,8 +42,8 @@ class VolumeFiles:
 
     def byte(self, path: str, offset: int) -> int | None:
         """Return one byte, or None if the file is missing or too short."""
-        found = self._call("byte", path, offset)
-        return None if found is None else int(found)
+        response = self._call("byte", path, offset)
+        return None if response is None else int(response)
 
     def flip(self, path: str, offset: int, mask: int) -> None:
         """XOR one byte with a mask."""

@@ -127,8 +127,8 @@ class KafkaBackend:
                 await asyncio.sleep(_POLL_S)
 
     def _is_full(self, topic: TopicSpec) -> bool:
-        known = [self._poller.partitions.get(TopicPartition(topic.name, each)) for each in range(topic.partitions)]
-        return all(each is not None and len(each.isr) == topic.replication_factor for each in known)
+        states = [self._poller.partitions.get(TopicPartition(topic.name, number)) for number in range(topic.partitions)]
+        return all(state is not None and len(state.isr) == topic.replication_factor for state in states)
 
     def spawn_client(self, name: str, main: Callable[[], Coroutine[Any, Any, None]]) -> ClientTask:
         """Run a client as a task of this process. Link rules match its Kafka client.id."""

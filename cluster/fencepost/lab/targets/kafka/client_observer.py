@@ -96,7 +96,7 @@ class ClientObserver:
         elif api_key == ApiKey.JOIN_GROUP and not injected:
             message = request.message
             timeouts = message.session_timeout, getattr(message, "rebalance_timeout", message.session_timeout)
-            session_ms, rebalance_ms = (round(each.total_seconds() * 1000) for each in timeouts)
+            session_ms, rebalance_ms = (round(timeout.total_seconds() * 1000) for timeout in timeouts)
             self._emit(JoinRequested(message.group_id, self._client, session_ms, rebalance_ms))
         elif api_key == ApiKey.OFFSET_COMMIT and not injected:
             failed = [(self._logs.name(topic), number) for topic, number in exchange.part_errors]
@@ -129,7 +129,7 @@ class ClientObserver:
 
     def on_close(self) -> None:
         """Observe the end of the connection."""
-        for event in (one for exchange in self._exchanges.values() for one in exchange.on_delivery):
+        for event in (event for exchange in self._exchanges.values() for event in exchange.on_delivery):
             if isinstance(event, ProduceCompleted):
                 self._emit(structs.replace(event, responded=False))
         if self._unannounced is None:
@@ -200,7 +200,9 @@ class ClientObserver:
                 continue
             self._logs.on_fetched(self._node, key, part.records)
             offset = self._fetch_offsets.get(key, claimed_header(part.records).base_offset)
-            aborted = [(one.producer_id, one.first_offset) for one in part.aborted_transactions or ()]
+            aborted = [
+                (transaction.producer_id, transaction.first_offset) for transaction in part.aborted_transactions or ()
+            ]
             visible, last = visible_records(part.records, offset, aborted)
             if last.last_offset >= offset:
                 fetched = RecordsFetched(
@@ -226,7 +228,7 @@ class ClientObserver:
         if not response.error_code and response.assignment is not None:
             member = exchange.request.message.group_id, response.member_id or "", response.member_epoch
             topics = response.assignment.topic_partitions
-            partitions = tuple(f"{self._logs.name(one.topic_id)}-{n}" for one in topics for n in one.partitions)
+            partitions = tuple(f"{self._logs.name(topic.topic_id)}-{n}" for topic in topics for n in topic.partitions)
             self._emit(ConsumerAssigned(*member, partitions, self._client, self._number))
 
     def _on_offset_fetch(self, exchange: _Exchange, response: Message) -> None:

@@ -71,10 +71,10 @@ class KafkaCluster:
         directory = self.directory.resolve()
         self.nodes = self.nodes or [
             KafkaNode(
-                each + 1, directory / f"node-{each + 1}", self.ports[each], self.ports[count + each],
-                rack=self.racks[each] if self.racks else "",
+                index + 1, directory / f"node-{index + 1}", self.ports[index], self.ports[count + index],
+                rack=self.racks[index] if self.racks else "",
             )
-            for each in range(count)
+            for index in range(count)
         ]  # fmt: skip
         assert self.nodes, "a node has two ports"
         self._children: dict[int, subprocess.Popen[bytes]] = {}
@@ -242,7 +242,7 @@ class KafkaCluster:
         shutil.copytree(node.directory / _FORMATTED, node.data)
 
     def _properties(self, node: KafkaNode) -> dict[str, str]:
-        voters = [each.controller_address for each in self.nodes if each.is_controller]
+        voters = [node.controller_address for node in self.nodes if node.is_controller]
         directories = list(self.log_directories(node).values())
         return {
             "process.roles": ",".join(node.roles),
@@ -279,9 +279,9 @@ class KafkaCluster:
 def free_ports(count: int) -> list[int]:
     """Return loopback ports that are currently free."""
     held = [socket.create_server((HOST, 0)) for _ in range(count)]
-    ports: list[int] = [each.getsockname()[1] for each in held]
-    for each in held:
-        each.close()
+    ports: list[int] = [held_socket.getsockname()[1] for held_socket in held]
+    for bound in held:
+        bound.close()
     return ports
 
 

@@ -105,11 +105,11 @@ def find_distribution(home: Path | None = None, *, fetch: bool = False) -> Kafka
             raise LabError(
                 f"{home} has no libs/kafka_2.13-*.jar.", "Give the directory of an unpacked Apache Kafka release."
             )
-        found = KafkaDistribution(libraries, java)
-        if found.release < _OLDEST:
-            cause = f"{home} has Apache Kafka {found.release[0]}.{found.release[1]}; Fencepost starts 3.9 and later."
+        kafka = KafkaDistribution(libraries, java)
+        if kafka.release < _OLDEST:
+            cause = f"{home} has Apache Kafka {kafka.release[0]}.{kafka.release[1]}; Fencepost starts 3.9 and later."
             raise LabError(cause, "Use a newer release, or start the cluster yourself and pass --bootstrap-server.")
-        return found
+        return kafka
     libraries = _cache() / VERSION / "libs"
     if not libraries.is_dir():
         if not fetch:

@@ -80,5 +80,5 @@ def _fetch_error(request: RequestFrame, real: Message, error: ErrorCode) -> Sequ
     partitions = {key: {part.partition for part in parts} for key, parts in requested}
     for topic in real.responses:
         partitions.setdefault(topic_key(topic), set()).update(part.partition_index for part in topic.partitions)
-    topics = [(key, [FetchResult(number, error) for number in sorted(found)]) for key, found in partitions.items()]
+    topics = [(key, [FetchResult(number, error) for number in sorted(numbers)]) for key, numbers in partitions.items()]
     return encode_fetch_response(version, NO_ERROR, getattr(real, "session_id", 0), topics)

@@ -43,7 +43,7 @@ def observe(
     for name, lives in lifetimes.items():
         lines = nodes[name].log.read_text(errors="replace").splitlines()
         processes[name] = [jvm_times(lines, life, is_broker="broker" in nodes[name].roles) for life in lives]
-    logs = [found for node in nodes.values() if node.is_controller and (found := _metadata_log(node))]
+    logs = [metadata_log for node in nodes.values() if node.is_controller and (metadata_log := _metadata_log(node))]
     # A controller that was cut off until the end may lack the latest changes.
     newest = max(logs, key=lambda changes: changes[-1][0], default=None)
     return KafkaObservations(processes, newest and [(time_s - zero_s, name, state) for time_s, name, state in newest])
@@ -83,6 +83,6 @@ def _metadata_log(node: KafkaNode) -> list[PartitionChange]:
         headers = list(iterate_headers(content))
     except KafkaError:
         return []
-    if any(compute_crc(memoryview(content), position, one.size_bytes) != one.crc for position, one in headers):
+    if any(compute_crc(memoryview(content), position, header.size_bytes) != header.crc for position, header in headers):
         return []
     return list(partition_changes(content))

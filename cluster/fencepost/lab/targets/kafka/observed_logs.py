@@ -61,8 +61,11 @@ class ObservedLogs:
     def on_transaction_ended(self, node: str, producer_id: int, epoch: int, *, is_commit: bool) -> None:
         """Report the outcome that a coordinator confirmed."""
         self.emit(node, TransactionEnded("", -1, -1, producer_id, epoch, is_commit, -1))
-        for one in self._pending_offsets.pop(producer_id, ()):
-            self.emit(node, TxnOffsetResolved(one.group, one.topic, one.partition, one.offset, producer_id, is_commit))
+        for commit in self._pending_offsets.pop(producer_id, ()):
+            self.emit(
+                node,
+                TxnOffsetResolved(commit.group, commit.topic, commit.partition, commit.offset, producer_id, is_commit),
+            )
 
     def on_producer_initialized(self, producer_id: int) -> None:
         """Discard the pending offsets of a producer's predecessor. If they were committed, polling shows that."""

@@ -37,7 +37,9 @@ class ObservedKafkaTarget(KafkaTarget):
 
     def subscribe_with_clients(self, on_event: Callable[[Traced], None]) -> None:
         """Call back with the trace's events and those of the proxies, in order of time."""
-        super().subscribe(lambda one: on_event(Traced(one.time_us, one.node.removeprefix(_PROXY), one.event)))
+        super().subscribe(
+            lambda traced: on_event(Traced(traced.time_us, traced.node.removeprefix(_PROXY), traced.event))
+        )
 
     @contextmanager
     def previewing(self, on_event: Callable[[Traced], None]) -> Iterator[None]:
@@ -46,7 +48,7 @@ class ObservedKafkaTarget(KafkaTarget):
         try:
             yield
         finally:
-            self._previewers = [each for each in self._previewers if each is not on_event]
+            self._previewers = [previewer for previewer in self._previewers if previewer is not on_event]
 
     async def set_link_rule(self, rule_id: str, rules: Sequence[LinkRule]) -> None:
         """Apply link rules. Kafka's brokers follow the metadata as Raft observers, which the proxy calls Deliver."""

@@ -35,10 +35,11 @@ _TOPICS_CHANGED: Mapping[ApiKey, Callable[[Fields], Iterable[str | None]]] = {
     ),
     ApiKey.ELECT_LEADERS: lambda request: [topic["topic"] for topic in request.get("topic_partitions") or ()] or [None],
     ApiKey.INCREMENTAL_ALTER_CONFIGS: lambda request: [
-        each["resource_name"] if each["resource_type"] == _TOPIC_RESOURCE else None for each in request["resources"]
+        resource["resource_name"] if resource["resource_type"] == _TOPIC_RESOURCE else None
+        for resource in request["resources"]
     ],
     ApiKey.WRITE_TXN_MARKERS: lambda request: [
-        topic["name"] for each in request["markers"] for topic in each["topics"]
+        topic["name"] for marker in request["markers"] for topic in marker["topics"]
     ],
 }
 """The topics that a request changes. None stands for anything else, such as a broker or all topics."""
@@ -90,8 +91,8 @@ class Ownership:
         """Wait until every broker knows the new topics. After that, an unknown topic is a deleted one."""
         for address in self._addresses:
             while True:
-                _, known = await self._topic_ids(list(self._topics), [address])
-                if known.keys() == self._topics.keys():
+                _, topic_ids = await self._topic_ids(list(self._topics), [address])
+                if topic_ids.keys() == self._topics.keys():
                     break
                 await asyncio.sleep(_RETRY_S)
 
@@ -146,7 +147,9 @@ class Ownership:
                 continue
             for result in response.responses:
                 if result.error_code in (ErrorCode.NONE, ErrorCode.UNKNOWN_TOPIC_ID):
-                    self._topics = {name: each for name, each in self._topics.items() if each != result.topic_id}
+                    self._topics = {
+                        name: topic_id for name, topic_id in self._topics.items() if topic_id != result.topic_id
+                    }
                 else:
                     reason = f"{result.error_code.name}."
         if self._topics:
@@ -166,8 +169,8 @@ class Ownership:
 
     async def _inspect_group(self, group: str) -> tuple[ErrorCode, bool]:
         key = {"key_type": 0, "coordinator_keys": [group]}
-        _, found = await self._client.request_any(self._addresses, ApiKey.FIND_COORDINATOR, key, version=4)
-        (coordinator,) = found.coordinators
+        _, located = await self._client.request_any(self._addresses, ApiKey.FIND_COORDINATOR, key, version=4)
+        (coordinator,) = located.coordinators
         if coordinator.error_code != ErrorCode.NONE:
             return coordinator.error_code, True
         address = host_and_port(coordinator.host, coordinator.port)
@@ -175,9 +178,9 @@ class Ownership:
         (offsets,) = (await self._client.request(address, ApiKey.OFFSET_FETCH, request, version=8)).groups
         listed = await self._client.request(address, ApiKey.LIST_GROUPS, {}, version=4)
         has_members = any(
-            each.group_id == group and each.group_state not in ("Empty", "Dead") for each in listed.groups
+            listing.group_id == group and listing.group_state not in ("Empty", "Dead") for listing in listed.groups
         )
-        return offsets.error_code or listed.error_code, has_members or any(each.partitions for each in offsets.topics)
+        return offsets.error_code or listed.error_code, has_members or any(topic.partitions for topic in offsets.topics)
 
 
 def _is_read_only(api: ApiKey, fields: Fields) -> bool:

@@ -191,7 +191,7 @@ class KafkaPoller:
         if self._traces_voters and controller == self._controller:
             self._trace_voters(newest)
         followers = (*newest.current_voters, *newest.observers)
-        return {self._name(each.replica_id): int(each.log_end_offset) for each in followers}
+        return {self._name(follower.replica_id): int(follower.log_end_offset) for follower in followers}
 
     def _note_resignation(self, name: str, epoch: int) -> None:
         """Record that the active controller no longer leads, as happens when it has lost its majority."""
@@ -201,11 +201,11 @@ class KafkaPoller:
 
     def _trace_voters(self, quorum: Any) -> None:
         """Record the leader's voter set for each controller, with the directory ID that the controller used last."""
-        voters = sorted(quorum.current_voters, key=lambda each: int(each.replica_id))
-        ids = self._trace_id_list([each.replica_id for each in voters])
-        directories = tuple(id_text(each.replica_directory_id) for each in voters)
-        replicas = sorted((*voters, *quorum.observers), key=lambda each: int(each.last_fetch_timestamp))
-        for name, replica in {self._name(each.replica_id): each for each in replicas}.items():
+        voters = sorted(quorum.current_voters, key=lambda voter: int(voter.replica_id))
+        ids = self._trace_id_list([voter.replica_id for voter in voters])
+        directories = tuple(id_text(voter.replica_directory_id) for voter in voters)
+        replicas = sorted((*voters, *quorum.observers), key=lambda replica: int(replica.last_fetch_timestamp))
+        for name, replica in {self._name(replica.replica_id): replica for replica in replicas}.items():
             if name in self._controllers:
                 event = RaftVotersChanged(-1, ids, directories, id_text(replica.replica_directory_id))
                 if self._voters.get(name) != event:
@@ -272,28 +272,28 @@ class KafkaPoller:
 
     def _note_deletion(self, topic: str) -> None:
         self._deleted_ids.append(self._topic_ids.pop(topic))
-        self.partitions = {key: known for key, known in self.partitions.items() if key.topic != topic}
-        self._replicas = {key: known for key, known in self._replicas.items() if key[1].topic != topic}
+        self.partitions = {key: metadata for key, metadata in self.partitions.items() if key.topic != topic}
+        self._replicas = {key: replica for key, replica in self._replicas.items() if key[1].topic != topic}
         self._changes += 1
         for broker in self._brokers:
             self._emit(broker, TopicDeleted(topic, self._changes))
 
     def _note_partition(self, source: str, topic: str, part: Any) -> None:
         key = TopicPartition(topic, int(part.partition_index))
-        known = self.partitions.get(key)
+        previous = self.partitions.get(key)
         seen = PartitionMetadataApplied(
             topic=topic,
             partition=key.partition,
             leader=self._trace_id(part.leader_id),
             leader_epoch=int(part.leader_epoch),
-            partition_epoch=0 if known is None else known.partition_epoch,
+            partition_epoch=0 if previous is None else previous.partition_epoch,
             replicas=self._trace_id_list(part.replica_nodes),
             isr=self._trace_id_list(part.isr_nodes),
             elr=self._trace_id_list(part.eligible_leader_replicas),
-            metadata_offset=0 if known is None else known.metadata_offset,
+            metadata_offset=0 if previous is None else previous.metadata_offset,
             last_known_elr=self._trace_id_list(part.last_known_elr),
         )
-        if seen == known or (known is not None and seen.leader_epoch < known.leader_epoch):
+        if seen == previous or (previous is not None and seen.leader_epoch < previous.leader_epoch):
             return
         self._changes += 1
         changed = replace(seen, partition_epoch=seen.partition_epoch + 1, metadata_offset=self._changes)
@@ -310,7 +310,9 @@ class KafkaPoller:
         """Record the groups that a broker coordinates: their states, members and committed offsets."""
         address = self._brokers[coordinator]
         response = await self._request(address, ApiKey.LIST_GROUPS, {"states_filter": []})
-        states = {str(each.group_id): str(each.group_state) for each in (() if response is None else response.groups)}
+        states = {
+            str(group.group_id): str(group.group_state) for group in (() if response is None else response.groups)
+        }
         if self._scope is not None:
             states = {group: state for group, state in states.items() if group in self._scope.groups}
         if not states:
@@ -318,9 +320,9 @@ class KafkaPoller:
         request = {"groups": list(states), "include_authorized_operations": False}
         described = await self._request(address, ApiKey.DESCRIBE_GROUPS, request)
         members = {
-            str(each.group_id): tuple(str(member.member_id) for member in each.members)
-            for each in (() if described is None else described.groups)
-            if each.error_code == ErrorCode.NONE
+            str(group.group_id): tuple(str(member.member_id) for member in group.members)
+            for group in (() if described is None else described.groups)
+            if group.error_code == ErrorCode.NONE
         }
         for group, member_ids in members.items():
             seen = GroupStateChanged(group, states[group], self._generations.get(group, -1), member_ids, "")
@@ -331,11 +333,11 @@ class KafkaPoller:
         fetched = await self._request(address, ApiKey.OFFSET_FETCH, {"groups": wanted, "require_stable": False})
         if fetched is None:
             return
-        for each in fetched.groups:
-            for topic in each.topics:
+        for group_offsets in fetched.groups:
+            for topic in group_offsets.topics:
                 for part in topic.partitions:
                     key = TopicPartition(str(topic.name), int(part.partition_index))
-                    self._note_offset(coordinator, str(each.group_id), key, int(part.committed_offset))
+                    self._note_offset(coordinator, str(group_offsets.group_id), key, int(part.committed_offset))
 
     def _note_offset(self, coordinator: str, group: str, key: TopicPartition, offset: int) -> None:
         if offset >= 0 and self._committed.get((group, key)) != offset:
@@ -353,7 +355,9 @@ class KafkaPoller:
             self._emit(name, NodeReady(0))
         own = int(self._trace_ids[name])
         mine = [
-            key for key, known in self.partitions.items() if own in known.replicas and self._needs_end_offset(name, key)
+            key
+            for key, metadata in self.partitions.items()
+            if own in metadata.replicas and self._needs_end_offset(name, key)
         ]
         led = [key for key in mine if self.partitions[key].leader == own]
         deletions = len(self._deleted_ids)  # a concurrent poll may notice one meanwhile
@@ -365,11 +369,11 @@ class KafkaPoller:
 
     def _needs_end_offset(self, name: str, key: TopicPartition) -> bool:
         """Whether to request a replica's end offset. For the many internal partitions, only the role matters."""
-        known, metadata = self._replicas.get((name, key)), self.partitions[key]
+        replica, metadata = self._replicas.get((name, key)), self.partitions[key]
         return (
-            known is None
+            replica is None
             or not key.topic.startswith("__")
-            or (known.role == "offline" or known.leader_epoch < metadata.leader_epoch)
+            or (replica.role == "offline" or replica.leader_epoch < metadata.leader_epoch)
         )
 
     async def _ends(self, name: str, keys: Iterable[TopicPartition], replica_id: int) -> Mapping[TopicPartition, int]:
@@ -397,16 +401,16 @@ class KafkaPoller:
         role = "follower" if high_watermark is None else "leader"
         if role == "follower" and metadata.leader == int(self._trace_ids[name]):
             return  # it has not learned the high watermark yet
-        known = self._replicas.get((name, key))
-        committed = (known.high_watermark if known else 0) if high_watermark is None else high_watermark
+        previous = self._replicas.get((name, key))
+        committed = (previous.high_watermark if previous else 0) if high_watermark is None else high_watermark
         now = self._replicas[name, key] = _ObservedReplica(role, metadata.leader_epoch, max(end, committed), committed)
         place = key.topic, key.partition
-        if known is None or (known.role, known.leader_epoch) != (role, now.leader_epoch):
+        if previous is None or (previous.role, previous.leader_epoch) != (role, now.leader_epoch):
             self._emit(name, PartitionRoleChanged(*place, role, now.leader_epoch, now.end, committed))
             return
-        if now.end > known.end:
-            self._emit(name, BatchAppended(*place, role, known.end, now.end - 1, now.leader_epoch))
-        elif now.end < known.end:
-            self._emit(name, LogTruncated(*place, known.end, now.end, now.leader_epoch))
-        if committed > known.high_watermark:
+        if now.end > previous.end:
+            self._emit(name, BatchAppended(*place, role, previous.end, now.end - 1, now.leader_epoch))
+        elif now.end < previous.end:
+            self._emit(name, LogTruncated(*place, previous.end, now.end, now.leader_epoch))
+        if committed > previous.high_watermark:
             self._emit(name, HighWatermarkAdvanced(*place, role, committed, now.leader_epoch))

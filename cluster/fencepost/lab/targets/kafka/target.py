@@ -115,7 +115,9 @@ class KafkaTarget(KafkaBackend):
         self._requests = {name: RequestFaults(Random(0), self.hits) for name in self.node_names}
         names = {number: name for name, number in self.node_ids.items()}
         self._proxies = {
-            name: [KafkaProxy(each, names, self._links, self._requests[name]) for each in _listeners(name, node)]
+            name: [
+                KafkaProxy(listener, names, self._links, self._requests[name]) for listener in _listeners(name, node)
+            ]
             for name, node in self._nodes.items()
         }
         topic_names: dict[TopicKey, str] = {}
@@ -151,7 +153,7 @@ class KafkaTarget(KafkaBackend):
                 response = await self._admin.request(
                     broker, ApiKey.ALTER_USER_SCRAM_CREDENTIALS, request, timeout_s=15.0
                 )
-                errors = [each.error_code for each in response.results]
+                errors = [result.error_code for result in response.results]
                 if any(errors):
                     raise LabError(
                         f"Apache Kafka rejected the SCRAM credentials: {errors[0]}.",
@@ -334,7 +336,9 @@ class KafkaTarget(KafkaBackend):
         """Read a replica directly from the node's disk. Kafka uses the same file format as Fencepost."""
         node = self._nodes[name]
         holders = (
-            each for each in self._cluster.log_directories(node).values() if (each / str(topic_partition)).exists()
+            directory
+            for directory in self._cluster.log_directories(node).values()
+            if (directory / str(topic_partition)).exists()
         )
         return read_stored_batches(next(holders, node.data), topic_partition)
 
@@ -363,14 +367,16 @@ def _layout(spec: ClusterSpec, directory: Path, fixed_ports: Mapping[str, int]) 
 
 
 def _listeners(name: str, node: KafkaNode) -> list[ProxiedListener]:
-    found = []
+    listeners = []
     if "broker" in node.roles:
-        found.append(ProxiedListener(name, _HOST, node.port, node.front_port, is_controller=False))
+        listeners.append(ProxiedListener(name, _HOST, node.port, node.front_port, is_controller=False))
         if node.login_port:
-            found.append(ProxiedListener(name, _HOST, node.login_port, node.front_login_port, is_controller=False))
+            listeners.append(ProxiedListener(name, _HOST, node.login_port, node.front_login_port, is_controller=False))
     if node.is_controller:
-        found.append(ProxiedListener(name, _HOST, node.controller_port, node.front_controller_port, is_controller=True))
-    return found
+        listeners.append(
+            ProxiedListener(name, _HOST, node.controller_port, node.front_controller_port, is_controller=True)
+        )
+    return listeners
 
 
 def kafka_profile(profile: str) -> dict[str, str]:
@@ -403,8 +409,8 @@ def _login_configs(spec: ClusterSpec) -> dict[str, str]:
         "listener.security.protocol.map": f"CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,{LOGIN_LISTENER}:{spec.protocol}",
         f"{listener}.plain.sasl.jaas.config": f"{module}.plain.PlainLoginModule required {plain};",
         **{
-            f"{listener}.{each.sasl_name.lower()}.sasl.jaas.config": f"{module}.scram.ScramLoginModule required;"
-            for each in ScramMechanism
+            f"{listener}.{mechanism.sasl_name.lower()}.sasl.jaas.config": f"{module}.scram.ScramLoginModule required;"
+            for mechanism in ScramMechanism
         },
     }
 

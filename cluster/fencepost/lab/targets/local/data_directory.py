@@ -76,22 +76,22 @@ class DataDirectory:
 
     def _identity(self, spec: ClusterSpec) -> str:
         shape = _shape(spec)
-        found = _read_cluster_file(self.path)
-        if found is None:
+        stored = _read_cluster_file(self.path)
+        if stored is None:
             cluster_id = self._id_of_nodes(spec)
             _write(self.path / _FILE, {"cluster_id": cluster_id, "name": self._owner, **shape})
             return cluster_id
-        cluster_id = str(found.pop("cluster_id"))
-        owner = found.pop("name", "")
+        cluster_id = str(stored.pop("cluster_id"))
+        owner = stored.pop("name", "")
         if owner not in ("", self._owner):
             cause = f"{self.path} holds the data of another cluster, {owner}."
             remedy = f"Start it with --name {owner}, choose another --data-dir, or remove it: {_purge(owner)}."
             raise LabError(cause, remedy)
-        if found != shape:
+        if stored != shape:
             remedy = f"Start it the same way, choose another --data-dir, or remove it: {_purge(owner)}."
-            if len(found["brokers"]) < len(spec.brokers):
-                remedy += f" Once it runs, it can grow: `fencepost break add-broker b{len(found['brokers']) + 1}`."
-            raise LabError(f"{self.path} holds a cluster with a different topology: {_describe_shape(found)}.", remedy)
+            if len(stored["brokers"]) < len(spec.brokers):
+                remedy += f" Once it runs, it can grow: `fencepost break add-broker b{len(stored['brokers']) + 1}`."
+            raise LabError(f"{self.path} holds a cluster with a different topology: {_describe_shape(stored)}.", remedy)
         return cluster_id
 
     def _id_of_nodes(self, spec: ClusterSpec) -> str:
@@ -113,23 +113,23 @@ class DataDirectory:
 def stored_topology(path: Path) -> ClusterSpec | None:
     """Return the topology of the cluster in a directory, or None if there is none or it is unknown."""
     try:
-        known = _read_cluster_file(path)
+        stored = _read_cluster_file(path)
     except OSError:
         return None
-    if known is None or not isinstance(known.get("controllers"), list):
+    if stored is None or not isinstance(stored.get("controllers"), list):
         return None
-    brokers = tuple(BrokerSpec(str(name)) for name in known["brokers"])
-    return ClusterSpec(brokers, tuple(map(str, known["controllers"])), bool(known.get("combined")))
+    brokers = tuple(BrokerSpec(str(name)) for name in stored["brokers"])
+    return ClusterSpec(brokers, tuple(map(str, stored["controllers"])), bool(stored.get("combined")))
 
 
 def _read_cluster_file(path: Path) -> dict[str, Any] | None:
     """Return the content of `cluster.json`, or None if it is missing or corrupt."""
     try:
-        found = json.loads((path / _FILE).read_text())
+        stored = json.loads((path / _FILE).read_text())
     except (FileNotFoundError, ValueError):
         return None
-    is_valid = isinstance(found, dict) and isinstance(found.get("cluster_id"), str)
-    return found if is_valid and isinstance(found.get("brokers"), list) else None
+    is_valid = isinstance(stored, dict) and isinstance(stored.get("cluster_id"), str)
+    return stored if is_valid and isinstance(stored.get("brokers"), list) else None
 
 
 def _write(file: Path, content: dict[str, Any]) -> None:
@@ -189,8 +189,8 @@ def remove_data(path: Path, owner: str = "", timeout_s: float = 0.0) -> None:
 
 def _remove_own_files(path: Path) -> None:
     """Remove what the cluster created. The directory stays if the user has put something else into it."""
-    known = _read_cluster_file(path)
-    folders = [*(_nodes(path) if known is None else [*known["brokers"], *known.get("controllers", ())]), "security"]
+    stored = _read_cluster_file(path)
+    folders = [*(_nodes(path) if stored is None else [*stored["brokers"], *stored.get("controllers", ())]), "security"]
     for entry in list(path.iterdir()):
         if entry.name in folders:
             shutil.rmtree(entry)

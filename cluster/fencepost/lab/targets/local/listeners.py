@@ -22,7 +22,9 @@ class ListenerPlan:
     def ports(self) -> list[int]:
         """The ports of all brokers' listeners, starting with the first broker's first."""
         return [
-            each.with_port_offset(number).port for number in range(len(self.spec.brokers)) for each in self.listeners
+            listener.with_port_offset(number).port
+            for number in range(len(self.spec.brokers))
+            for listener in self.listeners
         ]
 
     @property
@@ -34,7 +36,9 @@ class ListenerPlan:
     def certificate_hosts(self) -> list[str]:
         """Every name under which a client may reach a broker."""
         host = self.host
-        reached = [name for each in self.listeners for name in (each.reached_at(host), each.advertised(host)[0])]
+        reached = [
+            name for listener in self.listeners for name in (listener.reached_at(host), listener.advertised(host)[0])
+        ]
         return [host, *(broker.name for broker in self.spec.brokers), *reached]
 
     def by_broker(self, addresses: Mapping[str, NodeAddress], kafka_host: str) -> dict[str, tuple[Listener, ...]]:
@@ -48,5 +52,6 @@ class ListenerPlan:
                 name: (Listener(protocol, addresses[name].kafka_port, protocol, host=kafka_host),) for name in brokers
             }
         return dict.fromkeys(self.spec.controller_ports, tuple(self.listeners)) | {
-            name: tuple(each.with_port_offset(number) for each in self.listeners) for number, name in enumerate(brokers)
+            name: tuple(listener.with_port_offset(number) for listener in self.listeners)
+            for number, name in enumerate(brokers)
         }

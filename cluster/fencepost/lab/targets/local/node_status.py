@@ -132,8 +132,8 @@ def unready_partitions(observation: Observation, topics: Sequence[str]) -> list[
     for name in [broker.name for broker in observation.spec.brokers if not broker.joins_later]:
         reply = observation.replies.get(name)
         states = [] if reply is None else [state for state in reply.known if state.topic in topics]
-        known = [state.topic for state in states]
-        missing |= dict.fromkeys(topic for topic in topics if topic not in known)
+        reported_topics = [state.topic for state in states]
+        missing |= dict.fromkeys(topic for topic in topics if topic not in reported_topics)
         missing |= dict.fromkeys(
             f"{state.topic}-{state.partition}"
             for state in states

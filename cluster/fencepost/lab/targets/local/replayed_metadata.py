@@ -41,8 +41,8 @@ class KnownMetadata:
 class ReplayFilter:
     """Follows one process from its start."""
 
-    def __init__(self, known: KnownMetadata) -> None:
-        self._known = known
+    def __init__(self, metadata: KnownMetadata) -> None:
+        self._known = metadata
         self._reported_topics: set[str] = set()
         self._has_caught_up = False
 

@@ -268,8 +268,10 @@ class NodeCalls:
         """Return stubs for the controllers that nodes consider active, highest epoch first."""
         replies = await self.describe_all(names, brief=True)
         views = sorted(replies.values(), key=lambda reply: reply.controller_epoch, reverse=True)
-        found = [self._names[NodeId(view.active_controller)] for view in views if view.active_controller in self._names]
-        return [_ControllerCalls(self._links[name]) for name in dict.fromkeys(found)]
+        candidates = [
+            self._names[NodeId(view.active_controller)] for view in views if view.active_controller in self._names
+        ]
+        return [_ControllerCalls(self._links[name]) for name in dict.fromkeys(candidates)]
 
 
 class _ControllerCalls:

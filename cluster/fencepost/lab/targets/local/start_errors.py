@@ -33,14 +33,14 @@ class StartLogs:
 
     def _errors(self) -> list[str]:
         """Return the latest distinct errors."""
-        found: dict[str, None] = {}
+        errors: dict[str, None] = {}
         for path, start in self._starts.items():
             if path.exists():
                 with path.open("rb") as log:
                     log.seek(start)
                     lines = log.read().decode(errors="replace").splitlines()
-                found |= {f"{path.parent.name}: {line}": None for line in lines if " ERROR " in line}
-        return list(found)[-_ERRORS_SHOWN:]
+                errors |= {f"{path.parent.name}: {line}": None for line in lines if " ERROR " in line}
+        return list(errors)[-_ERRORS_SHOWN:]
 
 
 def crash_error(end: NodeExit, directory: Path, *, is_kept: bool) -> LabError:

@@ -130,7 +130,7 @@ class LocalTarget:
         self._first_kafka_port = kafka_port
         self.bootstrap = bootstrap_servers(spec, addresses)
         self.broker_addresses: Mapping[str, str] = {
-            name: one.kafka for name, one in addresses.items() if one.kafka_port
+            name: address.kafka for name, address in addresses.items() if address.kafka_port
         }
         self.access = prepare_access(
             self._security_folder(),

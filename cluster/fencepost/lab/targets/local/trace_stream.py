@@ -352,8 +352,8 @@ class TraceStream:
                 self._note_gap(f"the first events of {self._name} cannot be put in order", since_us)
             return
         # The state has the time of the request. Later events of the batch are changes.
-        state = KnownMetadata.of_state(one.event for one in events if one.time_us <= first.request_received_us)
-        self._subscription.metadata = max(self._subscription.metadata, state, key=lambda known: known.offset)
+        state = KnownMetadata.of_state(traced.event for traced in events if traced.time_us <= first.request_received_us)
+        self._subscription.metadata = max(self._subscription.metadata, state, key=lambda metadata: metadata.offset)
         self._replay = None
         if has_restarted or self._is_starting:
             self._note_gap(f"the start of {self._name} was missed")

@@ -20,8 +20,8 @@ class StandardServices(grpc.GenericRpcHandler):
         """Return the handler of a call, or None."""
         if not self._handlers:
             self._load()
-        found = (handler.service(handler_call_details) for handler in self._handlers)
-        return next(filter(None, found), None)
+        method_handlers = (handler.service(handler_call_details) for handler in self._handlers)
+        return next(filter(None, method_handlers), None)
 
     def add_generic_rpc_handlers(self, handlers: Sequence[grpc.GenericRpcHandler]) -> None:
         """Register a service. Generated code calls this as it would on a server."""

@@ -52,8 +52,15 @@ def write_record(launch: LaunchSpec) -> None:
         host=config.host,
         rpc_port=config.rpc_port,
         listeners=tuple(  # without any passwords
-            Listener(one.name, one.port, one.protocol, one.advertised_host, one.advertised_port, one.host)
-            for one in (config.kafka_listeners if config.is_broker else ())
+            Listener(
+                listener.name,
+                listener.port,
+                listener.protocol,
+                listener.advertised_host,
+                listener.advertised_port,
+                listener.host,
+            )
+            for listener in (config.kafka_listeners if config.is_broker else ())
         ),
         directory=str(Path(launch.directory).absolute()),
         voters=() if config.auto_join else tuple(sorted(voter.node_id for voter in config.voters)),

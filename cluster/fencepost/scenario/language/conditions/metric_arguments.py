@@ -31,7 +31,7 @@ def parse_metric(
 ) -> tuple[Metric, dict[str, str]]:
     """Return a metric and the label values that select its series. Raises SelectorError."""
     name, *filters = arguments
-    metric = METRICS.get(name) or next((each for each in METRICS.values() if each.prometheus_name == name), None)
+    metric = METRICS.get(name) or next((metric for metric in METRICS.values() if metric.prometheus_name == name), None)
     if metric is None:
         hint = did_you_mean(name, METRICS) or f"; {manual_page('reference/metrics.md')} lists them"
         raise SelectorError(f"unknown metric {name!r}{hint}")
@@ -53,11 +53,13 @@ def _labels(metric: Metric, text: str, nodes: Collection[str], topics: Mapping[s
         raise SelectorError(f"{metric.name} has no label {label!r}; its labels are {', '.join(metric.labels)}")
     if label == "consumergroup" or (label == "partition" and value.isdecimal()):
         return {label: value}
-    known: dict[str, Collection[str]] = {"node": nodes, "topic": topics, "error": ERROR_NAMES}
+    choices_by_label: dict[str, Collection[str]] = {"node": nodes, "topic": topics, "error": ERROR_NAMES}
     if "request" in metric.labels:
         of_followers = (FOLLOWER_FETCH,) if metric.name == "RequestQueueTimeMs" else ()
-        known["request"] = (*kafka_names(), "FetchConsumer", *of_followers)
-    choices = {name: values for name, values in known.items() if name in metric.labels and label in ("", name)}
+        choices_by_label["request"] = (*kafka_names(), "FetchConsumer", *of_followers)
+    choices = {
+        name: values for name, values in choices_by_label.items() if name in metric.labels and label in ("", name)
+    }
     for name, values in choices.items():
         if value in values:
             return {name: request_label(metric.name, value) if name == "request" else value}

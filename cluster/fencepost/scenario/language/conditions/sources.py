@@ -50,8 +50,8 @@ def active_controller(view: ClusterState, unobserved: Unobserved) -> Collection[
 
 def leader(view: ClusterState, unobserved: Unobserved, partition: TopicPartition) -> Collection[str]:
     """For the state of a partition's elected leader, which includes whether it runs."""
-    known = view.metadata(partition)
-    elected = () if known is None else (view.name(known.leader),)
+    partition_state = view.metadata(partition)
+    elected = () if partition_state is None else (view.name(partition_state.leader),)
     return unobserved.now.intersection(elected) or metadata(view, unobserved)
 
 

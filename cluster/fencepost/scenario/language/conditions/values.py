@@ -111,8 +111,8 @@ def _coordinator(view: ClusterState, key: str) -> Value:
 
 def _isr_full(view: ClusterState) -> int:
     """Without eligible leader replicas, the ISR of an offline partition keeps a replica that is not in sync."""
-    known = (partition.metadata for partition in view.partitions.values() if partition.metadata)
-    return int(view.isr_full() and all(metadata.leader != NO_NODE for metadata in known))
+    states = (partition.metadata for partition in view.partitions.values() if partition.metadata)
+    return int(view.isr_full() and all(metadata.leader != NO_NODE for metadata in states))
 
 
 def _leaders_replica(view: ClusterState, partition: TopicPartition, field: str) -> Value:
@@ -127,19 +127,19 @@ def _of_replica(view: ClusterState, node: str, partition: TopicPartition, field:
 
 
 def _believed(view: ClusterState, node: str, partition: TopicPartition, field: str) -> Value:
-    known = view.nodes[node].beliefs.get(partition)
-    value: Value = None if known is None else getattr(known, field)
+    belief = view.nodes[node].beliefs.get(partition)
+    value: Value = None if belief is None else getattr(belief, field)
     return value
 
 
 def _believed_names(view: ClusterState, node: str, partition: TopicPartition, field: str) -> Value:
-    known = view.nodes[node].beliefs.get(partition)
-    return None if known is None else view.named(getattr(known, field))
+    belief = view.nodes[node].beliefs.get(partition)
+    return None if belief is None else view.named(getattr(belief, field))
 
 
 def _of_group(view: ClusterState, group: str, field: str) -> Value:
-    known = view.groups.get(group) or view.groups.get(group.removeprefix("group:"))
-    value: Value = None if known is None or not known.state else getattr(known, field)
+    observed = view.groups.get(group) or view.groups.get(group.removeprefix("group:"))
+    value: Value = None if observed is None or not observed.state else getattr(observed, field)
     return value
 
 
@@ -251,7 +251,10 @@ VALUES = (
     _raft_number("commit-ms", _NODE, quorum_values.commit_latency_ms),
 )  # fmt: skip
 
-VALUES_OF = {argument: {each.name: each for each in VALUES if each.argument is argument} for argument in Argument}
+VALUES_OF = {
+    argument: {definition.name: definition for definition in VALUES if definition.argument is argument}
+    for argument in Argument
+}
 """The values by argument and name."""
 
 _SOURCES: dict[Argument, dict[str, sources.Source | None]] = {

@@ -196,9 +196,9 @@ def _name_problem(client: Client, name: str) -> str:
 
 
 def _value_problem(client: Client, name: str, value: str) -> str:
-    known = _LIBRARY_ASSIGNORS[client.library]
-    if name == ASSIGNORS and not set(assignor_names(value)) <= set(known):
-        return f"the assignors of {client.library} are {', '.join(known)}"
+    assignors = _LIBRARY_ASSIGNORS[client.library]
+    if name == ASSIGNORS and not set(assignor_names(value)) <= set(assignors):
+        return f"the assignors of {client.library} are {', '.join(assignors)}"
     if name == "auto.offset.reset" and value.startswith("by_duration:"):
         if client.library != "java":
             return f"{client.library} starts at the earliest or the latest offset; by_duration needs library: java"

@@ -361,13 +361,15 @@ class Lesson(Strict):
         if self.details is None:
             return DETAILS
         earlier = takewhile(lambda other: other is not moment, self.moments)
-        added = [detail for one in (*earlier, moment) for detail in one.details]
+        added = [detail for shown in (*earlier, moment) for detail in shown.details]
         return tuple(dict.fromkeys([*self.details, *added]))
 
     @model_validator(mode="after")
     def _details_have_a_start(self) -> Self:
         of_branches = [moment for branch in self.branch_by_variant.values() for moment in branch.moments]
-        if self.details is None and any(one and one.details for one in (*self.moments, self.change, *of_branches)):
+        if self.details is None and any(
+            moment and moment.details for moment in (*self.moments, self.change, *of_branches)
+        ):
             raise ValueError("a moment adds details, but the lesson already shows all: give it details too, such as []")
         return self
 

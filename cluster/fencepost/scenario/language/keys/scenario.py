@@ -173,7 +173,7 @@ class Scenario(Strict):
     @property
     def client_names(self) -> tuple[str, ...]:
         """Every client that a step can address: workloads, programs, and their instances and dependencies."""
-        instances = [one for name, program in self.programs.items() for one in program.instance_names(name)]
+        instances = [instance for name, program in self.programs.items() for instance in program.instance_names(name)]
         proxies = dict.fromkeys(name for program in self.programs.values() for name in program.proxy_names)
         return (*self.all_clients, *instances, *proxies)
 

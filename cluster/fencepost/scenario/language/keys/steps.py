@@ -136,15 +136,15 @@ def _action_type(verb: str) -> Any:
 
 
 def _fields() -> dict[str, Any]:
-    found: dict[str, Any] = {}
+    fields: dict[str, Any] = {}
     for kind in CATALOGUE:
         text = f"{kind.text}. Example: {kind.example}" if kind.example else kind.text
-        found[_attribute(kind.verb)] = (_action_type(kind.verb) | None, Field(None, description=text))
+        fields[_attribute(kind.verb)] = (_action_type(kind.verb) | None, Field(None, description=text))
     for option in OPTIONS.values():
         written = Literal[CHOICES[option.kind]] if option.kind in CHOICES else _WRITTEN_AS.get(option.kind, str)
         parser = BeforeValidator(partial(parse_option, option.name), json_schema_input_type=written)
-        found[_attribute(option.name)] = (Annotated[object, parser] | None, Field(None, description=option.text))
-    return found
+        fields[_attribute(option.name)] = (Annotated[object, parser] | None, Field(None, description=option.text))
+    return fields
 
 
 if TYPE_CHECKING:

@@ -165,8 +165,8 @@ def _nodes(wanted: ClusterSection) -> tuple[tuple[BrokerSpec, ...], dict[str, st
     brokers = tuple(replace(broker, disk_bytes=capacity) for broker in numbered.brokers)
     if not isinstance(wanted.brokers, int):
         brokers = tuple(
-            BrokerSpec(one.id, one.rack, one.joins_later, one.capacity or capacity, one.version or "")
-            for one in wanted.brokers
+            BrokerSpec(broker.id, broker.rack, broker.joins_later, broker.capacity or capacity, broker.version or "")
+            for broker in wanted.brokers
         )
         if wanted.combined:
             controllers = tuple(broker.name for broker in brokers[: counts[1]])
@@ -205,14 +205,14 @@ def _check_cluster(spec: ClusterSpec) -> None:
         raise ScenarioError(problems)
 
 
-def _added_brokers(scenario: Scenario, known: list[str]) -> tuple[BrokerSpec, ...]:
+def _added_brokers(scenario: Scenario, existing: list[str]) -> tuple[BrokerSpec, ...]:
     """Return the brokers that steps add later. Their IDs and addresses are reserved from the start."""
     added = [name.strip() for step in scenario.steps for name in (step.argument("add-broker") or "").split(",")]
     names = dict.fromkeys(name for name in added if re.fullmatch(IDENTIFIER, name))
     return tuple(
         BrokerSpec(name, joins_later=True, disk_bytes=scenario.cluster.storage.capacity)
         for name in names
-        if name not in known
+        if name not in existing
     )
 
 
@@ -353,7 +353,7 @@ class _Planner:
         check_ids = [check.id for check in self.scenario.expect]
         for what, ids in (("step", self.steps.step_ids), ("check", check_ids), ("client", self.scenario.client_names)):
             self.problems += [
-                f"the {what} id {one!r} appears twice" for one in dict.fromkeys(ids) if ids.count(one) > 1
+                f"the {what} id {name!r} appears twice" for name in dict.fromkeys(ids) if ids.count(name) > 1
             ]
         named = {
             "cluster": self.spec.node_names,

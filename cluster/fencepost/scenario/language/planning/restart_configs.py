@@ -38,8 +38,10 @@ def feature_properties(levels: Mapping[str, int], brokers: Sequence[BrokerSpec])
     features = supported_features(newest)
     for name, level in levels.items():
         if name not in LEVEL_CONFIGS or unsupported_level(newest, name, level):
-            known = ", ".join(f"{one}: {features[one].oldest} to {features[one].newest}" for one in LEVEL_CONFIGS)
-            raise ScenarioError([f"cluster/features/{name}: {level} is not supported; the features are {known}"])
+            ranges = ", ".join(
+                f"{feature}: {features[feature].oldest} to {features[feature].newest}" for feature in LEVEL_CONFIGS
+            )
+            raise ScenarioError([f"cluster/features/{name}: {level} is not supported; the features are {ranges}"])
         for broker in brokers:
             if not broker.joins_later and (reason := unsupported_level(broker.version, name, level)):
                 problem = f"{broker.name} has version {broker.version or DEFAULT_VERSION}, which {reason}"

@@ -21,59 +21,59 @@ _BY_FEATURE = (ELR_CONFIG, *INITIAL_LEVEL_CONFIGS.values(), INITIAL_VOTERS)
 def unsupported_features(plan: Plan, backend: str, *, is_attached: bool = False) -> list[str]:
     """Return an error for each part of a plan that the backend lacks. `is_attached` means an external cluster."""
     settings = {step.id: step.settings for step in plan.scenario.steps}
-    found = [
+    reasons = [
         f"steps/{step.id}: {step.verb} is not available on {backend}: {reason}"
         for step in plan.steps
         if step.verb in BY_VERB and (reason := BY_VERB[step.verb].why_lacking(backend, settings.get(step.id, ())))
     ]
     if backend != "sim":
-        found += [
+        reasons += [
             f"steps/{step.id}: via is not available on {backend}: remove it, or use --on sim"
             for step in plan.scenario.steps
             if (change := step.argument("config")) is not None and change.via is not None
         ]
     if backend != "kafka":
-        return found
-    found += [
+        return reasons
+    reasons += [
         f"steps/{step.id}: {step.when.text} cannot be observed on Apache Kafka"
         for step in plan.steps
         if step.when is not None and step.when.needs_insight
     ]
-    found += [
+    reasons += [
         f"steps/{step.id}: Apache Kafka's controllers do not send {api}; Deliver names all of their messages"
         for step in plan.scenario.steps
         for api in step.settings.get("apis", ())
         if api in RAFT_MESSAGES
     ]
     if is_attached:
-        found += [
+        reasons += [
             f"steps/{step.id}: there is no {step.verb} on an external cluster, which accepts operator steps only"
             for step in plan.steps
             if step.verb in BY_VERB and BY_VERB[step.verb].takes != "operation"
         ]
-        found += ignored_on_kafka(plan)
+        reasons += ignored_on_kafka(plan)
         if plan.cluster.initial_voters:
-            found.append("cluster/voters: the quorum of an external cluster is not changed")
+            reasons.append("cluster/voters: the quorum of an external cluster is not changed")
         if plan.cluster.users:
-            found.append("cluster/security: an external cluster has its own users; use --command-config")
+            reasons.append("cluster/security: an external cluster has its own users; use --command-config")
     if any(broker.disk_bytes for broker in plan.cluster.brokers):
-        found.append("cluster/storage: the disk capacity of Apache Kafka cannot be limited")
+        reasons.append("cluster/storage: the disk capacity of Apache Kafka cannot be limited")
     if plan.scenario.cluster.capacity.rule is not None:
-        found.append("cluster/capacity: Apache Kafka has the capacity of its machine: use --on sim or local")
+        reasons.append("cluster/capacity: Apache Kafka has the capacity of its machine: use --on sim or local")
     if plan.cluster.uses_tls:
-        found.append("cluster/security: Apache Kafka is started without certificates: use security: sasl")
+        reasons.append("cluster/security: Apache Kafka is started without certificates: use security: sasl")
     versions = {broker.version for broker in plan.cluster.brokers}
     changes_version = any("version" in step.settings for step in plan.scenario.steps)
     if len(versions) > 1 or changes_version or (is_attached and any(versions)):
-        found.append("version: all nodes of Apache Kafka have the release of its installation")
+        reasons.append("version: all nodes of Apache Kafka have the release of its installation")
     if plan.scenario.cluster.legacy:
-        found.append("cluster/legacy: Apache Kafka has no legacy switches")
-    found += [
+        reasons.append("cluster/legacy: Apache Kafka has no legacy switches")
+    reasons += [
         f"cluster/config: {name} is a Fencepost config that Apache Kafka does not have"
         for name in plan.scenario.cluster.config
         if name in OWN_NAMES and name not in _BY_FEATURE
     ]
-    return found
+    return reasons
 
 
 def require_release(plan: Plan, release: tuple[int, int]) -> None:

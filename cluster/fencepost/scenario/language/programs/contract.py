@@ -196,15 +196,22 @@ class Contract(Strict):
     def destinations(self) -> list[str]:
         """All destinations that it names, with dead-letter topics last."""
         clauses: list[Latest | Total | Required] = [*self.latest, *self.totals, *self.require]
-        return list(dict.fromkeys([*self.counted, *(each.in_ for each in clauses if each.in_), *self.dead_letter]))
+        return list(
+            dict.fromkeys([*self.counted, *(clause.in_ for clause in clauses if clause.in_), *self.dead_letter])
+        )
 
     def to_document(self) -> dict[str, Any]:
         """Return the keys in their shortest form."""
         document = self.model_dump(by_alias=True, exclude_defaults=True)
         if self.expect:
-            document["expect"] = {name: each[0] if len(each) == 1 else each for name, each in self.expect.items()}
+            document["expect"] = {
+                name: counts[0] if len(counts) == 1 else counts for name, counts in self.expect.items()
+            }
         if self.one_of:
-            document["one-of"] = [next(iter(each)) if list(each.values()) == [1] else each for each in self.one_of]
+            document["one-of"] = [
+                next(iter(alternative)) if list(alternative.values()) == [1] else alternative
+                for alternative in self.one_of
+            ]
         for name in ("first-per", "dead-letter", "latest", "totals", "require", "like-baseline"):
             if len(document.get(name, ())) == 1:
                 document[name] = document[name][0]

@@ -27,9 +27,11 @@ class Feed(Strict):
         start = next((index for index, word in enumerate(words) if PurePath(word).name in _SHELLS), len(words))
         after_flag = dropwhile(lambda word: not re.fullmatch(r"-[a-z]*c[a-z]*", word), words[start:])
         script = next((word for word in after_flag if not re.fullmatch(r"--?[a-z]*", word)), "")
-        if found := _INPUT_PLACEHOLDER.search(script):
-            variable = f"$FENCEPOST_{found[1].upper()}"
-            raise ValueError(f'{found[0]} would become shell text: write "{variable}", or give the command as a list')
+        if placeholder := _INPUT_PLACEHOLDER.search(script):
+            variable = f"$FENCEPOST_{placeholder[1].upper()}"
+            raise ValueError(
+                f'{placeholder[0]} would become shell text: write "{variable}", or give the command as a list'
+            )
         return command
 
     @field_validator("url")

@@ -278,7 +278,7 @@ class Verify(Strict):
     @property
     def has_tombstones(self) -> bool:
         """Whether some inputs have no value."""
-        return None in self.templates or any(None in each.templates for each in self.inputs.values())
+        return None in self.templates or any(None in source.templates for source in self.inputs.values())
 
     @field_validator("event_time")
     @classmethod
@@ -323,14 +323,14 @@ class Verify(Strict):
 
     @model_validator(mode="after")
     def _has_consistent_contract(self) -> Verify:
-        contract, known = self.contract, self.destinations
+        contract, destinations = self.contract, self.destinations
         if not self.has_input and (self.sinks or contract != Contract()):
             raise ValueError("a contract or a sink needs an input topic or a feed")
         if both := [name for name in self.sinks if name in (*self.output, *self.input_topics, *self.via, RESULTS)]:
             raise ValueError(f"{both[0]} would have two meanings: rename the sink")
-        if unknown := [name for name in contract.destinations if name not in known]:
-            raise ValueError(f"the contract names {unknown[0]}, but the destinations are {', '.join(known)}")
-        if set(known) <= set(contract.dead_letter):
+        if unknown := [name for name in contract.destinations if name not in destinations]:
+            raise ValueError(f"the contract names {unknown[0]}, but the destinations are {', '.join(destinations)}")
+        if set(destinations) <= set(contract.dead_letter):
             raise ValueError("the only output is a dead-letter topic: also name the normal output")
         if contract.is_complete and self.compare == "values":
             raise ValueError("compare: values would ignore the contract; write like-baseline: final-values instead")
@@ -441,7 +441,7 @@ class Program(Strict):
         """
         names = [*self.dependencies, *([REGISTRY] if self.verify and self.verify.registry else [])]
         errors = [name + ERRORS for name in self.verify.sinks] if self.verify else []
-        return (*(each for name in names for each in (name, name + RESPONSES)), *errors)
+        return (*(target for name in names for target in (name, name + RESPONSES)), *errors)
 
     def instance_names(self, name: str) -> tuple[str, ...]:
         """Return the names by which steps address single instances."""

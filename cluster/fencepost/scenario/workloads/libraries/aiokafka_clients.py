@@ -29,7 +29,10 @@ from fencepost.scenario.workloads.libraries import Library
 from fencepost.scenario.workloads.libraries.aiokafka_guard import new_producer
 from fencepost.scenario.workloads.libraries.aiokafka_internals import WorkloadConsumer, patch_consumer
 
-_ASSIGNORS = {one.name: one for one in (RangePartitionAssignor, RoundRobinPartitionAssignor, StickyPartitionAssignor)}
+_ASSIGNORS = {
+    assignor.name: assignor
+    for assignor in (RangePartitionAssignor, RoundRobinPartitionAssignor, StickyPartitionAssignor)
+}
 
 
 def make_producer(target: Target, name: str, client: Client) -> AIOKafkaProducer:
@@ -66,7 +69,7 @@ def arguments(configs: Mapping[str, str], table: ConfigTable) -> dict[str, Any]:
 def _argument(name: str, value: str, kind: type) -> object:
     if name == ASSIGNORS:
         # The sticky assignor keeps a member's state on its class, so each member needs its own subclass.
-        return tuple(type(one, (_ASSIGNORS[one],), {}) for one in assignor_names(value))
+        return tuple(type(assignor, (_ASSIGNORS[assignor],), {}) for assignor in assignor_names(value))
     if (name, value) in (("compression.type", "none"), ("connections.max.idle.ms", "-1")):
         return None
     return value.lower() == "true" if kind is bool else kind(value)

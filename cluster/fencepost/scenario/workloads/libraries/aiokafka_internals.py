@@ -49,7 +49,7 @@ def back_off_without_leader(client: Any, retry_backoff_ms: int) -> None:
 def _lacks_a_leader(metadata: Any, topic: str) -> bool:
     partitions = metadata.partitions_for_topic(topic) or ()
     return not partitions or any(
-        metadata.leader_for_partition(TopicPartition(topic, each)) == -1 for each in partitions
+        metadata.leader_for_partition(TopicPartition(topic, number)) == -1 for number in partitions
     )
 
 

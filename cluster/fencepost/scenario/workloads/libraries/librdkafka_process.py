@@ -101,7 +101,11 @@ class _Host:
         """Return the assignment if it changed, and the records that are available."""
         records: list[tuple[Any, ...]] = []
         # A batch ends at a rebalance, and the next call reports it, so that no batch spans two assignments.
-        assignment = [(one.topic, one.partition) for one in self._client.assignment()] if self._has_rebalanced else None
+        assignment = (
+            [(partition.topic, partition.partition) for partition in self._client.assignment()]
+            if self._has_rebalanced
+            else None
+        )
         self._has_rebalanced = False
         while len(records) < limit:
             message, self._held = self._held, None
@@ -117,16 +121,16 @@ class _Host:
         return assignment, records
 
     def commit(self, offsets: Offsets) -> None:
-        owned = {(one.topic, one.partition) for one in self._client.assignment()}
+        owned = {(partition.topic, partition.partition) for partition in self._client.assignment()}
         offsets = {partition: offset for partition, offset in offsets.items() if partition in owned}
         if offsets:
             self._client.commit(offsets=_partitions(offsets), asynchronous=False)
 
     def committed(self, partition: Partition) -> int:
-        (found,) = self._client.committed([TopicPartition(*partition)], _TIMEOUT_S)
-        if found.error is not None:
-            raise KafkaException(found.error)
-        return int(found.offset)
+        (commit,) = self._client.committed([TopicPartition(*partition)], _TIMEOUT_S)
+        if commit.error is not None:
+            raise KafkaException(commit.error)
+        return int(commit.offset)
 
     def position(self, partition: Partition) -> int:
         return int(self._client.position([TopicPartition(*partition)])[0].offset)

@@ -40,10 +40,10 @@ async def handle(context: BrokerContext, version: int, message: Message) -> Fiel
     return {
         "results_by_transaction": [
             {
-                "transactional_id": each.transactional_id,
-                "topic_results": _topics(each.topics, await _handle_transaction(context, each), version),
+                "transactional_id": transaction.transactional_id,
+                "topic_results": _topics(transaction.topics, await _handle_transaction(context, transaction), version),
             }
-            for each in message.transactions
+            for transaction in message.transactions
         ]
     }
 

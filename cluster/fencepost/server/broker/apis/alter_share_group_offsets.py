@@ -28,19 +28,19 @@ async def handle(context: BrokerContext, version: int, message: Message) -> Fiel
         await change_shared_topics(context, message.group_id, _existing_partitions(context, message))
     except KafkaError as error:
         return {"error_code": error.code, "error_message": error.message or None, "responses": ()}
-    known = context.image().topics
-    requested = [topic for topic in message.topics if topic.topic_name in known or topic.partitions]
+    existing = context.image().topics
+    requested = [topic for topic in message.topics if topic.topic_name in existing or topic.partitions]
     return {"responses": [await _topic(context, message.group_id, topic) for topic in requested]}
 
 
 def _existing_partitions(context: BrokerContext, message: Message) -> dict[TopicId, SharedTopic]:
-    found: dict[TopicId, SharedTopic] = {}
+    by_topic: dict[TopicId, SharedTopic] = {}
     for requested in message.topics:
         topic = context.image().topics.get(requested.topic_name)
         if topic is not None:
             numbers = {part.partition_index for part in requested.partitions if _exists(topic, part.partition_index)}
-            found[topic.topic_id] = SharedTopic(topic.name, tuple(sorted(numbers)))
-    return found
+            by_topic[topic.topic_id] = SharedTopic(topic.name, tuple(sorted(numbers)))
+    return by_topic
 
 
 def _exists(topic: TopicState, number: int) -> bool:

@@ -25,18 +25,18 @@ async def handle(context: BrokerContext, version: int, message: Message) -> Fiel
             controller_pb2.ScramDeletion(name=deletion.name, mechanism=deletion.mechanism)
             for deletion in message.deletions
         ],
-        upsertions=[_credential_record(each) for each in message.upsertions],
+        upsertions=[_credential_record(upsertion) for upsertion in message.upsertions],
     )
     try:
         if feature_level(context.image(), context.configs, METADATA_FEATURE) < _METADATA_LEVEL_MIN:
             raise KafkaError(ErrorCode.UNSUPPORTED_VERSION, "SCRAM needs metadata.version 3.5-IV2 or later.")
         response = await call_controller(context, "AlterUserScramCredentials", request, DEFAULT_TIMEOUT_MS)
     except KafkaError as error:
-        users = dict.fromkeys(each.name for each in (*message.deletions, *message.upsertions))
+        users = dict.fromkeys(change.name for change in (*message.deletions, *message.upsertions))
         return {"results": [_result(user, error.code, error.message) for user in users]}
     changed = {result.user for result in response.results if result.error_code == ErrorCode.NONE}
     await wait_until_applied(context, lambda image: _is_applied(image, request, changed), _APPLIED_TIMEOUT_MS)
-    return {"results": [_result(each.user, each.error_code, each.error_message) for each in response.results]}
+    return {"results": [_result(result.user, result.error_code, result.error_message) for result in response.results]}
 
 
 def _credential_record(given: Message) -> metadata_pb2.UserScramCredentialRecord:
@@ -50,11 +50,20 @@ def _credential_record(given: Message) -> metadata_pb2.UserScramCredentialRecord
 def _is_applied(
     image: MetadataImage, request: controller_pb2.AlterUserScramCredentialsRequest, changed: set[str]
 ) -> bool:
-    known = image.scram_credentials
-    are_deleted = all((each.name, each.mechanism) not in known for each in request.deletions if each.name in changed)
-    given = [(each.name, each.mechanism, each.stored_key) for each in request.upsertions if each.name in changed]
+    credentials = image.scram_credentials
+    are_deleted = all(
+        (deletion.name, deletion.mechanism) not in credentials
+        for deletion in request.deletions
+        if deletion.name in changed
+    )
+    given = [
+        (upsertion.name, upsertion.mechanism, upsertion.stored_key)
+        for upsertion in request.upsertions
+        if upsertion.name in changed
+    ]
     return are_deleted and all(
-        (name, number) in known and known[name, ScramMechanism(number)].stored_key == key for name, number, key in given
+        (name, number) in credentials and credentials[name, ScramMechanism(number)].stored_key == key
+        for name, number, key in given
     )
 
 

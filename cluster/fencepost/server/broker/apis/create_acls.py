@@ -22,15 +22,15 @@ async def handle(context: BrokerContext, version: int, message: Message) -> Fiel
         return {"results": [failure for _ in message.creations]}
     entries = [
         metadata_pb2.AccessControlEntry(
-            resource_type=each.resource_type,
-            pattern_type=each.resource_pattern_type,
-            resource_name=each.resource_name,
-            principal=each.principal,
-            host=each.host,
-            operation=each.operation,
-            permission=each.permission_type,
+            resource_type=creation.resource_type,
+            pattern_type=creation.resource_pattern_type,
+            resource_name=creation.resource_name,
+            principal=creation.principal,
+            host=creation.host,
+            operation=creation.operation,
+            permission=creation.permission_type,
         )
-        for each in message.creations
+        for creation in message.creations
     ]
     try:
         response = await call_controller(
@@ -38,7 +38,7 @@ async def handle(context: BrokerContext, version: int, message: Message) -> Fiel
         )
     except KafkaError as error:
         return {"results": [{"error_code": error.code, "error_message": error.message} for _ in entries]}
-    results = [(ErrorCode(each.error_code), each.error_message or None) for each in response.results]
+    results = [(ErrorCode(result.error_code), result.error_message or None) for result in response.results]
     created = [read_acl(entry) for entry, (code, _) in zip(entries, results, strict=True) if code is ErrorCode.NONE]
     await wait_until_applied(context, lambda image: all(acl in image.acls for acl in created), APPLIED_TIMEOUT_MS)
     return {"results": [{"error_code": code, "error_message": text} for code, text in results]}

@@ -66,8 +66,8 @@ async def handle(context: BrokerContext, version: int, message: Message) -> Fiel
 
 def _empty_assignments_error(image: MetadataImage, topic: Message) -> str:
     """Return an error message if the assignments are an empty list, which unlike null is invalid; else empty."""
-    known = image.topics.get(topic.name)
-    if topic.assignments != () or known is None or topic.count <= len(known.partitions):
+    existing = image.topics.get(topic.name)
+    if topic.assignments != () or existing is None or topic.count <= len(existing.partitions):
         return ""
-    additional = topic.count - len(known.partitions)
+    additional = topic.count - len(existing.partitions)
     return f"Attempted to add {additional} additional partition(s), but only 0 assignment(s) were specified."

@@ -19,15 +19,15 @@ async def handle(context: BrokerContext, version: int, message: Message) -> Fiel
     if context.access is None:
         failure = {"error_code": ErrorCode.SECURITY_DISABLED, "error_message": "No Authorizer is configured."}
         return {"filter_results": [{**failure, "matching_acls": ()} for _ in message.filters]}
-    filters = [acl_filter_message(filter_of(each)) for each in message.filters]
+    filters = [acl_filter_message(filter_of(requested)) for requested in message.filters]
     request = controller_pb2.DeleteAclsRequest(filters=filters)
     try:
         response = await call_controller(context, "DeleteAcls", request, DEFAULT_TIMEOUT_MS)
     except KafkaError as error:
         failure = {"error_code": error.code, "error_message": error.message}
         return {"filter_results": [{**failure, "matching_acls": ()} for _ in message.filters]}
-    found = [[read_acl(entry) for entry in result.entries] for result in response.results]
-    deleted = {acl for acls in found for acl in acls}
+    deleted_acls = [[read_acl(entry) for entry in result.entries] for result in response.results]
+    deleted = {acl for acls in deleted_acls for acl in acls}
     await wait_until_applied(context, lambda image: not deleted.intersection(image.acls), APPLIED_TIMEOUT_MS)
     return {
         "filter_results": [
@@ -47,6 +47,6 @@ async def handle(context: BrokerContext, version: int, message: Message) -> Fiel
                     for acl in acls
                 ],
             }
-            for acls in found
+            for acls in deleted_acls
         ]
     }

@@ -27,9 +27,11 @@ async def handle(context: BrokerContext, version: int, message: Message) -> Fiel
 
 async def _delete(context: BrokerContext, group_id: str) -> ErrorCode:
     try:
-        found = await context.groups.submit(group_id, lambda shard, token, now: shard.describe_shares(token, group_id))
-        if found is not None:
-            group, shared = found
+        share_group = await context.groups.submit(
+            group_id, lambda shard, token, now: shard.describe_shares(token, group_id)
+        )
+        if share_group is not None:
+            group, shared = share_group
             if group.members:
                 return ErrorCode.NON_EMPTY_GROUP
             await _delete_share_state(context, group_id, shared)

@@ -30,7 +30,7 @@ from fencepost.server.replication.retention import delete_records, low_watermark
 async def handle(context: BrokerContext, version: int, message: Message) -> Fields:
     """Delete, then wait for the followers."""
     deletions = await run_time_sliced(_delete(context, message))
-    await _until_done(context, [each for _, rows in deletions for each in rows], milliseconds(message.timeout))
+    await _until_done(context, [deletion for _, rows in deletions for deletion in rows], milliseconds(message.timeout))
     return {
         "topics": [{"name": name, "partitions": [deletion.result() for deletion in rows]} for name, rows in deletions]
     }
@@ -57,14 +57,14 @@ class _DelayedDeleteRecords:
         self.error = ErrorCode.NONE
         self.partition: Partition | None = None
         self._required_offset = NO_OFFSET
-        found = find_partition(context, topic, part.partition_index)
-        if topic in INTERNAL_TOPICS and found is not ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
-            found = ErrorCode.INVALID_TOPIC_EXCEPTION
-        if isinstance(found, ErrorCode):
-            self.error = found
+        hosted = find_partition(context, topic, part.partition_index)
+        if topic in INTERNAL_TOPICS and hosted is not ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
+            hosted = ErrorCode.INVALID_TOPIC_EXCEPTION
+        if isinstance(hosted, ErrorCode):
+            self.error = hosted
             return
-        self.partition = found
-        self.error, self._required_offset = delete_records(found, part.offset)
+        self.partition = hosted
+        self.error, self._required_offset = delete_records(hosted, part.offset)
 
     @property
     def is_done(self) -> bool:
@@ -85,13 +85,17 @@ class _DelayedDeleteRecords:
 
 
 async def _until_done(context: BrokerContext, deletions: list[_DelayedDeleteRecords], timeout_ms: int) -> None:
-    waiting = [each.partition.topic_partition for each in deletions if not each.is_done and each.partition is not None]
+    waiting = [
+        deletion.partition.topic_partition
+        for deletion in deletions
+        if not deletion.is_done and deletion.partition is not None
+    ]
     if not waiting:
         return
     finished = asyncio.Event()
 
     def check_done() -> None:
-        if all(each.is_done for each in deletions):
+        if all(deletion.is_done for deletion in deletions):
             finished.set()
 
     watch = context.replicas.watch(waiting, check_done)

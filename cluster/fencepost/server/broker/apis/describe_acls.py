@@ -29,10 +29,10 @@ def handle(context: BrokerContext, version: int, message: Message) -> Fields:
         text = "No Authorizer is configured on the broker"
         return {"error_code": ErrorCode.SECURITY_DISABLED, "error_message": text, "resources": ()}
     acl_filter = filter_of(message)
-    found: dict[tuple[Resource, Pattern, str], list[Fields]] = {}
+    by_resource: dict[tuple[Resource, Pattern, str], list[Fields]] = {}
     for acl in context.image().acls:
         if acl_filter.matches(acl):
-            found.setdefault((acl.resource, acl.pattern, acl.name), []).append(
+            by_resource.setdefault((acl.resource, acl.pattern, acl.name), []).append(
                 {
                     "principal": acl.principal,
                     "host": acl.host,
@@ -42,6 +42,6 @@ def handle(context: BrokerContext, version: int, message: Message) -> Fields:
             )
     resources = [
         {"resource_type": resource, "resource_name": name, "pattern_type": pattern, "acls": acls}
-        for (resource, pattern, name), acls in found.items()
+        for (resource, pattern, name), acls in by_resource.items()
     ]
     return {"error_message": None, "resources": resources}

@@ -31,8 +31,8 @@ def handle(context: BrokerContext, version: int, message: Message) -> Fields:
     own_type, role = (CONTROLLERS, "controller") if context.is_controller else (BROKERS, "broker")
     endpoint_type = getattr(message, "endpoint_type", BROKERS)
     if endpoint_type != own_type:
-        known = endpoint_type in (BROKERS, CONTROLLERS)
-        error = ErrorCode.MISMATCHED_ENDPOINT_TYPE if known else ErrorCode.UNSUPPORTED_ENDPOINT_TYPE
+        is_known_type = endpoint_type in (BROKERS, CONTROLLERS)
+        error = ErrorCode.MISMATCHED_ENDPOINT_TYPE if is_known_type else ErrorCode.UNSUPPORTED_ENDPOINT_TYPE
         text = f"this is a {role}'s listener; endpoint type {endpoint_type} is not served here"
         return {"error_code": error if version >= 1 else ErrorCode.INVALID_REQUEST, "error_message": text}
     return {

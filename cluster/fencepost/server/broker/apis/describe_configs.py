@@ -106,9 +106,9 @@ def _entries_of(
         if name:
             check_own_name(context, name, "broker")
             return _broker_entries(context, keys)
-        known = _known(release)
+        definitions = _known(release)
         return [
-            _entry(known[key], key, value, origins) if key in known else _unknown_entry(key, origins)
+            _entry(definitions[key], key, value, origins) if key in definitions else _unknown_entry(key, origins)
             for key, value in _cluster_defaults(context).items()
             for origins in [[(key, value, ConfigSource.DYNAMIC_DEFAULT_BROKER)]]
         ]
@@ -140,8 +140,8 @@ def topic_entries(context: BrokerContext, overrides: Mapping[str, str]) -> list[
         defaults = Configs({**defaults.values, **image.broker_configs(None), **image.broker_configs(context.node_id)})
     effective = defaults.for_topic(overrides)
     entries = []
-    known = TOPIC_DEFINITIONS.in_release(defaults.release)
-    for name, definition in sorted(known.items()):
+    definitions = TOPIC_DEFINITIONS.in_release(defaults.release)
+    for name, definition in sorted(definitions.items()):
         if definition.is_hidden and name not in overrides:
             continue
         value = overrides.get(name, effective.text(definition.name))
@@ -151,7 +151,7 @@ def topic_entries(context: BrokerContext, overrides: Mapping[str, str]) -> list[
         entries.append(_entry(definition, name, value, origins))
     if REMOVED_CONFIGS_ARE_OVERLOOKED.applies_to(defaults.release):
         return entries
-    unknown = [_unknown_entry(name, [(name, "", ConfigSource.TOPIC)]) for name in overrides if name not in known]
+    unknown = [_unknown_entry(name, [(name, "", ConfigSource.TOPIC)]) for name in overrides if name not in definitions]
     return entries + [entry | {"read_only": False} for entry in unknown]
 
 
@@ -172,8 +172,8 @@ def _own_entries(
 
 def _broker_entries(context: BrokerContext, keys: Collection[str]) -> list[dict[str, object]]:
     entries = []
-    known = _known(context.configs.release)
-    for name, definition in sorted(known.items()):
+    definitions = _known(context.configs.release)
+    for name, definition in sorted(definitions.items()):
         origins = list(_broker_origins(context, name))
         is_set = bool(origins) and origins[0][2] is not ConfigSource.DEFAULT
         is_listed = name in keys if name in OWN_NAMES else not definition.is_hidden
@@ -183,7 +183,7 @@ def _broker_entries(context: BrokerContext, keys: Collection[str]) -> list[dict[
             entries.append(_entry(definition, name, value, origins, is_read_only))
     image = context.image()
     given = {**context.configs.values, **image.broker_configs(None), **image.broker_configs(context.node_id)}
-    unknown = [name for name in given if name not in known]
+    unknown = [name for name in given if name not in definitions]
     return [*entries, *(_unknown_entry(name, list(_broker_origins(context, name))) for name in unknown)]
 
 
@@ -211,7 +211,9 @@ def _broker_origins(context: BrokerContext, config_name: str) -> Iterator[Origin
 @cache
 def _known(release: str) -> Mapping[str, ConfigDefinition]:
     """Return the configs that a release's brokers define. Others are listed without their values."""
-    return {name: each for name, each in DEFINITIONS.in_release(release).items() if not each.is_unchecked}
+    return {
+        name: definition for name, definition in DEFINITIONS.in_release(release).items() if not definition.is_unchecked
+    }
 
 
 @cache

@@ -26,12 +26,12 @@ def _describe(context: BrokerContext, transactional_id: str) -> Fields:
     if not transactional_id:
         return {"error_code": ErrorCode.INVALID_REQUEST, **named}
     try:
-        found = context.transactions.look_up(transactional_id, lambda shard: shard.committed(transactional_id))
+        transaction = context.transactions.look_up(transactional_id, lambda shard: shard.committed(transactional_id))
     except KafkaError as error:
         return {"error_code": error.code, **named}
-    if found is None:
+    if transaction is None:
         return {"error_code": ErrorCode.TRANSACTIONAL_ID_NOT_FOUND, **named}
-    return _described(found)
+    return _described(transaction)
 
 
 def _described(transaction: Transaction) -> Fields:

@@ -15,19 +15,19 @@ from fencepost.server.broker.context import BrokerContext
 
 def handle(context: BrokerContext, version: int, message: Message) -> Fields:
     """Describe users in request order, or all users sorted by name."""
-    known: dict[str, list[Fields]] = {}
+    by_user: dict[str, list[Fields]] = {}
     for (user, mechanism), credential in sorted(context.image().scram_credentials.items(), key=lambda item: item[0]):
-        known.setdefault(user, []).append({"mechanism": mechanism, "iterations": credential.iterations})
-    counts = Counter([user.name for user in message.users or ()] or list(known))
+        by_user.setdefault(user, []).append({"mechanism": mechanism, "iterations": credential.iterations})
+    counts = Counter([user.name for user in message.users or ()] or list(by_user))
     results = []
     for name, count in counts.items():
         error, text = ErrorCode.NONE, None
         if count > 1:
             error = ErrorCode.DUPLICATE_RESOURCE
             text = f"Cannot describe SCRAM credentials for the same user twice: {name}"
-        elif name not in known:
+        elif name not in by_user:
             error = ErrorCode.RESOURCE_NOT_FOUND
             text = f"Attempt to describe a user credential that does not exist: {name}"
-        infos = known.get(name, ()) if error is ErrorCode.NONE else ()
+        infos = by_user.get(name, ()) if error is ErrorCode.NONE else ()
         results.append({"user": name, "error_code": error, "error_message": text, "credential_infos": infos})
     return {"error_message": "", "results": results}

@@ -35,7 +35,9 @@ async def handle(context: BrokerContext, version: int, message: Message) -> Fiel
             raise KafkaError(ErrorCode.INVALID_REQUEST, f"Unknown election type {request.election_type}.")
         if context.tracer.enabled:
             for partition in (
-                [("", -1)] if named is None else [(each.topic, each.partition) for each in request.partitions]
+                [("", -1)]
+                if named is None
+                else [(requested.topic, requested.partition) for requested in request.partitions]
             ):
                 context.tracer.emit(ElectionRequested(*partition, unclean=request.election_type == UNCLEAN))
         response = await call_controller(context, "ElectLeaders", request, milliseconds(message.timeout))

@@ -205,7 +205,7 @@ class _DelayedFetch(Struct, eq=False):
             if failed:
                 name = self._context.traced_topics.name
                 trace.failed_partitions = [
-                    (name(key), one.partition, one.error) for key, parts in topics for one in parts
+                    (name(key), part.partition, part.error) for key, parts in topics for part in parts
                 ]
             trace.events += [self._trace_event(trace, *read) for read in attempt.with_records]
         self._slot.respond(encode_fetch_response(self._version, NO_ERROR, session_id, topics, endpoints))

@@ -44,17 +44,17 @@ async def handle(context: BrokerContext, version: int, message: Message) -> Fiel
     }
     coordinator = coordinators.get(key_type)
     if coordinator is None or (key_type == SHARE and version < SHARES_FROM):
-        found = [
+        results = [
             _no_coordinator(ErrorCode.INVALID_REQUEST, f"Key type {key_type} is not supported in this version.")
             for _ in keys
         ]
     else:
         await ensure_topic(context, coordinator.topic)
         image = context.image()
-        found = [_coordinator_of(image, coordinator, key, context.caller.listener) for key in keys]
+        results = [_coordinator_of(image, coordinator, key, context.caller.listener) for key in keys]
     if version < BATCHED_FROM:
-        return {"error_message": "NONE", **found[0]}
-    named = zip(keys, found, strict=True)
+        return {"error_message": "NONE", **results[0]}
+    named = zip(keys, results, strict=True)
     return {"coordinators": [{"key": key, "error_message": "", **result} for key, result in named]}
 
 

@@ -105,7 +105,9 @@ async def _forward(
         response = await call_controller(context, "IncrementalAlterConfigs", request, DEFAULT_TIMEOUT_MS)
     except KafkaError as error:
         return [(error.code, error.message)] * len(resources)
-    accepted = [one for one, result in zip(resources, response.resources, strict=True) if result.error_code == 0]
+    accepted = [
+        resource for resource, result in zip(resources, response.resources, strict=True) if result.error_code == 0
+    ]
     if accepted and not validate_only:
         await wait_until_applied(context, lambda image: _is_applied(image, accepted), _APPLIED_TIMEOUT_MS)
     return [(ErrorCode(result.error_code), result.error_message) for result in response.resources]

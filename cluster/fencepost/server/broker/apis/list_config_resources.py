@@ -44,9 +44,9 @@ def handle(context: BrokerContext, version: int, message: Message) -> Fields:
     )
     if any(kind not in _NAMES for kind in requested):
         return {"error_code": ErrorCode.UNSUPPORTED_VERSION}
-    found = [(kind, name) for kind in requested for name in _NAMES[kind](context.image())]
+    resources = [(kind, name) for kind in requested for name in _NAMES[kind](context.image())]
     return {
         "config_resources": [
-            {"resource_name": name, **({"resource_type": kind} if version >= 1 else {})} for kind, name in found
+            {"resource_name": name, **({"resource_type": kind} if version >= 1 else {})} for kind, name in resources
         ]
     }

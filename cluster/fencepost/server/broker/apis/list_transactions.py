@@ -28,21 +28,26 @@ def handle(context: BrokerContext, version: int, message: Message) -> Fields:
         if pattern:
             check_regex("TransactionalIdPattern", pattern)
         passes = _filter(context, message)
-        found = [each for shard in context.transactions.shards() for each in shard.listed() if passes(each)]
+        transactions = [
+            transaction
+            for shard in context.transactions.shards()
+            for transaction in shard.listed()
+            if passes(transaction)
+        ]
     except KafkaError as error:
         return {"error_code": error.code}
     if pattern:
-        named = frozenset(matching(pattern, (each.transactional_id for each in found)))
-        found = [each for each in found if each.transactional_id in named]
+        named = frozenset(matching(pattern, (transaction.transactional_id for transaction in transactions)))
+        transactions = [transaction for transaction in transactions if transaction.transactional_id in named]
     return {
         "unknown_state_filters": unknown,
         "transaction_states": [
             {
-                "transactional_id": each.transactional_id,
-                "producer_id": each.producer_id,
-                "transaction_state": each.state.value,
+                "transactional_id": transaction.transactional_id,
+                "producer_id": transaction.producer_id,
+                "transaction_state": transaction.state.value,
             }
-            for each in sorted(found, key=lambda each: each.transactional_id)
+            for transaction in sorted(transactions, key=lambda listed: listed.transactional_id)
         ],
     }
 
@@ -52,12 +57,12 @@ def _filter(context: BrokerContext, message: Message) -> Callable[[Transaction],
     duration_ms: int = getattr(message, "duration_filter", NO_DURATION)
     begun_before_ms = context.clock.wall_ms() - duration_ms
 
-    def passes(each: Transaction) -> bool:
-        if message.state_filters and each.state.value not in message.state_filters:
+    def passes(transaction: Transaction) -> bool:
+        if message.state_filters and transaction.state.value not in message.state_filters:
             return False
-        if message.producer_id_filters and each.producer_id not in message.producer_id_filters:
+        if message.producer_id_filters and transaction.producer_id not in message.producer_id_filters:
             return False
         # As in Kafka, this includes IDs that never started a transaction.
-        return duration_ms < 0 or each.start_ms < begun_before_ms
+        return duration_ms < 0 or transaction.start_ms < begun_before_ms
 
     return passes

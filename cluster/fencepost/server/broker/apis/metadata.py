@@ -144,7 +144,7 @@ def _requested_topics(
     """Return the topics of the response and the names of those that could be created."""
     if message.topics is None or (version == 0 and not message.topics):
         return [_topic(image, topic, version) for topic in image.topics.values()], []
-    found: list[dict[str, object]] = []
+    entries: list[dict[str, object]] = []
     missing: list[str] = []
     ids = dict.fromkeys(
         requested.topic_id for requested in message.topics if getattr(requested, "topic_id", None) is not None
@@ -152,22 +152,22 @@ def _requested_topics(
     for topic_id in ids:
         topic = image.topic_by_id(topic_id)
         if topic is not None:
-            found.append(_topic(image, topic, version))
+            entries.append(_topic(image, topic, version))
         else:
-            found.append({"error_code": ErrorCode.UNKNOWN_TOPIC_ID, "name": None, "topic_id": topic_id})
+            entries.append({"error_code": ErrorCode.UNKNOWN_TOPIC_ID, "name": None, "topic_id": topic_id})
     if not ids:
         for name in dict.fromkeys(requested.name for requested in message.topics):
             topic = image.topics.get(name)
             if topic is not None:
-                found.append(_topic(image, topic, version))
+                entries.append(_topic(image, topic, version))
                 continue
             error = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
             if is_legal_topic_name(name):
                 missing.append(name)
             else:
                 error = ErrorCode.INVALID_TOPIC_EXCEPTION
-            found.append({"error_code": error, "name": name, "is_internal": name in INTERNAL_TOPICS})
-    return found, missing
+            entries.append({"error_code": error, "name": name, "is_internal": name in INTERNAL_TOPICS})
+    return entries, missing
 
 
 def _topic(image: MetadataImage, topic: TopicState, version: int) -> dict[str, object]:

@@ -20,10 +20,10 @@ async def handle(context: BrokerContext, version: int, message: Message) -> Fiel
     requested = [
         TopicPartition(topic.name, part.partition_index) for topic in message.topics for part in topic.partitions
     ]
-    known = [key for key in requested if image.partition(key) is not None]
+    existing = [key for key in requested if image.partition(key) is not None]
     try:
         errors: ErrorCode | dict[TopicPartition, ErrorCode] = await context.groups.submit(
-            group_id, lambda shard, token, now: shard.delete_offsets(token, group_id, known)
+            group_id, lambda shard, token, now: shard.delete_offsets(token, group_id, existing)
         )
     except KafkaError as error:
         return {"error_code": error.code}

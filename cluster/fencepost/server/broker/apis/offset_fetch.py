@@ -58,15 +58,15 @@ async def _group_response(context: BrokerContext, request: Request, message: Mes
     # Resolve topic IDs once: a topic may be created or deleted while the request waits.
     names = [topic_name(context, version, topic) for topic in group.topics or ()]
     partitions = None if group.topics is None else _partitions(group.topics, names)
-    found = await _fetch(context, request, group.group_id, partitions, identity, require_stable=require_stable)
-    if isinstance(found, ErrorCode):
+    fetched = await _fetch(context, request, group.group_id, partitions, identity, require_stable=require_stable)
+    if isinstance(fetched, ErrorCode):
         if version >= GROUP_ERROR_FROM:
-            return {"error_code": found, "topics": ()}
-        return {"topics": [_topic_error(version, topic, found) for topic in group.topics]}
+            return {"error_code": fetched, "topics": ()}
+        return {"topics": [_topic_error(version, topic, fetched) for topic in group.topics]}
     if group.topics is None:
-        return {"topics": _all_topics(context, version, found)}
+        return {"topics": _all_topics(context, version, fetched)}
     unknown_last = sorted(zip(group.topics, names, strict=True), key=lambda pair: pair[1] is None)  # as in Kafka
-    return {"topics": [_topic(version, topic, name, found) for topic, name in unknown_last]}
+    return {"topics": [_topic(version, topic, name, fetched) for topic, name in unknown_last]}
 
 
 def _partitions(topics: Sequence[Any], names: Sequence[str | None]) -> list[TopicPartition]:
@@ -91,29 +91,29 @@ async def _fetch(
     try:
         if not require_stable and context.groups.look_up(group_id, lambda shard: shard.is_catching_up):
             epoch = NO_EPOCH
-        found: FetchedOffsets = await context.groups.submit(
+        fetched: FetchedOffsets = await context.groups.submit(
             group_id, lambda shard, token, now: shard.fetch(token, group_id, partitions, identity, require_stable)
         )
     except KafkaError as error:
         return error.code
-    if isinstance(found, ErrorCode):
-        return found
+    if isinstance(fetched, ErrorCode):
+        return fetched
     outdated = []
     if request.version >= BY_ID_FROM and partitions is not None:
-        outdated = [key for key, commit in found.items() if commit.topic_id not in (None, topics[key.topic].topic_id)]
-    found = {**found, **dict.fromkeys(outdated, NO_COMMIT)}
+        outdated = [key for key, commit in fetched.items() if commit.topic_id not in (None, topics[key.topic].topic_id)]
+    fetched = {**fetched, **dict.fromkeys(outdated, NO_COMMIT)}
     if context.tracer.enabled:
         for key in outdated:
             context.tracer.emit(OffsetRemoved(group_id, *key, "topic-deleted"))
-        for key, commit in ((key, commit) for key, commit in found.items() if commit is not UNSTABLE):
+        for key, commit in ((key, commit) for key, commit in fetched.items() if commit is not UNSTABLE):
             context.tracer.emit(OffsetFetched(group_id, *key, commit.offset, epoch, request.client_id or ""))
-    return found
+    return fetched
 
 
-def _topic(version: int, topic: Any, name: str | None, found: Mapping[TopicPartition, CommitOffset]) -> Fields:
+def _topic(version: int, topic: Any, name: str | None, commits: Mapping[TopicPartition, CommitOffset]) -> Fields:
     if name is None:
         return _topic_error(version, topic, ErrorCode.UNKNOWN_TOPIC_ID)
-    parts = [_part(number, found[TopicPartition(name, number)]) for number in topic.partition_indexes]
+    parts = [_part(number, commits[TopicPartition(name, number)]) for number in topic.partition_indexes]
     return {**topic_key(version, topic), "partitions": parts}
 
 
@@ -122,10 +122,10 @@ def _topic_error(version: int, topic: Any, error: ErrorCode) -> Fields:
     return {**topic_key(version, topic), "partitions": parts}
 
 
-def _all_topics(context: BrokerContext, version: int, found: Mapping[TopicPartition, CommitOffset]) -> list[Fields]:
+def _all_topics(context: BrokerContext, version: int, commits: Mapping[TopicPartition, CommitOffset]) -> list[Fields]:
     parts: dict[str, list[Fields]] = {}
-    for key in sorted(found):
-        parts.setdefault(key.topic, []).append(_part(key.partition, found[key]))
+    for key in sorted(commits):
+        parts.setdefault(key.topic, []).append(_part(key.partition, commits[key]))
     topics = context.image().topics
     if version < BY_ID_FROM:
         return [{"name": name, "partitions": partitions} for name, partitions in parts.items()]

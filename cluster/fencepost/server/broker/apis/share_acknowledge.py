@@ -45,7 +45,8 @@ async def handle(context: BrokerContext, request: Request, message: Message) -> 
     if message.share_session_epoch == FINAL_EPOCH:
         await release(context, session)
     leaders = {
-        each: current_leader(context, *each) if error in LEADER_HINT_ERRORS else None for each, error in errors.items()
+        partition: current_leader(context, *partition) if error in LEADER_HINT_ERRORS else None
+        for partition, error in errors.items()
     }
     topics: dict[Any, list[Fields]] = {}
     for partition, error in errors.items():

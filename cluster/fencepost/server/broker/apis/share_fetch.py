@@ -98,18 +98,18 @@ async def _handle(context: BrokerContext, request: Request, message: Message, *,
         if sensor is not None:
             max_bytes = min(max_bytes, sensor.burst_bytes)
         acknowledging = acknowledge(context, session, by_partition, may_renew=renews)
-        found: FetchResults = {}
+        results: FetchResults = {}
         if renews:
             acknowledged = await acknowledging
         elif by_partition:  # as in Kafka, new locks start to run while the acknowledgements are stored
-            acknowledged, found = await asyncio.gather(acknowledging, _fetch(context, session, message, max_bytes))
+            acknowledged, results = await asyncio.gather(acknowledging, _fetch(context, session, message, max_bytes))
         else:
-            acknowledged, found = await acknowledging, await _fetch(context, session, message, max_bytes)
-        found = _filter_changed(session, found, is_first=message.share_session_epoch == INITIAL_EPOCH)
-        response = _response(context, session, acknowledged, found)
+            acknowledged, results = await acknowledging, await _fetch(context, session, message, max_bytes)
+        results = _filter_changed(session, results, is_first=message.share_session_epoch == INITIAL_EPOCH)
+        response = _response(context, session, acknowledged, results)
         if sensor is None:
             return response
-        without_acknowledgements = _response(context, session, {}, found)  # Kafka adds them after it has measured
+        without_acknowledgements = _response(context, session, {}, results)  # Kafka adds them after it has measured
         size_bytes = len(encode_response(request.api_key, request.version, without_acknowledgements))
         throttle_ms = sensor.charge_unless_throttled(size_bytes, context.clock.monotonic_ms())
         if throttle_ms <= 0:
@@ -164,7 +164,7 @@ def acknowledge(
             return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
         return await hosted.acknowledge(session.member_id, acknowledgements)
 
-    errors = asyncio.gather(*(one(*each) for each in by_partition.items()))
+    errors = asyncio.gather(*(one(*entry) for entry in by_partition.items()))
 
     async def results() -> AcknowledgeResults:
         return dict(zip(by_partition, await errors, strict=True))
@@ -182,7 +182,10 @@ def _close(context: BrokerContext, session: ShareSession) -> list[Awaitable[Erro
     """Release a session's records, unless it has been closed or replaced. Return the writes to await."""
     if not context.share_sessions.remove(session):
         return []
-    held = (context.share_partitions.get(SharePartitionKey(session.group_id, *each)) for each in session.partitions)
+    held = (
+        context.share_partitions.get(SharePartitionKey(session.group_id, *partition))
+        for partition in session.partitions
+    )
     return [write for hosted in held if hosted and (write := hosted.release_acquired_records(session.member_id))]
 
 
@@ -232,10 +235,14 @@ async def _fetch(context: BrokerContext, session: ShareSession, message: Message
             usable_bytes = sum(min(size, max(max_bytes // len(sizes), 1)) for size in sizes)  # each has an equal part
             has_enough = bool(sizes) and usable_bytes >= min(message.min_bytes, max_bytes)
             if errors or left_ms <= 0 or has_enough or any(hosted.is_in_older_segment for hosted in ready.values()):
-                found = errors | _acquire(session, message, max_bytes, ready)
-                if found or left_ms <= 0 or min(message.min_bytes, message.max_records) <= 0:
-                    idle = [each for each, hosted in ready.items() if each not in found and not hosted.is_full]
-                    return failed | found | dict.fromkeys(idle, NO_BATCHES)
+                results = errors | _acquire(session, message, max_bytes, ready)
+                if results or left_ms <= 0 or min(message.min_bytes, message.max_records) <= 0:
+                    idle = [
+                        partition
+                        for partition, hosted in ready.items()
+                        if partition not in results and not hosted.is_full
+                    ]
+                    return failed | results | dict.fromkeys(idle, NO_BATCHES)
             try:
                 async with asyncio.timeout(left_ms / 1000):
                     await changed.wait()
@@ -244,14 +251,18 @@ async def _fetch(context: BrokerContext, session: ShareSession, message: Message
     return {}
 
 
-def _filter_changed(session: ShareSession, found: FetchResults, *, is_first: bool) -> FetchResults:
+def _filter_changed(session: ShareSession, results: FetchResults, *, is_first: bool) -> FetchResults:
     """Omit the partitions without records that the member already knows about (Kafka: `ShareSessionContext`)."""
     if is_first:
         session.unreported.clear()
-        return found
-    changed = {each: result for each, result in found.items() if result is not NO_BATCHES or each in session.unreported}
+        return results
+    changed = {
+        partition: result
+        for partition, result in results.items()
+        if result is not NO_BATCHES or partition in session.unreported
+    }
     session.unreported.difference_update(changed)
-    session.unreported.update(each for each, result in changed.items() if isinstance(result, ErrorCode))
+    session.unreported.update(partition for partition, result in changed.items() if isinstance(result, ErrorCode))
     return changed
 
 
@@ -287,11 +298,11 @@ def _acquire(
     ready: Mapping[SharedPartition, HostedSharePartition],
 ) -> FetchResults:
     """Acquire from each partition in turn. As in Kafka, they get equal parts of `max_bytes`, even if some are idle."""
-    found: FetchResults = {}
+    results: FetchResults = {}
     in_turn = session.in_turn(message.share_session_epoch)
     acquirable = [partition for partition in in_turn if partition in ready and not ready[partition].is_full]
     if not acquirable:
-        return found
+        return results
     is_strict = getattr(message, "share_acquire_mode", None) == _RECORD_LIMIT
     left = FetchLimits(max_bytes // len(acquirable), message.max_records, message.batch_size, is_strict)
     for partition in acquirable:
@@ -299,9 +310,9 @@ def _acquire(
             break
         delivered = ready[partition].deliver(session.member_id, left)
         if isinstance(delivered, ErrorCode):
-            found[partition] = delivered
+            results[partition] = delivered
         elif delivered.acquired:
-            found[partition] = delivered
+            results[partition] = delivered
             session.rotate(partition)
             max_bytes -= len(delivered.records)
             left = left._replace(
@@ -309,17 +320,17 @@ def _acquire(
                 max_records=left.max_records - sum(last - first + 1 for first, last, _ in delivered.acquired),
                 is_first=False,
             )
-    return found
+    return results
 
 
 def _response(
-    context: BrokerContext, session: ShareSession, acknowledged: AcknowledgeResults, found: FetchResults
+    context: BrokerContext, session: ShareSession, acknowledged: AcknowledgeResults, results: FetchResults
 ) -> Fields:
     topics: dict[Any, list[Fields]] = {}
     leaders: list[tuple[int, int] | None] = []
-    for partition in dict.fromkeys((*acknowledged, *found)):
+    for partition in dict.fromkeys((*acknowledged, *results)):
         topic_id, number = partition
-        result = found.get(partition, NO_BATCHES)
+        result = results.get(partition, NO_BATCHES)
         error, delivered = (result, NO_BATCHES) if isinstance(result, ErrorCode) else (ErrorCode.NONE, result)
         ack_error = acknowledged.get(partition, ErrorCode.NONE)
         leader = (
@@ -359,9 +370,11 @@ def fetched_ranges(context: BrokerContext, client: str, message: Message, respon
             for part in entry["partitions"]:
                 where = str(message.group_id), topic.name, int(part["partition_index"])
                 events += [
-                    ShareRecordsFetched(client, *where, offsets[0], offsets[-1], len(offsets), one["delivery_count"])
-                    for one in part["acquired_records"]
-                    for offsets in _with_records(part["records"], one["first_offset"], one["last_offset"] + 1)
+                    ShareRecordsFetched(
+                        client, *where, offsets[0], offsets[-1], len(offsets), acquired["delivery_count"]
+                    )
+                    for acquired in part["acquired_records"]
+                    for offsets in _with_records(part["records"], acquired["first_offset"], acquired["last_offset"] + 1)
                 ]
     return events
 
@@ -392,8 +405,8 @@ def leader_fields(leader: tuple[int, int] | None) -> Fields:
 def endpoint_fields(context: BrokerContext, leaders: Sequence[tuple[int, int] | None]) -> list[Fields]:
     """Return the `node_endpoints` field of a response."""
     return [
-        {"node_id": each.node_id, "host": each.host, "port": each.port, "rack": each.rack}
-        for each in endpoints_of(context, leaders)
+        {"node_id": endpoint.node_id, "host": endpoint.host, "port": endpoint.port, "rack": endpoint.rack}
+        for endpoint in endpoints_of(context, leaders)
     ]
 
 

@@ -21,12 +21,14 @@ async def _describe(context: BrokerContext, group_id: str) -> Fields:
     if not group_id:
         return group_error(group_id, ErrorCode.INVALID_GROUP_ID, None)
     try:
-        found = await context.groups.submit(group_id, lambda shard, token, now: shard.describe_shares(token, group_id))
+        share_group = await context.groups.submit(
+            group_id, lambda shard, token, now: shard.describe_shares(token, group_id)
+        )
     except KafkaError as error:
         return group_error(group_id, error.code, error.message or None)
-    if found is None:
+    if share_group is None:
         return group_error(group_id, ErrorCode.GROUP_ID_NOT_FOUND, not_found_message(context, group_id, "share"))
-    group, _ = found
+    group, _ = share_group
     members = [
         {
             "member_id": member.member_id,

@@ -112,7 +112,9 @@ async def _initialize(context: BrokerContext, group_id: str, partitions: Partiti
             return False
         return True
 
-    results = await asyncio.gather(*(succeeds(SharePartitionKey(group_id, *each)) for each in sorted(partitions)))
+    results = await asyncio.gather(
+        *(succeeds(SharePartitionKey(group_id, *partition)) for partition in sorted(partitions))
+    )
     await context.groups.submit(
         group_id,
         lambda shard, token, now: shard.share_initialization_ended(

@@ -62,8 +62,10 @@ class CoordinatorRuntime(Generic[S]):
         if before is None or before.topics is not image.topics:
             self._reconcile(image)
         if before is not None and before.topic_names is not image.topic_names:
-            known = before.topic_names
-            if deleted := {topic_id: name for topic_id, name in known.items() if topic_id not in image.topic_names}:
+            previous_names = before.topic_names
+            if deleted := {
+                topic_id: name for topic_id, name in previous_names.items() if topic_id not in image.topic_names
+            }:
                 self.on_topics_deleted(deleted)
 
     def reset_partition_count(self) -> None:
@@ -150,11 +152,11 @@ class CoordinatorRuntime(Generic[S]):
 
     def shards(self) -> Iterator[S]:
         """Iterate over the shards. Raises KafkaError(COORDINATOR_LOAD_IN_PROGRESS) if any is loading."""
-        if any(each.state is ShardState.LOADING for each in self._shards.values()):
+        if any(hosted.state is ShardState.LOADING for hosted in self._shards.values()):
             raise KafkaError(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
         return self.active_shards()
 
     def active_shards(self) -> Iterator[S]:
         """Iterate over the loaded shards."""
         hosted = [self._shards[number] for number in sorted(self._shards)]
-        return iter([each.shard for each in hosted if each.state is ShardState.ACTIVE])
+        return iter([hosted_shard.shard for hosted_shard in hosted if hosted_shard.state is ShardState.ACTIVE])

@@ -157,12 +157,12 @@ class FetchSession:
 
     def filter_changed(self, results: Results) -> list[tuple[TopicKey, list[FetchResult]]]:
         """Return the results that the client has not seen, and record them as sent."""
-        found: list[tuple[TopicKey, list[FetchResult]]] = []
+        changed_topics: list[tuple[TopicKey, list[FetchResult]]] = []
         for key, rows in results:
             changed = [row for row in rows if self.partitions[key, row.partition].update_response_state(row)]
             if changed:
-                found.append((key, changed))
-        return found
+                changed_topics.append((key, changed))
+        return changed_topics
 
     def rotate(self, results: Results) -> None:
         """Move partitions that returned records to the end, so that full responses do not starve the others."""
@@ -233,8 +233,8 @@ class FetchSessions:
         if now_ms - oldest.used_ms > self._eviction_ms:
             del self._sessions[oldest.session_id]
             return True
-        evictable = [each for each in self._sessions.values() if now_ms - each.created_ms > self._eviction_ms]
-        smallest = min(evictable, key=lambda each: len(each.partitions), default=None)
+        evictable = [session for session in self._sessions.values() if now_ms - session.created_ms > self._eviction_ms]
+        smallest = min(evictable, key=lambda session: len(session.partitions), default=None)
         if smallest is None or len(smallest.partitions) >= size:
             return False
         del self._sessions[smallest.session_id]

@@ -52,7 +52,7 @@ def error_response(context: BrokerContext, request: Request, error: ErrorCode) -
         response |= _metadata_error(context, version, message, error)
     elif api_key == ApiKey.DESCRIBE_LOG_DIRS and (version < 3 or error is ErrorCode.KAFKA_STORAGE_ERROR):
         directories = context.replicas.directories
-        results = [{"error_code": error, "log_dir": directories.path_of(each)} for each in directories]
+        results = [{"error_code": error, "log_dir": directories.path_of(directory)} for directory in directories]
         response |= {"error_code": NO_ERROR, "results": results}
     elif api_key == ApiKey.SHARE_FETCH and error in TOPIC_ERRORS:
         response |= _share_fetch_error(context, request.connection, message, error)

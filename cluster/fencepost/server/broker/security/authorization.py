@@ -169,7 +169,7 @@ def serve_authorized(serve: Serve, context: BrokerContext, request: Request, slo
             slot.respond([encode_message(_rejection(context, request, error))])
             return
         requests = _split_by_error(context, request, message)
-        rejected = [_rejection(context, each, error) for error, each in requests.items() if error is not NO_ERROR]
+        rejected = [_rejection(context, denied, error) for error, denied in requests.items() if error is not NO_ERROR]
         if NO_ERROR not in requests:
             slot.respond([encode_message(reduce(_merged, rejected))])
             return
@@ -219,9 +219,9 @@ def _split_by_error(context: BrokerContext, request: Request, message: Message) 
     key = request.api_key
     rule = next(
         (
-            each
-            for each in (_ELEMENT_REQUIREMENTS.get(key), _LEGACY_ELEMENT_REQUIREMENTS.get(key))
-            if each and hasattr(message, each.field)
+            requirement
+            for requirement in (_ELEMENT_REQUIREMENTS.get(key), _LEGACY_ELEMENT_REQUIREMENTS.get(key))
+            if requirement and hasattr(message, requirement.field)
         ),
         None,
     )
@@ -235,8 +235,10 @@ def _split_by_error(context: BrokerContext, request: Request, message: Message) 
     if key == ApiKey.ADD_PARTITIONS_TO_TXN and NO_ERROR in items:  # all partitions are added, or none
         items[ErrorCode.OPERATION_NOT_ATTEMPTED] = items.pop(NO_ERROR)
     return {
-        error: structs.replace(request, body=memoryview(encode_message(replace(message, **{rule.field: tuple(each)}))))
-        for error, each in items.items()
+        error: structs.replace(
+            request, body=memoryview(encode_message(replace(message, **{rule.field: tuple(elements)})))
+        )
+        for error, elements in items.items()
     }
 
 
@@ -299,14 +301,14 @@ def _rejection(context: BrokerContext, request: Request, error: ErrorCode) -> Me
         return response
     response = RESPONSE_FILTERS[ApiKey.DESCRIBE_CLUSTER](context, None, response)
     hidden = None if request.version >= 12 else ""  # a topic's ID must not reveal its name
-    topics = [replace(each, name=hidden) if getattr(each, "topic_id", None) else each for each in response.topics]
+    topics = [replace(topic, name=hidden) if getattr(topic, "topic_id", None) else topic for topic in response.topics]
     return replace(response, topics=tuple(topics))
 
 
 def _with_message(value: Any, message: str) -> Any:
     """Set the error message next to every error code, where the schema has a field for it."""
     if isinstance(value, tuple):
-        return tuple(_with_message(each, message) for each in value)
+        return tuple(_with_message(element, message) for element in value)
     if not is_dataclass(value) or isinstance(value, type):
         return value
     values = {field.name: _with_message(getattr(value, field.name), message) for field in fields(value)}

@@ -74,7 +74,9 @@ class TokenRules:
             raise InvalidToken("its iss claim is not sasl.oauthbearer.expected.issuer")
         if self.audience or (self.keys is not None and "aud" in claims):
             audience = claims.get("aud")
-            if not any(each in self.audience for each in (audience if isinstance(audience, list) else [audience])):
+            if not any(
+                claimed in self.audience for claimed in (audience if isinstance(audience, list) else [audience])
+            ):
                 raise InvalidToken("its aud claim is not in sasl.oauthbearer.expected.audience")
         return subject.strip(), self._lifetime_ms(claims, now_ms)
 
@@ -117,12 +119,12 @@ def _part(token: str, number: int) -> dict[str, Any]:
     parts = token.split(".")
     try:
         text = parts[number]
-        found = json.loads(base64.urlsafe_b64decode(text + "=" * (-len(text) % 4)))
+        decoded = json.loads(base64.urlsafe_b64decode(text + "=" * (-len(text) % 4)))
     except (ValueError, IndexError, RecursionError):
-        found = None
-    if not isinstance(found, dict):
+        decoded = None
+    if not isinstance(decoded, dict):
         raise InvalidToken("it is not a JSON Web Token")
-    return found
+    return decoded
 
 
 def _read_keys(location: str) -> Sequence[Any]:

@@ -87,4 +87,6 @@ def _compile(pattern: str) -> re.Pattern[str]:
 def _expand(match: re.Match[str], replacement: str) -> str:
     """Expand a replacement in Java's syntax. A reference to a group that does not exist stays text, as in Kafka."""
     groups = {str(number): text for number, text in enumerate((match[0], *match.groups("")))} | match.groupdict("")
-    return _REFERENCE.sub(lambda found: found[1] or groups.get(found[2] or found[3], found[0]), replacement)
+    return _REFERENCE.sub(
+        lambda reference: reference[1] or groups.get(reference[2] or reference[3], reference[0]), replacement
+    )

@@ -59,14 +59,16 @@ class Credentials(Struct, frozen=True):
         if self.plain_users is not None:
             matches = hmac.compare_digest(self.plain_users.get(user, "").encode(), password.encode())
             return matches and user in self.plain_users
-        mechanism = next((each for each in ScramMechanism if (user, each) in self.known), _DEFAULT_MECHANISM)
+        mechanism = next(
+            (mechanism for mechanism in ScramMechanism if (user, mechanism) in self.known), _DEFAULT_MECHANISM
+        )
         return is_password(mechanism, self.of(user, mechanism), password)
 
     def of(self, user: str, mechanism: ScramMechanism) -> ScramCredential:
         """Return a user's credential. An unknown user gets a stable fake one that no password matches."""
-        found = self.known.get((user, mechanism))
-        if found is not None:
-            return found
+        credential = self.known.get((user, mechanism))
+        if credential is not None:
+            return credential
         fake = hmac.digest(self.secret, f"{mechanism}/{user}".encode(), "sha512")
         size = hashlib.new(mechanism.hash_name).digest_size
         return ScramCredential(ITERATIONS_MIN, fake[:16], fake[:size], fake[-size:])

@@ -41,7 +41,7 @@ def _visible(context: BrokerContext, parent: Any, field: str, resource: Resource
 
 def _blank(item: Any, keep: Iterable[str], **values: Any) -> Any:
     """Return an element with default values in all fields but the given ones."""
-    return replace(item, **{each.name: default_of(each) for each in fields(item) if each.name not in keep} | values)
+    return replace(item, **{field.name: default_of(field) for field in fields(item) if field.name not in keep} | values)
 
 
 def _with_operations(context: BrokerContext, item: Any, field: str, resource: Resource) -> Any:
@@ -50,7 +50,9 @@ def _with_operations(context: BrokerContext, item: Any, field: str, resource: Re
     if possible == OPERATIONS_OMITTED or name is None:
         return item
     allowed = sum(
-        1 << each for each in Operation if possible >> each & 1 and context.is_authorized(each, resource, name)
+        1 << operation
+        for operation in Operation
+        if possible >> operation & 1 and context.is_authorized(operation, resource, name)
     )
     return replace(item, **{field: allowed if context.is_authorized(Operation.DESCRIBE, resource, name) else 0})
 
@@ -61,7 +63,7 @@ def _cluster(context: BrokerContext, _: Message, response: Message) -> Message:
 
 def _topics(context: BrokerContext, request: Message, response: Message) -> Message:
     topics = _visible(context, response, "topics").topics
-    topics = tuple(_with_operations(context, each, "topic_authorized_operations", Resource.TOPIC) for each in topics)
+    topics = tuple(_with_operations(context, topic, "topic_authorized_operations", Resource.TOPIC) for topic in topics)
     return _cluster(context, request, replace(response, topics=topics))
 
 
@@ -83,9 +85,14 @@ def _listed_groups(context: BrokerContext, _: Message, response: Message) -> Mes
 def _described_groups(context: BrokerContext, _: Message, response: Message) -> Message:
     def filtered(group: Any) -> Any:
         assignments = [
-            getattr(each, name, None) for each in group.members for name in ("assignment", "target_assignment")
+            getattr(member, name, None) for member in group.members for name in ("assignment", "target_assignment")
         ]
-        if all(_may_describe(context, topic) for each in assignments if each for topic in each.topic_partitions):
+        if all(
+            _may_describe(context, topic)
+            for assignment in assignments
+            if assignment
+            for topic in assignment.topic_partitions
+        ):
             return _with_operations(context, group, "authorized_operations", Resource.GROUP)
         message = "The group is assigned topics that this client may not describe."
         return _blank(group, ["group_id"], error_code=_DENIED, error_message=message)
@@ -102,14 +109,18 @@ def _offsets(context: BrokerContext, request: Message, response: Message, *, unk
         if _may_describe(context, topic):
             return topic
         partitions = tuple(
-            _blank(each, ["partition_index"], error_code=_DENIED, **unknown) for each in topic.partitions
+            _blank(partition, ["partition_index"], error_code=_DENIED, **unknown) for partition in topic.partitions
         )
         identifier = next(name for name in ("name", "topic_name", "topic_id") if hasattr(topic, name))
         return _blank(topic, [identifier], partitions=partitions)
 
     all_topics = [group.group_id for group in request.groups if group.topics is None]
-    groups = [_visible(context, each, "topics") if each.group_id in all_topics else each for each in response.groups]
-    return replace(response, groups=tuple(replace(each, topics=tuple(map(filtered, each.topics))) for each in groups))
+    groups = [
+        _visible(context, group, "topics") if group.group_id in all_topics else group for group in response.groups
+    ]
+    return replace(
+        response, groups=tuple(replace(group, topics=tuple(map(filtered, group.topics))) for group in groups)
+    )
 
 
 def _listed_transactions(context: BrokerContext, _: Message, response: Message) -> Message:
@@ -117,7 +128,7 @@ def _listed_transactions(context: BrokerContext, _: Message, response: Message) 
 
 
 def _described_transactions(context: BrokerContext, _: Message, response: Message) -> Message:
-    states = tuple(_visible(context, each, "topics") for each in response.transaction_states)
+    states = tuple(_visible(context, state, "topics") for state in response.transaction_states)
     return replace(response, transaction_states=states)
 
 

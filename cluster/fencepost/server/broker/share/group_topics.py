@@ -16,8 +16,8 @@ _MESSAGES = {ErrorCode.NON_EMPTY_GROUP: "The group is not empty."}
 
 async def shared_topics(context: BrokerContext, group_id: str) -> Mapping[TopicId, SharedTopic]:
     """Return the topics that a share group has consumed; empty if the group does not exist. Raises KafkaError."""
-    found = await context.groups.submit(group_id, lambda shard, token, now: shard.describe_shares(token, group_id))
-    topics: Mapping[TopicId, SharedTopic] = {} if found is None else found[1]
+    group = await context.groups.submit(group_id, lambda shard, token, now: shard.describe_shares(token, group_id))
+    topics: Mapping[TopicId, SharedTopic] = {} if group is None else group[1]
     return topics
 
 
@@ -25,10 +25,10 @@ async def check_empty(context: BrokerContext, group_id: str) -> None:
     """Raise KafkaError unless the share group exists and is empty: GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP."""
     if not group_id:
         raise KafkaError(ErrorCode.INVALID_GROUP_ID, "The group id is invalid.")
-    found = await context.groups.submit(group_id, lambda shard, token, now: shard.describe_shares(token, group_id))
-    if found is None:
+    group = await context.groups.submit(group_id, lambda shard, token, now: shard.describe_shares(token, group_id))
+    if group is None:
         raise KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, f"Group {group_id} not found.")
-    if found[0].members:
+    if group[0].members:
         raise KafkaError(ErrorCode.NON_EMPTY_GROUP, _MESSAGES[ErrorCode.NON_EMPTY_GROUP])
 
 

@@ -152,10 +152,10 @@ class HostedSharePartition:
         age_ms = reset_duration_ms(reset)
         if age_ms is None:
             return self.partition.high_watermark
-        found = self.partition.log.offset_for_timestamp(self._context.clock.wall_ms() - age_ms)
-        if found is None or found.offset >= self.partition.high_watermark:
+        first_record = self.partition.log.offset_for_timestamp(self._context.clock.wall_ms() - age_ms)
+        if first_record is None or first_record.offset >= self.partition.high_watermark:
             raise KafkaError(ErrorCode.OFFSET_NOT_AVAILABLE)
-        return found.offset
+        return first_record.offset
 
     def _isolation(self) -> str:
         configs = self._context.configs.for_group(self._context.image().group_configs(self.key.group_id))
@@ -360,7 +360,7 @@ def readable_ranges(data: memoryview, aborted: Sequence[tuple[int, int]]) -> Ite
     the offsets between two batches, which compaction has removed.
     `aborted` has the producer ID and first offset of each aborted transaction.
     """
-    upcoming = sorted(aborted, key=lambda each: each[1], reverse=True)
+    upcoming = sorted(aborted, key=lambda transaction: transaction[1], reverse=True)
     aborting: dict[int, None] = {}
     end = None
     for _, header in iterate_headers(data):
@@ -377,17 +377,17 @@ def readable_ranges(data: memoryview, aborted: Sequence[tuple[int, int]]) -> Ite
 
 def _without_gaps(acquired: list[Acquired], ranges: Sequence[tuple[int, int]]) -> list[Acquired]:
     """Leave out compacted batches, which the trace would otherwise show as deliveries of their records."""
-    gaps, found = deque(each for each in ranges if isinstance(each, Gap)), []
+    gaps, remaining = deque(span for span in ranges if isinstance(span, Gap)), []
     for first, last, count in acquired:
         begin = first
         while gaps and gaps[0].first <= last:
-            found.append(Acquired(begin, gaps[0].first - 1, count))
+            remaining.append(Acquired(begin, gaps[0].first - 1, count))
             begin = max(begin, gaps[0].last + 1)
             if gaps[0].last > last:
                 break
             gaps.popleft()
-        found.append(Acquired(begin, last, count))
-    return [each for each in found if each.first_offset <= each.last_offset]
+        remaining.append(Acquired(begin, last, count))
+    return [span for span in remaining if span.first_offset <= span.last_offset]
 
 
 class SharePartitions:

@@ -191,12 +191,12 @@ async def serve_delete_state(context: ShareHost, request: rpc.DeleteStateRequest
 
 async def _serve(context: ShareHost, key: SharePartitionKey, decide: Decide) -> rpc.ShareStateReply:
     try:
-        found: ShareState | ErrorCode = await context.shares.submit(key.text, decide)
+        outcome: ShareState | ErrorCode = await context.shares.submit(key.text, decide)
     except KafkaError as error:
         return rpc.ShareStateReply(error_code=error.code)
-    if isinstance(found, ErrorCode):
-        return rpc.ShareStateReply(error_code=found, state=_value(ShareState()))
-    return rpc.ShareStateReply(state=_value(found))
+    if isinstance(outcome, ErrorCode):
+        return rpc.ShareStateReply(error_code=outcome, state=_value(ShareState()))
+    return rpc.ShareStateReply(state=_value(outcome))
 
 
 # --- protobuf conversion ------------------------------------------------------------------------------
@@ -225,7 +225,7 @@ def _value(state: ShareState) -> rpc.ShareStateValue:
 
 def _state(value: rpc.ShareStateValue) -> ShareState:
     batches = tuple(
-        StateBatch(each.first_offset, each.last_offset, RecordState(each.state), each.delivery_count)
-        for each in value.batches
+        StateBatch(batch.first_offset, batch.last_offset, RecordState(batch.state), batch.delivery_count)
+        for batch in value.batches
     )
     return ShareState(value.state_epoch, value.leader_epoch, value.start_offset, batches)

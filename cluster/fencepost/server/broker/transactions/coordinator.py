@@ -273,13 +273,15 @@ class TransactionCoordinator(CoordinatorRuntime[TransactionShard]):
             is_commit=transaction.is_commit,
             coordinator_epoch=hosted.partition.leader_epoch,
             is_strict=transaction.client_version >= EPOCH_PER_TRANSACTION,
-            partitions=[rpc.PartitionName(topic=each.topic, partition=each.partition) for each in partitions],
+            partitions=[
+                rpc.PartitionName(topic=partition.topic, partition=partition.partition) for partition in partitions
+            ],
         )
         try:
             response = await self._broker.peers.call(leader, "WriteMarkers", request, timeout_ms=self._call_timeout_ms)
         except KafkaError as error:
             return dict.fromkeys(partitions, error.code)
-        return {partition_key(each.topic, each.partition): ErrorCode(each.error_code) for each in response.errors}
+        return {partition_key(error.topic, error.partition): ErrorCode(error.error_code) for error in response.errors}
 
 
 def settings_of(configs: Configs) -> TransactionSettings:

@@ -66,22 +66,24 @@ async def _admit_once(
     adds: bool,
 ) -> dict[TopicPartition, ErrorCode]:
     producer_id, epoch = producer
-    unverified = [each for each in partitions if not each.log.producers.has_ongoing_transaction(producer_id, epoch)]
-    errors = {each.topic_partition: ErrorCode.NONE for each in partitions}
+    unverified = [
+        partition for partition in partitions if not partition.log.producers.has_ongoing_transaction(producer_id, epoch)
+    ]
+    errors = {partition.topic_partition: ErrorCode.NONE for partition in partitions}
     if not unverified:
         return errors
     tokens = [
-        each.log.producers.begin_verification(producer_id, epoch, partitions[each], bumps_epoch=adds)
-        for each in unverified
+        partition.log.producers.begin_verification(producer_id, epoch, partitions[partition], bumps_epoch=adds)
+        for partition in unverified
     ]
     if adds or context.replicas.configs.flag("transaction.partition.verification.enable"):
-        names = [each.topic_partition for each in unverified]
+        names = [partition.topic_partition for partition in unverified]
         request = rpc.AddPartitionsRequest(
             transactional_id=transactional_id,
             producer_id=producer_id,
             producer_epoch=epoch,
             verify_only=not adds,
-            partitions=[rpc.PartitionName(topic=each.topic, partition=each.partition) for each in names],
+            partitions=[rpc.PartitionName(topic=name.topic, partition=name.partition) for name in names],
         )
         errors.update(await _call_coordinator(context, request, names))
     for partition, token in zip(unverified, tokens, strict=True):
@@ -112,6 +114,6 @@ async def _call_coordinator(
             response = await context.peers.call(coordinator, "AddPartitions", request, timeout_ms=timeout_ms)
         except KafkaError as error:
             return dict.fromkeys(partitions, error.code)
-        return {partition_key(each.topic, each.partition): ErrorCode(each.error_code) for each in response.errors}
+        return {partition_key(error.topic, error.partition): ErrorCode(error.error_code) for error in response.errors}
 
     return await context.verification_queues.call(coordinator, send)

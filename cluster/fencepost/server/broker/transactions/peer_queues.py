@@ -88,7 +88,9 @@ class PeerQueues:
 def _is_disconnect(results: Sequence[Errors | BaseException]) -> bool:
     """Whether a request got no response in time. An exception is a bug, which a retry would hide."""
     responses = [result for result in results if not isinstance(result, BaseException)]
-    return len(responses) == len(results) and any(code in _DISCONNECTS for each in responses for code in each.values())
+    return len(responses) == len(results) and any(
+        code in _DISCONNECTS for response in responses for code in response.values()
+    )
 
 
 def _requeue_together(queue: deque[_Request], age_s: float) -> None:

@@ -57,15 +57,15 @@ def _unverified_partitions(context: BrokerContext, batches: list[_Batch]) -> dic
 
     Each maps to the base sequence of the pending batch.
     """
-    found: dict[Producer, dict[Partition, int]] = {}
+    by_producer: dict[Producer, dict[Partition, int]] = {}
     for key, number, header in batches:
         partition = find_partition(context, key, number)
         if isinstance(partition, ErrorCode) or not partition.is_leader:
             continue
         producer = (header.producer_id, header.producer_epoch)
         if header.has_producer_id and not partition.log.producers.has_ongoing_transaction(*producer):
-            found.setdefault(producer, {})[partition] = header.base_sequence
-    return found
+            by_producer.setdefault(producer, {})[partition] = header.base_sequence
+    return by_producer
 
 
 async def produce_later(

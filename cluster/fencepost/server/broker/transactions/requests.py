@@ -19,7 +19,7 @@ from fencepost.server.transactions import EPOCH_PER_TRANSACTION, AddRequest
 async def serve_write_markers(context: BrokerContext, request: rpc.WriteMarkersRequest) -> rpc.PartitionErrors:
     """Write the markers of an ended transaction, and respond once they are committed."""
     marker = EndMarker(request.producer_id, request.producer_epoch, request.is_commit, request.coordinator_epoch)
-    partitions = [partition_key(each.topic, each.partition) for each in request.partitions]
+    partitions = [partition_key(name.topic, name.partition) for name in request.partitions]
     return _to_response(await write_markers(context, marker, partitions, request.is_strict))
 
 
@@ -66,7 +66,7 @@ async def _write_marker(
 
 async def serve_add_partitions(context: BrokerContext, request: rpc.AddPartitionsRequest) -> rpc.PartitionErrors:
     """Add partitions to a transaction, or with `verify_only` check that they are in it."""
-    partitions = [partition_key(each.topic, each.partition) for each in request.partitions]
+    partitions = [partition_key(name.topic, name.partition) for name in request.partitions]
     add = AddRequest(
         request.transactional_id,
         request.producer_id,
@@ -110,7 +110,7 @@ async def add_or_verify_partitions(context: BrokerContext, request: AddRequest, 
 def _to_response(errors: Errors) -> rpc.PartitionErrors:
     return rpc.PartitionErrors(
         errors=[
-            rpc.PartitionError(topic=each.topic, partition=each.partition, error_code=error)
-            for each, error in errors.items()
+            rpc.PartitionError(topic=key.topic, partition=key.partition, error_code=error)
+            for key, error in errors.items()
         ]
     )

@@ -289,7 +289,7 @@ class ClassicGroup(BaseGroup[ClassicMember], Struct, frozen=True):
         """Return the group with `member` in the place of the member with another ID."""
         members = (member if key == member_id else other for key, other in self.members.items())
         leader = member.member_id if self.leader == member_id else self.leader
-        return replace(self, members={each.member_id: each for each in members}, leader=leader)
+        return replace(self, members={member.member_id: member for member in members}, leader=leader)
 
     def with_members(self, members: Mapping[str, ClassicMember]) -> ClassicGroup:
         """Return the group with updated members, which must have the same IDs."""

@@ -66,10 +66,12 @@ class ConsumerGroup(ModernGroup[ConsumerMember], frozen=True):
         if self.state is not ConsumerGroupState.STABLE or self.topics_seen != topics.version:
             return
         if not isinstance(before, ConsumerGroup) or before._stable_basis() != self._stable_basis():
-            found = topics.image.topics
-            names = [name for name in self.subscribed_topics() if name in found]
-            subscribed = [f"{name}-{number}" for name in names for number in range(len(found[name].partitions))]
-            assigned = [str(one) for member in self.members.values() for one in named(member.assigned, topics.image)]
+            existing = topics.image.topics
+            names = [name for name in self.subscribed_topics() if name in existing]
+            subscribed = [f"{name}-{number}" for name in names for number in range(len(existing[name].partitions))]
+            assigned = [
+                str(partition) for member in self.members.values() for partition in named(member.assigned, topics.image)
+            ]
             yield ConsumerGroupStable(self.group_id, self.epoch, tuple(subscribed), tuple(assigned))
 
     def _stable_basis(self) -> object:
@@ -142,7 +144,9 @@ class ConsumerGroup(ModernGroup[ConsumerMember], frozen=True):
     def without_unused_regexes(self) -> ConsumerGroup:
         """Return the group without the regular expressions that no member subscribes to."""
         subscribed = {member.regex for member in self.members.values()}
-        return replace(self, regexes={regex: found for regex, found in self.regexes.items() if regex in subscribed})
+        return replace(
+            self, regexes={regex: resolved for regex, resolved in self.regexes.items() if regex in subscribed}
+        )
 
     def replace_static(self, old_member: ConsumerMember, member_id: str) -> ConsumerGroup:
         """Move a static member's assignment to its new member ID when it rejoins (KIP-345)."""

@@ -143,9 +143,9 @@ def _static_member(
             raise KafkaError(ErrorCode.UNRELEASED_INSTANCE_ID, message)
         operation.group = operation.group.replace_static(member, member_id)
         return operation.group.members[member_id]
-    found = operation.group.find_static(request.instance_id, member_id)
-    _check_epoch(operation.group, found, request)
-    return found
+    static_member = operation.group.find_static(request.instance_id, member_id)
+    _check_epoch(operation.group, static_member, request)
+    return static_member
 
 
 def _check_epoch(group: ConsumerGroup, member: ConsumerMember, request: HeartbeatRequest) -> None:

@@ -30,8 +30,8 @@ def refresh_regexes(operation: GroupOperation[ConsumerGroup], may_describe: Call
         )
         for regex in subscribed
     }
-    known = {regex: resolved.topics for regex, resolved in group.regexes.items()}
-    has_changed = any(resolved.topics != known.get(regex, ()) for regex, resolved in regexes.items())
+    previous_topics = {regex: resolved.topics for regex, resolved in group.regexes.items()}
+    has_changed = any(resolved.topics != previous_topics.get(regex, ()) for regex, resolved in regexes.items())
     operation.group = replace(group, regexes=regexes).with_topics(operation.topics, has_changed=has_changed)
 
 

@@ -42,8 +42,8 @@ class SharedTopic(Struct, frozen=True):
 
     def merged_with(self, other: SharedTopic | None) -> SharedTopic:
         """Return this topic with the partitions of `other` added."""
-        known = () if other is None else other.partitions
-        return SharedTopic(self.name, tuple(sorted({*self.partitions, *known})))
+        other_partitions = () if other is None else other.partitions
+        return SharedTopic(self.name, tuple(sorted({*self.partitions, *other_partitions})))
 
 
 class ShareGroup(ModernGroup[ModernMember], frozen=True):
@@ -76,7 +76,7 @@ class ShareGroup(ModernGroup[ModernMember], frozen=True):
         """Whether the target assignment lacks an initialized partition of a subscribed topic."""
         subscribed = self.subscribed_topics()
         unassigned = self.initialized.difference(*self.targets.values())
-        return any(self.shared[each.topic_id].name in subscribed for each in unassigned)
+        return any(self.shared[partition.topic_id].name in subscribed for partition in unassigned)
 
     @property
     def state(self) -> ShareGroupState:

@@ -142,9 +142,11 @@ def _drop_deleted_topics(operation: GroupOperation[ShareGroup]) -> None:
 
 def _begin_initialization(operation: GroupOperation[ShareGroup]) -> Partitions:
     """Return the subscribed partitions that need a state, except those for which a recent attempt is in progress."""
-    group, found = operation.group, operation.topics.image.topics
-    topics = [found[name] for name in group.subscribed_topics() if name in found]
-    subscribed = {TopicIdPartition(each.topic_id, number) for each in topics for number in range(len(each.partitions))}
+    group, existing = operation.group, operation.topics.image.topics
+    topics = [existing[name] for name in group.subscribed_topics() if name in existing]
+    subscribed = {
+        TopicIdPartition(topic.topic_id, number) for topic in topics for number in range(len(topic.partitions))
+    }
     expired_ms = operation.now_ms - operation.settings.share_initialize_retry_ms
     recent = {partition: began_ms for partition, began_ms in group.initializing.items() if began_ms > expired_ms}
     missing = frozenset(subscribed.difference(group.initialized, recent))
@@ -160,8 +162,8 @@ def decide_initialization_ended(
     remaining = {key: began_ms for key, began_ms in before.initializing.items() if key not in partitions}
     operation.group = replace(before, initializing=remaining)
     if has_succeeded:
-        numbers = by_topic(each for each in partitions if each.topic_id in names)
-        added = {topic_id: SharedTopic(names[topic_id], tuple(each)) for topic_id, each in numbers.items()}
+        numbers = by_topic(partition for partition in partitions if partition.topic_id in names)
+        added = {topic_id: SharedTopic(names[topic_id], tuple(partitions)) for topic_id, partitions in numbers.items()}
         operation.group = operation.group.with_shared(added)
     operation.respond(token, None)
     return _to_decision(before, operation)

@@ -39,8 +39,8 @@ _ALWAYS_STABLE = b"\0"
 def difference(before: ShareGroup | None, after: ShareGroup) -> list[LogRecord]:
     """Return the records that change `before` into `after`. `before` is None for a new group."""
     records = changes(LAYOUT, before, after)
-    known = before or ShareGroup(after.group_id)
-    if after.shared != known.shared or after.initializing != known.initializing:
+    previous = before or ShareGroup(after.group_id)
+    if after.shared != previous.shared or after.initializing != previous.initializing:
         records.append(
             (
                 write_key(RecordType.SHARE_TOPICS, after.group_id),
@@ -108,22 +108,22 @@ def write_shared_topics(topics: Mapping[TopicId, SharedTopic], initializing: Par
 def read_shared_topics(data: bytes) -> tuple[dict[TopicId, SharedTopic], Partitions]:
     """Decode the group's initialized topics, and its initializing partitions."""
     cursor = open_value(data)
-    found: dict[TopicId, SharedTopic] = {}
+    topics: dict[TopicId, SharedTopic] = {}
     # The first two arrays are the initializing and the initialized topics. Earlier releases used the first one.
     for _ in range(2):
         for _ in cursor.elements(True):
             topic_id, name = cursor.topic_id(), cursor.text(True)
             numbers = tuple(cursor.number(INT32) for _ in cursor.elements(True))
             cursor.tags()
-            found[topic_id] = SharedTopic(name, numbers).merged_with(found.get(topic_id))
+            topics[topic_id] = SharedTopic(name, numbers).merged_with(topics.get(topic_id))
     if cursor.position == len(data) - 1:  # earlier releases wrote no third array
-        return found, NO_PARTITIONS
+        return topics, NO_PARTITIONS
     for _ in cursor.elements(True):  # the topics that are being deleted
         cursor.topic_id()
         cursor.text(True)
         cursor.tags()
     tag = dict(cursor.tags()).get(_INITIALIZING_TAG)
-    return found, NO_PARTITIONS if tag is None else read_partitions(Cursor(tag))
+    return topics, NO_PARTITIONS if tag is None else read_partitions(Cursor(tag))
 
 
 def _new_group(group_id: str, own: Mapping[str, tuple[dict[TopicId, SharedTopic], Partitions]]) -> ShareGroup:

@@ -172,8 +172,8 @@ class ControllerService(ControllerServicer):
         clock = self._runtime.clock
         start_ms = clock.wall_ms() - clock.monotonic_ms()  # the wall-clock time of the monotonic clock's zero
         controllers = controller.quorum.status()
-        voters = [_replica(each, start_ms) for each in controllers if each.is_voter]
-        observers = [_replica(each, start_ms) for each in controllers if not each.is_voter]
+        voters = [_replica(controller, start_ms) for controller in controllers if controller.is_voter]
+        observers = [_replica(controller, start_ms) for controller in controllers if not controller.is_voter]
         voter_ids = [voter.node_id for voter in controller.quorum.controllers]
         observers += [
             rpc.QuorumReplica(

@@ -119,12 +119,12 @@ def _all_partition_states(image: MetadataImage) -> list[inspect_pb2.ReplicaState
 
 
 def _least_healthy(image: MetadataImage) -> list[inspect_pb2.ReplicaState]:
-    found = []
+    states = []
     for name, topic in image.topics.items():
         health = [(state.leader != NO_NODE, len(state.isr) - len(state.replicas)) for state in topic.partitions]
         number = health.index(min(health))
-        found.append(_partition_state(TopicPartition(name, number), topic.partitions[number]))
-    return found
+        states.append(_partition_state(TopicPartition(name, number), topic.partitions[number]))
+    return states
 
 
 def _partition_state(partition: TopicPartition, state: PartitionState) -> inspect_pb2.ReplicaState:

@@ -131,12 +131,12 @@ class MetadataFollower:
         Kafka's brokers get no metadata while a round trip takes longer than the request timeout. A stream would keep
         delivering it, only later, so it is renewed regularly. It is also renewed for each chunk of a backlog.
         """
-        known = max(self.checkpoint.end, MetadataEnd(self.image.offset, self.image.epoch))
+        known_end = max(self.checkpoint.end, MetadataEnd(self.image.offset, self.image.epoch))
         received = self.chunks.received
         request = rpc.FollowMetadataRequest(
             broker_id=self._node_id,
             next_offset=self.image.offset + 1,
-            known_offset=known.offset,
+            known_offset=known_end.offset,
             received=position_to_protobuf(received) if received.position else None,
         )
         call = lease.stub(ControllerStub).FollowMetadata(request, metadata=(*lease.headers, ACCEPTS_CHUNKS))
@@ -160,13 +160,13 @@ class MetadataFollower:
                 self.active_controller = voter_id
                 self._client.confirm(voter_id, update.status)
                 if is_consistent is None:
-                    is_consistent = _is_consistent_with(known, update)
+                    is_consistent = _is_consistent_with(known_end, update)
                 if is_consistent:
                     await self._apply(update)
                     if update.has_more or self._runtime.clock.monotonic_ms() >= renew_at_ms:
                         return True
                 elif reject_at_ms is not None and self._runtime.clock.monotonic_ms() >= reject_at_ms:
-                    self._reject_controller(voter_id, known, update)
+                    self._reject_controller(voter_id, known_end, update)
                     reject_at_ms = None
         except asyncio.CancelledError as error:
             reason = idle_timeout.cancellation_reason(error)  # re-raises if this task was cancelled
@@ -180,14 +180,14 @@ class MetadataFollower:
             idle_timeout.close()
             call.cancel()
 
-    def _reject_controller(self, controller: NodeId, known: MetadataEnd, update: rpc.MetadataUpdate) -> None:
+    def _reject_controller(self, controller: NodeId, end: MetadataEnd, update: rpc.MetadataUpdate) -> None:
         """Report that a controller has lost metadata. Raises DamageDetected if this broker has no image yet."""
         mismatch = f"ends at entry {update.high_watermark}"
-        if update.high_watermark >= known.offset:
-            mismatch = f"differs at entry {known.offset}"
+        if update.high_watermark >= end.offset:
+            mismatch = f"differs at entry {end.offset}"
         text = (
             f"the metadata log of controller {controller} {mismatch}, and this broker has followed it to entry "
-            f"{known.offset}: most controllers lost {METADATA_DIRECTORY}, or restored an old copy. This broker keeps "
+            f"{end.offset}: most controllers lost {METADATA_DIRECTORY}, or restored an old copy. This broker keeps "
             f"its data and stops fetching metadata. Restore that directory on the controllers. Or remove "
             f"{METADATA_CHECKPOINT_FILE} from the data directory of each broker and start it again: it then uses the "
             "controllers' metadata, and renames the logs of unknown topics to *-stray"

@@ -123,7 +123,9 @@ class PeerLink:
 
     async def close_retired(self) -> None:
         """Close the retired connections that no request uses."""
-        unused = [each for each in self._connections if each is not self._current and not each.leases]
+        unused = [
+            connection for connection in self._connections if connection is not self._current and not connection.leases
+        ]
         for connection in unused:
             self._connections.remove(connection)
         for connection in unused:

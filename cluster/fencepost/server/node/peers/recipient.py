@@ -58,7 +58,7 @@ class RecipientCheckingServer:
         """Serve these methods."""
         checked = {}
         for name, handler in method_handlers.items():
-            call_type = next(each for each in _CALL_TYPES if getattr(handler, each) is not None)
+            call_type = next(call_type for call_type in _CALL_TYPES if getattr(handler, call_type) is not None)
             checked[name] = replace(handler, **{call_type: self._checked(getattr(handler, call_type))})
         self._server.add_registered_method_handlers(service_name, checked)
 

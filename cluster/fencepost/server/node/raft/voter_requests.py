@@ -85,14 +85,16 @@ class VoterRequests:
 
     async def _probe(self, node_id: NodeId, host: str, port: int) -> None:
         """Check that the new voter responds, as Kafka does with ApiVersions. Only configured addresses are used."""
-        known = next((each for each in self._quorum.controllers if each.node_id == node_id), None)
-        if known is None:
+        controller = next((candidate for candidate in self._quorum.controllers if candidate.node_id == node_id), None)
+        if controller is None:
             raise KafkaError(ErrorCode.REQUEST_TIMED_OUT, f"Node {node_id} is not a controller of this cluster.")
-        if (known.host, known.rpc_port) != (host, port):
-            address = host_and_port(known.host, known.rpc_port)
+        if (controller.host, controller.rpc_port) != (host, port):
+            address = host_and_port(controller.host, controller.rpc_port)
             problem = f"Controller {node_id} is at {address}, not at {host_and_port(host, port)}."
             raise KafkaError(ErrorCode.REQUEST_TIMED_OUT, problem)
-        link = PeerLink.of(self._runtime, Recipient(self._config.cluster_id, node_id), known.host, known.rpc_port)
+        link = PeerLink.of(
+            self._runtime, Recipient(self._config.cluster_id, node_id), controller.host, controller.rpc_port
+        )
         try:
             await link.call(ControllerStub, "Handshake", rpc.HandshakeRequest(), self._timeout_s)
         except self._runtime.rpc_error:

@@ -72,7 +72,7 @@ class DirectoryTasks:
                 await self._has_new_move.wait()
                 self._has_new_move.clear()
                 running = [future for future in running if future.is_active]
-                for future in sorted(self._replicas.moves, key=lambda each: each.partition.topic_partition):
+                for future in sorted(self._replicas.moves, key=lambda move: move.partition.topic_partition):
                     if future not in running and not self._must_wait(future, running):
                         running.append(future)
                         tasks.create_task(self._move(future))

@@ -63,11 +63,11 @@ class LogCleaner:
     async def _clean_all(self, backdated_ms: int = 0) -> None:
         async with self._turn:
             self._backdated_ms = backdated_ms
-            found = self._filthiest()
-            while found is not None:
-                await self._clean(*found)
+            filthiest = self._filthiest()
+            while filthiest is not None:
+                await self._clean(*filthiest)
                 await self._enforce_retention()  # a backlog of compactions must not postpone it
-                found = self._filthiest()
+                filthiest = self._filthiest()
             await self._enforce_retention()
 
     async def _enforce_retention(self) -> None:

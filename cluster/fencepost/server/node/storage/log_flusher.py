@@ -97,8 +97,14 @@ class LogFlusher:
 
     def _due_offsets(self, log: Log) -> list[int]:
         """Return the end offsets of the waiting appends that have reached `flush.messages`."""
-        current = (one for one in self._waiting if one.log is log and one.invalidations == log.cleaning.invalidations)
-        return [one.offset for one in current if one.offset - log.recovery_point >= log.settings.flush_messages]
+        current = (
+            waiter
+            for waiter in self._waiting
+            if waiter.log is log and waiter.invalidations == log.cleaning.invalidations
+        )
+        return [
+            waiter.offset for waiter in current if waiter.offset - log.recovery_point >= log.settings.flush_messages
+        ]
 
     async def run(self) -> None:
         """Flush closed segments, and logs that have reached `flush.messages`, until cancelled."""
