@@ -133,6 +133,8 @@ def test_reset_is_not_blamed_for_a_write_that_the_service_had_given_up(error, la
 def test_restart_at_the_latest_offset_is_seen_although_everything_had_been_fetched(latest, code):
     start = [OffsetListed("app", "in", 0, -1, latest), RecordsFetched("app", "in", 0, 3, 5, 3, 0, 6, 6)]
     assert loss_cause(activity_of([FETCH, *RESTART, *start]), tracker_of([0, 1])).code == code
+    given_up = [FETCH, rejected("NOT_ENOUGH_REPLICAS"), *RESTART, *start]
+    assert first_input_loss(tracker_of([]), given_up, {"input": "in"}).code == "delivery-error"
 
 
 @pytest.mark.parametrize(("acks", "closed", "code"), [(0, 7, "acks"), (1, 7, "unknown"), (0, 8, "unknown")])

@@ -569,11 +569,12 @@ class _Loss:
     # --- conditions --------------------------------------------------------------------------------
 
     def _restart_at_latest(self) -> facts.StartedAtLatest | None:
-        """Return the lookup of the latest offset at which a new process began, if the input was never committed.
+        """Return the lookup of the latest offset at which a new process began, if the input had only been fetched.
 
         The ledger sees no reset if the last process had fetched everything, because the position does not change.
         """
-        if self._commit or not self._fetches or (ended := self._exit_while_pending()) is None:
+        was_only_fetched = self._fetches and not self._commit and not self.failed_attempts
+        if not was_only_fetched or (ended := self._exit_while_pending()) is None:
             return None
         partition = self._fetches[-1].partition
         fetches = (fetch.event for fetch in self._activity.select(RecordsFetched) if fetch.time_us > ended.time_us)
