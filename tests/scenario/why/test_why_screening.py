@@ -84,6 +84,8 @@ def test_screening_lists_the_same_changes_as_full_runs(monkeypatch, result):
         {"cluster": {"topics": {"orders": {"config": {"retention.bytes": 1000}}}}},
         {"clients": {"mailer": {"consume": "orders", "group": "mail", "work": "10ms"}}},
         {"steps": {"cap": {"at": "1s", "quota": {"client": "shop", "producer-byte-rate": "1KB/s"}}}},
+        {"steps": {"lossy": {"at": "1s", "drop": "shop -> brokers", "rate": "20%"}}},
+        {"steps": {"flaky": {"at": "1s", "lose-reply": "brokers", "apis": ["Produce"], "rate": "10%"}}},
     ],
 )
 def test_harm_that_can_depend_on_the_load_is_not_screened(result, patch):

@@ -21,11 +21,12 @@ _SAVING_MIN = 2
 """A rate or a duration must fall by this factor to repay the additional runs."""
 
 _LOAD_KEYS = frozenset(
-    {"capacity", "recovery-rate", "rack-latency", "links", "latency", "iteration-time"}  # of the cluster
+    {"capacity", "recovery-rate", "rack-latency", "links", "latency", "jitter", "iteration-time"}  # of the cluster
     | {"work", "size", "poison", "reconfigure"}  # of clients
     | {"limit", "throttle", "quota", "slow", "disk-slow"}  # of steps
+    | {"drop", "fail", "lose-reply", "disk-error", "disk-misread"}  # they can hit a share or a number of requests
 )
-_LOAD_CONFIG_ENDINGS = (".bytes", ".size", ".memory", ".rate", ".records", ".messages", ".locks")
+_LOAD_CONFIG_ENDINGS = (".bytes", ".size", ".memory", ".rate", ".records", ".messages", ".locks", ".per.second")
 
 
 @dataclass(frozen=True, slots=True)
