@@ -43,6 +43,18 @@ def test_short_run_gets_no_estimate(monkeypatch, keys):
     assert not estimate_lines(monkeypatch, keys, 0.0001)
 
 
+def test_quiet_start_is_not_taken_as_the_speed_of_a_later_burst(monkeypatch):
+    assert not estimate_lines(monkeypatch, "rate: 50/s}\n  burst: {produce: orders, rate: 50000/s, starts: 50s", 0.002)
+
+
+def test_run_of_days_names_skip_time_once():
+    text = (SCENARIO % "count: 9").replace("60s", "8d")
+    estimate = run_estimate.RunEstimate(make_plan(read_document(text)))
+    sent = Traced(time_us=0, node="shop", event=RecordSent("orders", 0, "shop-0"))
+    (advice,) = estimate.lines(sent) + estimate.lines(sent)
+    assert "skip-time" in advice
+
+
 def test_failed_allocation_in_a_client_ends_the_run_and_is_not_reported_as_a_bug(capsys):
     async def client(_process):
         asyncio.get_running_loop().call_soon(bytes, 2**62)

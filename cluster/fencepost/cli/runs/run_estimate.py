@@ -13,6 +13,7 @@ from fencepost.scenario.language.keys.clients import Client
 SMALLER_RUN_ADVICE = "send fewer and larger records (a lower rate, a greater size), or shorten the duration"
 
 _LARGE_RUN_RECORDS = 100_000
+_LONG_RUN_US = 6 * 3600 * US_PER_SECOND
 _SAMPLE_CPU_S = 2.0
 _NOTABLE_S = 90
 
@@ -24,24 +25,30 @@ _BYTES_PER_RECORD = 2_000
 
 
 class RunEstimate:
-    """Times the first records of a run."""
+    """Times the first records of a run, once its busiest producer has begun. Sparse records cost far more each."""
 
     def __init__(self, plan: Plan) -> None:
         replicas = {name: topic.replication_factor for name, topic in plan.scenario.cluster.topics.items()}
-        self._records, self._memory_bytes = 0, _PROCESS_BYTES
-        for client in plan.clients.values():
-            records = _planned_records(client, plan.scenario.duration)
-            self._records += records
-            self._memory_bytes += records * (_BYTES_PER_RECORD + client.size * replicas.get(client.topic, 1))
-        self.is_pending = self._records >= _LARGE_RUN_RECORDS
+        records = {name: _planned_records(client, plan.scenario.duration) for name, client in plan.clients.items()}
+        self._records, self._memory_bytes = sum(records.values()), _PROCESS_BYTES
+        for name, client in plan.clients.items():
+            self._memory_bytes += records[name] * (_BYTES_PER_RECORD + client.size * replicas.get(client.topic, 1))
+        self._busiest = max(records, key=lambda name: records[name], default="")
+        self._advises_skip = plan.scenario.duration >= _LONG_RUN_US
+        self.is_pending = self._advises_skip or self._records >= _LARGE_RUN_RECORDS
         self._sent = 0
         self._began_s = 0.0
 
     def lines(self, traced: Traced) -> list[str]:
         """Return the estimate at the event that ends the sample, if the run will be long."""
+        if self._advises_skip:
+            self._advises_skip, self.is_pending = False, self._records >= _LARGE_RUN_RECORDS
+            return ["Simulating many hours is slow. To let data expire, use a short duration and the step skip-time."]
         if not (self.is_pending and isinstance(traced.event, RecordSent)):
             return []
         if not self._sent:
+            if traced.node != self._busiest:
+                return []
             self._began_s = process_time()
         self._sent += 1
         if (sampled_s := process_time() - self._began_s) < _SAMPLE_CPU_S:
