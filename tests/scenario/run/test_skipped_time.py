@@ -7,7 +7,9 @@ import re
 from pathlib import Path
 
 import pytest
+from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, TopicPartition
 
+from fencepost import Sim, simulated
 from fencepost.base.trace.events import LogCompacted, LogStartMoved
 from fencepost.base.trace.faults import TimeSkipped
 from fencepost.base.trace.groups import OffsetRemoved
@@ -78,11 +80,11 @@ steps:
 @pytest.mark.thorough
 def test_skip_expires_the_same_as_simulating_that_time() -> None:
     skipped = simulate(idle_period(f"skip-time: {SKIPPED_S}s", 0))
-    simulated = simulate(idle_period("note: idle", SKIPPED_S))
-    assert expired(skipped) == expired(simulated) == ({"short": 12}, {"leaves"})
-    kept = [[*select(run.trace, LogCompacted)][-1].event.kept for run in (skipped, simulated)]
+    idled = simulate(idle_period("note: idle", SKIPPED_S))
+    assert expired(skipped) == expired(idled) == ({"short": 12}, {"leaves"})
+    kept = [[*select(run.trace, LogCompacted)][-1].event.kept for run in (skipped, idled)]
     assert kept[0] == kept[1]
-    assert skipped.result.verdict == simulated.result.verdict
+    assert skipped.result.verdict == idled.result.verdict
 
 
 @pytest.mark.thorough
@@ -101,10 +103,64 @@ def test_skip_runs_no_check_that_is_not_due() -> None:
 
 
 @pytest.mark.thorough
-def test_skip_is_rejected_while_a_killed_consumer_is_a_member() -> None:
-    run = simulate(ABSENT_CONSUMER + RECIPE.replace("stop", "kill"))
+@pytest.mark.parametrize(
+    ("verb", "config"),
+    [("kill", ""), ("stop", "group.instance.id: a-1, "), ("stop", "group.instance.id: a, group.protocol: consumer, ")],
+)
+def test_skip_is_rejected_while_an_absent_consumer_is_a_member(verb: str, config: str) -> None:
+    run = simulate(ABSENT_CONSUMER.replace("auto.offset", f"{config}auto.offset") + RECIPE.replace("stop", verb))
     assert run.result.verdict == "inconclusive"
     assert not [*select(run.trace, TimeSkipped)]
+
+
+@pytest.mark.thorough
+def test_limit_on_a_wait_does_not_hold_merely_because_time_was_skipped() -> None:
+    limits = """
+expect:
+  - {id: delay, finally: "delay(group:g) < 1m"}
+  - {id: outage, always: "outage(group:g) < 1m"}
+  - {id: spanning, always: "delay(group:g) < 1m", between: [back, end]}
+  - {id: strict, finally: "delay(group:g) < 1s"}
+  - {id: generous, finally: "delay(group:g) < 9d"}
+  - {id: afterwards, always: "delay(p2) < 1s", between: [later, end]}
+"""
+    outcomes = {check.id: check.outcome for check in simulate(ABSENT_CONSUMER + RECIPE + limits).result.checks}
+    assert outcomes["delay"] == outcomes["outage"] == outcomes["spanning"] == "unknown"
+    assert (outcomes["strict"], outcomes["generous"], outcomes["afterwards"]) == ("violated", "holds", "holds")
+
+
+@pytest.mark.thorough
+def test_expired_records_are_not_in_the_backlog() -> None:
+    no_later_records = ABSENT_CONSUMER.replace("starts: 11s", "starts: 1s")
+    result = simulate(no_later_records + RECIPE.replace("start: r1", "note: still away")).result
+    assert [delay.pending for delay in result.delays if delay.name == "g"] == [0]
+
+
+@pytest.mark.thorough
+def test_offsets_expire_although_their_coordinator_is_just_moving() -> None:
+    steps = """
+steps:
+  - {at: 4s, stop: r1}
+  - {id: crash, at: 5s, kill: "coordinator(group:g)"}
+  - {after: crash, when: "isr(t-0).size == 2", timeout: 12s, skip-time: 8d}
+"""
+    run = simulate(ABSENT_CONSUMER.replace("brokers: 1", "brokers: 3").replace("factor: 1", "factor: 3") + steps)
+    assert [*select(run.trace, TimeSkipped)]
+    assert expired(run)[1] == {"g"}
+
+
+@pytest.mark.thorough
+@simulated(brokers=3, controllers=1, topics={"t": 1}, seeds=1)
+async def test_data_has_expired_when_the_call_returns(sim: Sim) -> None:
+    partition = TopicPartition("t", 0)
+    async with AIOKafkaProducer(bootstrap_servers=sim.bootstrap, acks="all") as producer:
+        await producer.send_and_wait("t", b"tea")
+    async with AIOKafkaConsumer(bootstrap_servers=sim.bootstrap, group_id="g", enable_auto_commit=False) as consumer:
+        consumer.assign([partition])
+        await consumer.commit({partition: 1})
+        await sim.skip_time("8d")
+        assert await consumer.committed(partition) is None
+        assert await consumer.beginning_offsets([partition]) == {partition: 1}
 
 
 @pytest.mark.parametrize("backend", ["local", "docker", "kafka"])

@@ -65,7 +65,11 @@ def as_controller(view: ClusterView) -> set[str]:
 def in_group(view: ClusterView, group: str) -> set[str]:
     """Return the failed clients that are members of a group."""
     known = view.groups.get(group) or view.groups.get(group.removeprefix("group:"))
-    clients = () if known is None else (client for member, client in known.clients.items() if member in known.members)
+    if known is None:
+        return set()
+    # A classic static member is assigned under its instance ID. Its member ID adds the five parts of a UUID.
+    members = {*known.members, *(member.rsplit("-", 5)[0] for member in known.members)}
+    clients = (client for member, client in known.clients.items() if member in members)
     return {client for client in clients if _has_client_failed(view, client)}
 
 

@@ -113,7 +113,7 @@ class _Measurement:
         tracker = self._tracker
         waiting = [tracker.waiting_for(reader, self._now_us) for reader in instances]
         waits = self._merged((table for reader in instances for table in reader.tables), waiting)
-        pending = sum(records.count for records in waiting)
+        pending = sum(tracker.waiting_for(reader, self._now_us, stored_only=True).count for reader in instances)
         finished = sum(position.delays.finished for reader in instances for position in reader.positions.values())
         started_us = self._started_us(instances[0], waits)
         is_unusual = self._is_unusual(instances, waits, started_us)
@@ -122,7 +122,7 @@ class _Measurement:
             instances[0].kind,
             longest_s=None if waits.longest_us < 0 else _seconds(waits.longest_us),
             pending=pending,
-            records=finished + pending,
+            records=finished + sum(records.count for records in waiting),
             topics=tuple(sorted({topic for reader in instances for topic in reader.topics})),
             source=self._source(instances),
             longest_end_s=_seconds(max(0, waits.longest_end_us - self._origin_us)),

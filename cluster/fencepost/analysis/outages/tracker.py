@@ -50,6 +50,7 @@ class OutageTracker:
         self.state, self.clients = model.state, model.ledger.clients
         self.backlog = Backlog(self.state, model.ledger, is_traced=is_traced)
         """When each record was sent, and since when consumers could fetch it."""
+        self.skips = model.ledger.timeline.skips
         self.cluster = ClusterOutages(self.state)
         self.sends = ProducerOutages(self.state, self.clients)
         self.reads = ConsumerOutages(self.state, self.backlog, self.clients)
@@ -356,11 +357,13 @@ class OutageTracker:
         ends_us += [producer.waiting(now_us).until_us for producer in self.sends.producers.values()]
         return max(*ends_us, *(self.waiting_for(reader, now_us).until_us for reader in readers))
 
-    def waiting_for(self, reader: Reader, now_us: int, *, ready_only: bool = False) -> Waiting:
+    def waiting_for(
+        self, reader: Reader, now_us: int, *, ready_only: bool = False, stored_only: bool = False
+    ) -> Waiting:
         """Return the number and longest wait of the records that a group or consumer has not finished.
 
         If a partition's owner exits normally at the end of the run, its records wait only until then.
-        `ready_only` leaves out the records above the high watermark.
+        `ready_only` leaves out the records above the high watermark. `stored_only` does not count deleted records.
         """
         waiting, expected_delay_us = Waiting(), self.expected_delay_us(reader)
         for key, position in reader.positions.items():
@@ -375,6 +378,11 @@ class OutageTracker:
             )
             until_us = reader.member_exit_us.get(position.owner, self.observed_until_us(reader, now_us))
             if count and since_us <= until_us:
+                if stored_only and log is not None:
+                    deleted, _ = position.delays.pending(
+                        committed_only=reader.reads_committed, intact_from=intact_from, end=min(end, log.start_offset)
+                    )
+                    count -= deleted
                 waiting = waiting.plus(count, since_us, until_us, expected_delay_us)
         return waiting
 

@@ -11,6 +11,7 @@ from uuid import UUID
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition, id_text
+from fencepost.base.limits import SKIP_SETTLING_MS
 from fencepost.base.log_dirs import absolute
 from fencepost.base.own_clients import OPERATOR
 from fencepost.base.security.scram import ScramMechanism
@@ -156,18 +157,19 @@ class Operator:
             case models.FeatureChange():
                 await _change_feature(router, operation)
             case models.SkipTime():
-                self._skip_time(operation.duration_ms)
+                await self._skip_time(operation.duration_ms)
             case _:
                 raise AssertionError(operation)
 
-    def _skip_time(self, duration_ms: int) -> None:
+    async def _skip_time(self, duration_ms: int) -> None:
         self._faults.check_backend(ResolvedFault("skip-time"))
         assert isinstance(self._target, SkipsTime), "the catalogue lists the backends that support it"
         # No session times out in skipped time, so a dead member would keep its group's offsets from expiring.
         if failed := ", ".join(sorted(self._unnoticed_failures())):
-            reason = f"the cluster has not noticed the failure of {failed}: skip after the session timeout, or use stop"
+            reason = f"the cluster has not noticed the failure of {failed}: skip after its session timeout"
             raise Rejected(ErrorCode.INVALID_REQUEST, reason=reason)
         self._target.skip_time(duration_ms)
+        await asyncio.sleep(SKIP_SETTLING_MS / 1000)
 
     async def _change_config(self, router: FaultAwareRouter, change: models.ConfigChange) -> None:
         if change.broker is not None:

@@ -106,7 +106,10 @@ def kafka_notes(
         if name not in unused
     ]
     if list(select(trace, TimeSkipped)):
-        notes.append(Remark("difference", f"skip-time only expires data: {BY_VERB['skip-time'].limits}"))
+        text = f"skip-time only expires data: {BY_VERB['skip-time'].limits}. Waits do not include that time"
+        if "__transaction_state" in topics:
+            text += ". Even a running producer's open transaction can time out in it"
+        notes.append(Remark("difference", text))
     fired = [fired.event for fired in select(trace, StepFired) if fired.time_us >= since_us]
     run = _Run(trace, controllers, since_us, fired, broker)
     differences = [text for detect in DETECTORS.values() for text in detect(run)]

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from fencepost.base.config.configs import SAFEGUARDS, Configs
 from fencepost.base.ids import TopicId
 from fencepost.base.kafka_releases import ASSIGNMENT_EPOCHS, release_for_clients
+from fencepost.base.limits import SKIP_SETTLING_MS
 from fencepost.base.trace.groups import OffsetCommitted, OffsetLoaded
 from fencepost.server.broker.coordinator import (
     CONSUMER_OFFSETS,
@@ -29,6 +30,7 @@ class GroupCoordinator(CoordinatorRuntime[GroupShard]):
         super().__init__(host, CONSUMER_OFFSETS, lambda: GroupShard(settings, host.tracer, lambda: self._topics))
         self._topics = Topics(host.image())
         self._expiry_phase = host.phases.elapsed("offset-expiry")
+        self._skipped_ms = self._skipped_at_ms = 0  # of the last skip
 
     def image_changed(self, image: MetadataImage) -> None:
         """Load and unload shards, and show the groups the new topics."""
@@ -46,14 +48,22 @@ class GroupCoordinator(CoordinatorRuntime[GroupShard]):
 
     def on_time_skipped(self, skipped_ms: int) -> None:
         """Bring the next check for expired offsets forward."""
+        self._skipped_ms, self._skipped_at_ms = skipped_ms, self._host.clock.monotonic_ms()
         for hosted in self._shards.values():
-            if hosted.state is ShardState.ACTIVE:
-                hosted.shard.advance_offset_expiry(skipped_ms / hosted.shard.settings.offsets_retention_check_ms)
-                hosted.arm_timer()
+            self._apply_skip(hosted)
+
+    def _apply_skip(self, hosted: HostedShard[GroupShard]) -> None:
+        if hosted.state is ShardState.ACTIVE:
+            hosted.shard.advance_offset_expiry(self._skipped_ms / hosted.shard.settings.offsets_retention_check_ms)
+            hosted.arm_timer()
 
     async def serve(self, hosted: HostedShard[GroupShard]) -> None:
         """Load a shard, and trace its offsets."""
+        elected_ms = self._host.clock.monotonic_ms()
         await super().serve(hosted)
+        # A move that was under way at a skip would have ended early in the skipped time.
+        if self._skipped_ms and elected_ms <= self._skipped_at_ms + SKIP_SETTLING_MS:
+            self._apply_skip(hosted)
         # Kafka counts from the load. The first leader stands for one that loaded the shard long ago.
         if hosted.state is ShardState.ACTIVE and hosted.leader_epoch == 0:
             hosted.shard.advance_offset_expiry(self._expiry_phase)

@@ -20,7 +20,7 @@ from fencepost.analysis.cluster.metrics.definition import Counter, Gauge, Latenc
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.cluster.unnoticed import as_owner
 from fencepost.analysis.logs.acknowledgements import Acknowledgements
-from fencepost.analysis.outages.limits import Longest, latency_ms, longest_delay, longest_outage
+from fencepost.analysis.outages.limits import Longest, latency_ms, longest_delay, longest_outage, with_skipped_time
 from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.analysis.outages.tracker import OutageTracker
 from fencepost.analysis.outages.wait_times import WHOLE_RUN, Window
@@ -386,7 +386,8 @@ def _longest(find: Callable[[OutageTracker, str, str, int, Window], Longest], ki
 
     def measure(scope: Scope) -> Longest:
         assert scope.outages is not None
-        return find(scope.outages, kind, name, scope.now_us, scope.window)
+        longest = find(scope.outages, kind, name, scope.now_us, scope.window)
+        return with_skipped_time(longest, scope.outages, scope.window)
 
     def read(scope: Scope) -> Value:
         if scope.outages is None:
