@@ -206,7 +206,14 @@ def test_seeds_lead_with_how_often_and_how_much(lost, headline, worst_seed):
     ],
 )
 def test_few_combinations_are_named(vary, seeds, lost, headline):
-    assert results_with(planned(vary, seeds=seeds), [("as-expected", value) for value in lost]).headline() == headline
+    results = results_with(planned(vary, seeds=seeds), [("as-expected", value) for value in lost])
+    assert results.headline().partition(" With only")[0] == headline
+
+
+@pytest.mark.parametrize(("lost", "is_doubtful"), [([4, 0], True), ([4, 4], False), ([4, 0] * 3, False)])
+def test_difference_between_few_seeds_can_be_chance(lost, is_doubtful):
+    results = results_with(planned("acks=1,all", seeds=len(lost) // 2), [("as-expected", value) for value in lost])
+    assert results.headline().endswith("a difference can be chance.") == is_doubtful
 
 
 WAIT, STEADY = Figure("wait"), Figure("steady_p50")
@@ -263,6 +270,55 @@ def test_long_wait_of_a_reader_hides_no_difference_of_a_producer():
     of_producer = Figure("wait", "p1", "producer")
     results = measured(planned("acks=1,all"), [{WAIT: 45, of_producer: wait_s} for wait_s in (2, 9)])
     assert results.table().columns == [LOST, WAIT, of_producer]
+
+
+@pytest.mark.parametrize(("overrides", "words"), [((), "not recovered"), (("steps=[]",), "not caught up")])
+def test_only_a_sweep_with_faults_speaks_of_recovery(overrides, words):
+    results = measured(planned("acks=1,all", overrides=overrides), [{WAIT: 3}] * 2, lower_bounds=[WAIT])
+    assert words in results.headline()
+
+
+def test_lower_bound_of_zero_is_no_difference_to_a_count():
+    failed = Figure("failed")
+    results = results_with(planned("acks=1,all", figures=[failed]), [("as-expected", 0)], failed)
+    blocked = Figures({failed: 0}, lower_bounds=frozenset([failed]))
+    results.add(MeasuredRun(results.plan.combinations[1], 1, "as-expected", blocked))
+    assert "Failed sends" not in results.headline()
+
+
+def test_chosen_figure_has_a_column_even_if_no_run_measured_it():
+    assert measured(planned("acks=1,all", figures=[STEADY]), [{}, {}]).table().columns == [STEADY]
+
+
+@pytest.mark.thorough
+def test_checked_lag_and_consumed_have_columns(command):
+    checks = "--set=expect=[{always: lag(r1) < 5}, {finally: consumed(r1) > 0}]"
+    batching = "--set=fetch.min.bytes=100000", "--vary=fetch.max.wait.ms=20,500"
+    options = checks, *batching, "--set=auto.offset.reset=earliest", "--no-report"
+    fast, slow = map(json.loads, command(*options, "--json").stdout.splitlines())
+    assert fast["checked(highest lag(r1))"] < 5 < slow["checked(highest lag(r1))"]
+    assert fast["checked(final consumed(r1))"] == fast["acked"]
+    assert {"lag(r1)", "consumed(r1)"} <= set(command(*options).stdout.split())
+
+
+def test_plot_files_are_named_by_subject_and_include_figures_that_the_page_omits(tmp_path):
+    values = [{WAIT: amount, Figure("wait", "p1", "producer"): amount, Figure("p99"): amount} for amount in (2, 9)]
+    page = save_sweep(measured(planned("acks=1,all"), values), tmp_path).read_text()
+    assert {file.name for file in tmp_path.glob("*.svg")} == {"wait_s-p1.svg", "p99_ms.svg"}
+    assert "wait_s-p1.svg" in page and "p99_ms.svg" not in page
+
+
+def test_records_missed_before_the_start_have_one_column():
+    missed = Figure("missed")
+    values = [{missed: amount, Figure("unread"): amount} for amount in (0, 62)]
+    assert measured(planned("acks=1,all"), values, [missed]).table().columns == [LOST, missed]
+
+
+@pytest.mark.parametrize(("p99s", "is_shown"), [((5, 5), False), ((5, 50), True)])
+def test_harm_displaces_only_an_unchanged_percentile(p99s, is_shown):
+    values = [{WAIT: 9, STEADY: 5, Figure("steady_p99"): p99} for p99 in p99s]
+    results = measured(planned("acks=1,all", overrides=("steps=[]",)), values)
+    assert (Figure("steady_p99") in results.table().columns) == is_shown
 
 
 def test_equal_columns_have_one_plot():
@@ -482,7 +538,7 @@ def test_records_are_saved_even_if_the_output_pipe_is_closed(tmp_path):
 
 def test_chosen_figures_hide_no_loss():
     results = results_with(planned("acks=1,all", figures=[Figure("acked")]), [("different", 3), ("as-expected", 0)])
-    assert results.table().columns == [LOST]
+    assert results.table().columns == [LOST, Figure("acked")]
 
 
 @pytest.mark.thorough

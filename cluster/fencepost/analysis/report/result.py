@@ -13,7 +13,7 @@ from fencepost.analysis.report.fault_duration import FaultDuration
 from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.analysis.report.figures.steady_state import OfferedLoad, SteadyState
 from fencepost.analysis.report.incident import IncidentStory
-from fencepost.analysis.report.remarks import NOT_BESIDE_CHECKS, Remark, sentences
+from fencepost.analysis.report.remarks import NOT_BESIDE_CHECKS, UNCOUNTED_SENDS, Remark, sentences
 from fencepost.analysis.report.timeline import Timeline
 from fencepost.analysis.report.unacknowledged import UnacknowledgedRecords
 from fencepost.base.json_objects import JsonFields
@@ -73,6 +73,9 @@ class CheckResult:
     """The first group whose state or generation its condition reads."""
     observed: str = ""
     """The values that violated a condition over time, such as `lag(r1) was 71`."""
+    counts: tuple[tuple[str, float], ...] = ()
+    """The title and the value of each count that it reads and that is no figure, such as `highest lag(r1)`."""
+    omits_unknown_sends: bool = False
     detects_incident: bool = False
     """It holds while an incident's metric shows the problem, so a fix is expected to violate it."""
 
@@ -289,8 +292,13 @@ class RunResult:
 
     @property
     def warnings(self) -> tuple[str, ...]:
-        """The JSON field for the remarks that are neither in `unfired` nor in a check."""
-        return tuple(sentences(self.remarks, omit=NOT_BESIDE_CHECKS | {"unfired"}))
+        """The JSON field for the remarks that are not in `unfired`. Scripts also expect one of the caveats here."""
+        uncounted = (
+            f"check {check.id} {UNCOUNTED_SENDS}"
+            for check in self.checks
+            if check.outcome == "holds" and check.omits_unknown_sends
+        )
+        return *sentences(self.remarks, omit=NOT_BESIDE_CHECKS | {"unfired"}), *uncounted
 
     @property
     def remarks_beside_checks(self) -> list[str]:

@@ -73,8 +73,6 @@ def compared_figures(check: PlannedCheck) -> Iterator[Figure]:
             yield Figure(_OF_PERCENTILE.get(options[0] if options else "", "p99"), subject)
         elif name == "rate" and subject.startswith("acked"):
             yield Figure("records_per_second", subject.partition("(")[2])
-        elif name == "lag" and subject.startswith("group:"):
-            yield Figure("pending", subject.removeprefix("group:"))
         elif name == "acked":
             yield Figure("acked")
 

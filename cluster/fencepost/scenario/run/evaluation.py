@@ -28,7 +28,7 @@ from fencepost.analysis.outages.unfinished import UnfinishedWait, unfinished_wai
 from fencepost.analysis.outcomes.checker import HistoryOperation
 from fencepost.analysis.outcomes.evidence import Evidence, ReplicaLog
 from fencepost.analysis.report import CheckResult, Outcome, RunResult, TopicResult, given_up, verdict_of
-from fencepost.analysis.report.remarks import Remark, remarks_of
+from fencepost.analysis.report.remarks import UNCOUNTED_SENDS, Remark, remarks_of
 from fencepost.analysis.report.timeline import timeline_of
 from fencepost.base.config.configs import Configs
 from fencepost.base.ids import TopicPartition
@@ -72,7 +72,7 @@ from fencepost.scenario.run.verdicts import (
     require_one_observable,
     unfired_steps,
 )
-from fencepost.scenario.run.watches import Watch
+from fencepost.scenario.run.watches import Watch, checked_counts
 
 SAMPLE_US = 100_000
 """How often conditions that change with time alone, such as rates, are evaluated."""
@@ -82,10 +82,6 @@ _TOTALS = {"lost": "no-lost-acks", "duplicates": "no-duplicates"}
 
 _CLIENTS_RECOVER = "clients-recover"
 _CAPACITY_LIFTED = "when the final healing lifted cluster/capacity, so the run does not show that it recovers"
-_UNCOUNTED_SENDS = (
-    "It does not count sends that timed out or had another unknown outcome, and this run had some. "
-    "`unknown` counts them."
-)
 
 StallCause = Callable[[str, Collection[str]], str]
 """Given a workload and the topics that lost records, returns why the scenario intentionally stalls it, if it does."""
@@ -434,7 +430,8 @@ class Evaluation:
             is_throughout = check.kind in ("always", "never") and not check.moments
             if result.outcome != "violated" and is_throughout and check.expression.counts_losses:
                 result = evaluator.at_end(check, scope, totals)  # a loss may show only after the next election
-        return _qualified(result, check.expression, scope)
+        counts = checked_counts(check, self.watches.get(check.id), scope)
+        return _qualified(replace(result, counts=counts), check.expression, scope)
 
     def _topics(self, evidence: Evidence, explanation: Explanation, end_us: int) -> tuple[TopicResult, ...]:
         durability = self.invariants.by_name[_TOTALS["lost"]]
@@ -498,7 +495,7 @@ def _qualified(result: CheckResult, expression: Expression, scope: Scope) -> Che
     of_latencies = (latency_caveat(scope.outages, name) for name in expression.timed_clients)
     caveat = next(filter(None, of_latencies), result.caveat)
     if holds and expression.omits_unknown_sends(scope):
-        caveat = f"{_UNCOUNTED_SENDS} {caveat}".rstrip()
+        return replace(result, caveat=f"It {UNCOUNTED_SENDS}. {caveat}".rstrip(), omits_unknown_sends=True)
     return replace(result, caveat=caveat)
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import replace
 from math import inf
 from typing import Protocol
@@ -89,6 +90,20 @@ def current_values(expression: Expression, scope: Scope) -> str:
     return f"{seen}; {unnoticed.describe(failed)}" if failed else str(seen)
 
 
+def _count_terms(expression: Expression) -> dict[str, Callable[[Scope], Value]]:
+    return {term: read for term, read in expression.values if term.partition("(")[0] in ("lag", "consumed")}
+
+
+def checked_counts(check: PlannedCheck, watch: Watch | None, scope: Scope) -> tuple[tuple[str, float], ...]:
+    """Return each lag and consumed count in a condition, with a title. No figure of a run measures those."""
+    assert check.expression is not None
+    if watch is None or check.kind == "finally":
+        final = {term: read(scope) for term, read in _count_terms(check.expression).items()}
+        return tuple((f"final {term}", count) for term, count in final.items() if isinstance(count, int | float))
+    window = f" during {check.id}" if check.moments or check.within_us is not None else ""
+    return tuple((f"highest {term}{window}", count) for term, count in watch.highest.items())
+
+
 class Watch:
     """The observations of one check's condition. Times are trace microseconds, or None if that never happened."""
 
@@ -110,7 +125,10 @@ class Watch:
         """The failures that the condition did not show yet, at the last evaluation that counts."""
         self.valueless_us: int | None = None
         """When a `never` check first lacked a number that it had before, such as the lag of an offline partition."""
+        self.highest: dict[str, float] = {}
+        """The highest value of each lag and consumed count in the check's window."""
 
+        self._count_terms = _count_terms(self.expression)
         self._began_us: int | None = None
         # A number that never existed is no evidence for `never`, although no comparison with it is true.
         needs_numbers = check.kind == "always" or (check.kind == "never" and not self.expression.tests_absence)
@@ -131,6 +149,9 @@ class Watch:
             self.missing_nodes |= missing
         else:
             self._observe(scope)
+            for term, read in self._count_terms.items():
+                if isinstance(count := read(scope), int | float):
+                    self.highest[term] = max(count, self.highest.get(term, count))
             if self.expression.unnoticed and self.check.kind in ("always", "never"):
                 _, end_us = scope_of(self.check, moments)
                 if scope.now_us != end_us:  # the step that ends the scope may be a fault

@@ -16,6 +16,7 @@ _WAIT, _INACTIVE = Figure("wait"), Figure("inactive")
 _BACKLOG, _MISSED, _UNREAD = Figure("pending"), Figure("missed"), Figure("unread")
 _OUTAGES = tuple(map(Figure, ("unwritable", "stall", "downtime")))
 _STEADY = tuple(map(Figure, ("records_per_second", "steady_p50", "steady_p99", "end_to_end_p50")))
+_STEADY_P99 = Figure("steady_p99")
 _OF_WHOLE_RUN = tuple(map(Figure, ("acked", "p50", "p99")))
 
 
@@ -28,7 +29,9 @@ def with_main_columns(table: Table, plan: SweepPlan) -> Table:
     totals = {total for total in harmful if total.kind in PREDICATES or total == _BACKLOG}
     if not plan.figures:
         totals.update(_usual_totals(table, plan, harmful))
-    columns = {figure for figure in figures if Figure(figure.kind) in plan.figures}
+    columns = {figure for figure in figures if Figure(figure.kind) in plan.figures or figure.kind == "checked"}
+    unmeasured = set(plan.figures) - {Figure(figure.kind) for figure in figures}
+    columns.update(unmeasured)
     for checked in plan.checked_figures:
         named = [figure for figure in figures if figure.subject and figure._replace(role="") == checked]
         columns.update(named or filter(table.values, [Figure(checked.kind)]))
@@ -47,11 +50,15 @@ def _usual_totals(table: Table, plan: SweepPlan, harmful: set[Figure]) -> Iterat
         yield LOST
         yield from filter(table.values, [_WAIT])
     if plan.asks_for_throughput or not plan.has_faults:
-        yield from list(filter(table.values, _STEADY)) or filter(table.values, _OF_WHOLE_RUN)
+        # Harm needs the room more than a percentile that no setting changed.
+        omitted = _STEADY_P99 if harmful and not effective_settings(table, _STEADY_P99) else None
+        steady = [figure for figure in _STEADY if table.values(figure) and figure != omitted]
+        yield from steady or filter(table.values, _OF_WHOLE_RUN)
     yield from harmful & {_WAIT, Figure("blocked"), Figure("unsent")}
     if any(table.values(_INACTIVE)):
         yield _INACTIVE
-    if effective_settings(table, _UNREAD):
+    repeats_missed = _MISSED in harmful and table.cells(_UNREAD) == table.cells(_MISSED)
+    if effective_settings(table, _UNREAD) and not repeats_missed:
         yield _UNREAD
     runs = [run for row in table.rows for run in row.runs]
     yield from [outage for outage in _OUTAGES if any(_outlasts_waits(outage, run) for run in runs)][:1]

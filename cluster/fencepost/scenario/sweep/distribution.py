@@ -20,26 +20,28 @@ _WAIT = Figure("wait")
 _INACTIVE = Figure("inactive")
 _ERRORS_SHOWN_MAX = 3
 _CONTRASTS_MAX = 2
+_SEEDS_MIN = 3
+"""With two seeds, the ranges of two equivalent settings still lie apart in one sweep of three."""
 
 _RunsByRow = Sequence[Sequence[MeasuredRun]]
 
 
-def seeds_text(runs: Sequence[MeasuredRun], columns: Sequence[Figure]) -> str:
+def seeds_text(runs: Sequence[MeasuredRun], columns: Sequence[Figure], *, has_faults: bool) -> str:
     """Describe the harm in the runs of one combination."""
     table = Table((), [Row((), [run.conclusive_figures]) for run in runs], columns)
     harms = [*_harm_sentences(table), *_error_sentences(runs)]
     loss = _unknown_loss_text(table) or ("" if harms else _no_loss_text(runs))
-    recovery = _recovery_sentences(table, [[run] for run in runs])
+    recovery = _recovery_sentences(table, [[run] for run in runs], has_faults=has_faults)
     return " ".join(filter(None, [*harms, loss, *recovery, *_time_sentences(table)]))
 
 
-def combinations_text(table: Table, runs_by_row: _RunsByRow) -> str:
+def combinations_text(table: Table, runs_by_row: _RunsByRow, *, has_faults: bool) -> str:
     """Describe the harm in a sweep, and name the settings that made a difference to its columns."""
     runs = [run for runs in runs_by_row for run in runs]
     harms = [*_harm_sentences(table), *_error_sentences(runs)]
     named = [total for total in table.totals if total.kind in PREDICATES and rows_name(table, _harmed(table, total))]
     contrasts = _contrasts(table, [figure for figure in table.columns if Figure(figure.kind) not in named])
-    sentences = [*harms, _unknown_loss_text(table), *_recovery_sentences(table, runs_by_row)]
+    sentences = [*harms, _unknown_loss_text(table), *_recovery_sentences(table, runs_by_row, has_faults=has_faults)]
     failed = [index for index, runs in enumerate(runs_by_row) if any(run.verdict == FAIL.run for run in runs)]
     if rows_name(table, failed) and all(failed != _harmed(table, total) for total in named):
         has_failed = [run.verdict == FAIL.run for index in failed for run in runs_by_row[index]]
@@ -51,6 +53,10 @@ def combinations_text(table: Table, runs_by_row: _RunsByRow) -> str:
         sentences.insert(0, f"No setting made a clear difference {limit}.")
     if not harms and not _unknown_loss_text(table) and (LOST in table.totals or not any(sentences)):
         sentences.append(_no_loss_text(runs))
+    run_counts = [len(runs) for runs in runs_by_row if runs]
+    names_a_difference = len(run_counts) > 1 and bool(named or contrasts or rows_name(table, failed))
+    if names_a_difference and min(run_counts) < _SEEDS_MIN:
+        sentences.append(f"With only {count(min(run_counts), 'seed')}, a difference can be chance.")
     return " ".join(filter(None, sentences))
 
 
@@ -100,15 +106,18 @@ def worst_harm_text(run: MeasuredRun) -> str:
     return f"{total.title}: {total.text(run.figures.harm(total), is_lower_bound=total in run.figures.lower_bounds)}"
 
 
-def _recovery_sentences(table: Table, runs_by_row: _RunsByRow) -> Iterator[str]:
+def _recovery_sentences(table: Table, runs_by_row: _RunsByRow, *, has_faults: bool) -> Iterator[str]:
     unrecovered = [index for index, runs in enumerate(runs_by_row) if any(run.figures.is_cut_short for run in runs)]
     if not unrecovered:
         return
     subject = rows_name(table, unrecovered) or _counted(table, len(unrecovered))
     runs = [run for index in unrecovered for run in runs_by_row[index]]
     share = _share_text([run.figures.is_cut_short for run in runs])
-    if all(run.has_outlasted_timeouts for run in runs if run.figures.is_cut_short):
+    cut_short = [run for run in runs if run.figures.is_cut_short]
+    if all(run.has_outlasted_timeouts for run in cut_short):
         yield f"{subject} did not recover by {'itself' if len(unrecovered) == 1 else 'themselves'}{share}."
+    elif not has_faults and all(_WAIT in run.figures.lower_bounds for run in cut_short):
+        yield f"{subject} had not caught up by the end{share}."
     else:
         yield f"{subject} had not recovered by the end{share}."
 

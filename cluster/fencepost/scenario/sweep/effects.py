@@ -70,9 +70,11 @@ def _grouped(rows: Sequence[Row], settings: Sequence[int]) -> dict[tuple[str, ..
 
 def _differ(figure: Figure, first: Row, second: Row) -> bool:
     """Whether two rows differ by more than their seeds do. Two lower bounds cannot be compared."""
-    if first.is_lower_bound(figure) or second.is_lower_bound(figure):
-        return first.is_lower_bound(figure) != second.is_lower_bound(figure)
-    low, high = sorted((first, second), key=lambda row: row.median(figure) or 0)
+    low, high = sorted((first, second), key=lambda row: (row.is_lower_bound(figure), row.median(figure) or 0))
+    if low.is_lower_bound(figure):
+        return False
+    if high.is_lower_bound(figure) and figure.is_time:
+        return True  # only one of the waits ended
     low_median, high_median = low.median(figure) or 0, high.median(figure) or 0
     is_beyond_seeds = high_median > max(low.values(figure)) and low_median < min(high.values(figure))
     return is_beyond_seeds and figure.exceeds(high_median, low_median)

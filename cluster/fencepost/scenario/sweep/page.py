@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -30,8 +31,12 @@ def save_sweep(results: SweepResults, folder: Path) -> Path:
     folder.mkdir(parents=True, exist_ok=True)
     save_csv(results.rows(), folder / "sweep.csv")
     files: dict[str, plots.Plot] = {}
-    for plot in plots.plots_of(results):
-        stem = "-".join(re.findall(r"[a-z0-9_]+", plot.figure.name.lower()))[:_NAME_LENGTH_MAX]
+    table, further = results.table(), results.wide_table().columns
+    for plot in plots.plots_of(results, replace(table, columns=[*table.columns, *further])):
+        # Scripts expect a file for each figure that differs, under its subject's name, even if the page has a total.
+        alike = (figure for figure in further if figure.kind == plot.figure.kind)
+        named = next((figure for figure in alike if table.cells(figure) == table.cells(plot.figure)), plot.figure)
+        stem = "-".join(re.findall(r"[a-z0-9_]+", named.name.lower()))[:_NAME_LENGTH_MAX]
         name = f"{stem}.{len(files)}.svg" if f"{stem}.svg" in files else f"{stem}.svg"
         files[name] = plot
         (folder / name).write_text(plot_svg(plot), encoding="utf-8")
@@ -40,10 +45,10 @@ def save_sweep(results: SweepResults, folder: Path) -> Path:
     save_summary(folder, comparison=sweep_summary(results), scenario=scenario)
     _template("sweep.html").stream(
         results=results,
-        table=results.table(),
+        table=table,
         detail=results.detail,
         time_legend=time_legend,
-        files=files,
+        files={name: plot for name, plot in files.items() if plot.figure in table.columns},
         plot_svg=plot_svg,
         settings_of=settings_of,
         scenario=scenario,

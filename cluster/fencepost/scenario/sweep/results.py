@@ -102,11 +102,11 @@ class SweepResults:
     def headline(self) -> str:
         """Return how many combinations or seeds had each harm, and how much. The seeds of each variant get a line."""
         if self.plan.variations:
-            return combinations_text(self.table(), self.by_combination())
+            return combinations_text(self.table(), self.by_combination(), has_faults=self.plan.has_faults)
         lines = []
         for runs in filter(None, self.by_combination()):
             label = f"{shown(runs[0].combination.variant or 'as written')}: " if len(self._runs) > 1 else ""
-            lines.append(label + seeds_text(runs, self.table().columns))
+            lines.append(label + seeds_text(runs, self.table().columns, has_faults=self.plan.has_faults))
         return "\n".join(lines)
 
     def warnings(self) -> list[str]:

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 
 from fencepost.analysis.report.fault_duration import is_among
+from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.analysis.report.figures.measurement import Figures, figures_of
 from fencepost.analysis.report.remarks import Remark
 from fencepost.analysis.report.variants import verdict_label
@@ -51,11 +52,13 @@ class MeasuredRun:
         if untried and result.verdict == PASS.run:
             result, problems = replace(result, verdict="inconclusive"), untried
         errors = dict.fromkeys(sends.error for delay in result.delays for sends in delay.errors)
+        figures = figures_of(result, run.trace)
+        counts = {Figure("checked", title): count for check in result.checks for title, count in check.counts}
         return cls(
             combination,
             result.seed,
             result.verdict,
-            figures_of(result, run.trace),
+            replace(figures, values={**figures.values, **counts}),
             "; ".join(problems),
             send_errors=tuple(errors),
             remarks=result.remarks,

@@ -206,6 +206,10 @@ _DEFINITIONS = (
         "Records that were due at a built-in producer's rate while it was blocked, and that it never sent.",
         is_secondary=True,
     ),
+    Definition(
+        "checked", "records", "check", "checked count", "{}",
+        "A `lag` or `consumed` that a check reads: its final or highest value, which only sweeps measure.",
+    ),
 )  # fmt: skip
 
 DEFINITIONS = {definition.name: definition for definition in _DEFINITIONS}
