@@ -135,7 +135,11 @@ class _Measurement:
         )
 
     def _started_us(self, reader: Reader, waits: WaitTimes) -> int:
-        """Return when a reader had joined its group, and had caught up with the records that this made late."""
+        """Return when a reader had joined its group, and had caught up with the records that this made late.
+
+        Each late record that was sent before that time extends it to the end of its own wait, but not beyond both the
+        first fault and the planned join. If that reaches the final healing, only the time to join counts.
+        """
         joined_us, expected_us = self._joined_us(reader), self._tracker.expected_delay_us(reader)
         started_us = max(reader.began_us + self._tracker.startup_us(reader), joined_us - OUTAGE_US)
         caught_up_us = started_us
@@ -170,14 +174,20 @@ class _Measurement:
         return due_us + OUTAGE_US if is_on_time else self._origin_us
 
     def _is_unusual(self, instances: Sequence[Reader], waits: WaitTimes, started_us: int) -> bool:
-        """Whether a reader's longest wait is too long for its settings and its first join, or was in an outage."""
+        """Whether the longest wait of a group or consumer is worth reporting.
+
+        A wait that ended with the group's planned first join never is. Any other is if it shares a second with an
+        outage, or reaches the expected delay plus the time to start: 4 s, if 1 s is expected and joining took 3 s. By
+        `started_us`, the reader had joined and worked off the backlog from that time.
+        """
         tracker = self._tracker
         if waits.longest_end_us <= self._joined_us(instances[0]):
             return False
         # A record waits for the join, and then for the backlog. A reader that keeps up needs less time for the second.
-        joins = 2 if waits.longest_end_us <= started_us < self._first_fault_us - OUTAGE_US else 1
+        ended_in_undisturbed_startup = waits.longest_end_us <= started_us < self._first_fault_us - OUTAGE_US
+        startup_factor = 2 if ended_in_undisturbed_startup else 1
         expected_us = max(
-            tracker.expected_delay_us(reader) + joins * tracker.startup_us(reader) for reader in instances
+            tracker.expected_delay_us(reader) + startup_factor * tracker.startup_us(reader) for reader in instances
         )
         if waits.longest_us >= expected_us:
             return True

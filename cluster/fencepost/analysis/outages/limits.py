@@ -295,6 +295,7 @@ def latency_ms(producers: Sequence[ProducerWaits], fraction: float, now_us: int,
         return None
     ended_us.sort()
     samples = filter(None, (ended_us, sorted(ended_us + pending_us), sorted(ended_us + pending_us + unsent_us)))
+    # The quantile by nearest rank. Rounding keeps a floating-point error from raising the rank.
     return max(sample[max(1, ceil(round(fraction * len(sample), 6))) - 1] for sample in samples) / 1000
 
 

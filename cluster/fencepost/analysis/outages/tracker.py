@@ -141,7 +141,11 @@ class OutageTracker:
         return period.is_open or period.began_us < self.phases.get("heal", period.ended_us)
 
     def is_cut_short(self, period: Period) -> bool:
-        """Whether an outage's length is a lower bound: it never ended, or was going on when the final healing began."""
+        """Whether an outage's length is a lower bound: it never ended, or was going on when the final healing began.
+
+        Two outages that reach the healing are still exact, unless their client was interrupted: one that the healing
+        cannot have ended, and the normal wait for a long transaction.
+        """
         heal_us = self.phases.get("heal")
         if period.is_open or heal_us is None:
             return period.is_open

@@ -78,6 +78,7 @@ def compared_figures(check: PlannedCheck) -> Iterator[Figure]:
 
 
 def _of_outages(condition: Expression) -> Iterator[Figure]:
+    """Yield the figures of a result that show the waits which a condition limits."""
     yield from (Figure("wait", name) for name in condition.timed_clients)
     for kind, name in condition.outage_subjects:
         if kind in ("client", "group"):
@@ -101,6 +102,7 @@ def subjects_of(condition: Expression) -> set[str]:
 
 
 def _of_terms(condition: Expression) -> Iterator[Figure]:
+    """Yield the figures behind a condition's counts and leaders. `acked(p) == sent(p)` is about p's failed sends."""
     terms = terms_of(condition)
     for name, argument in terms:
         if name in ("lost", "duplicates", *_SEND_ERRORS):

@@ -232,7 +232,12 @@ class Evaluation:
     def result(
         self, evidence: Evidence, further: Sequence[CheckResult] = (), explain_stall: StallCause = lambda _, __: ""
     ) -> RunResult:
-        """Return the result, with the caller's `further` checks. The caller fills in the run's name and seed."""
+        """Return the result, with the caller's `further` checks. The caller fills in the run's name and seed.
+
+        After the checks are evaluated, an outcome becomes unknown if a wait that the run cut short could change it, or
+        if it may be due to a step that did not fire. A client that stalled without an intended cause adds the check
+        `clients-recover`.
+        """
         invariants, observer = self.invariants, self.observer
         observer.raise_failure()
         start_us, end_us = observer.phases["faults"], observer.phases.get("heal", evidence.time_us)
@@ -382,6 +387,7 @@ class Evaluation:
         return None if _seconds(phases["heal"] - phases["faults"]) >= sufficient_s else int(sufficient_s // 10 + 1) * 10
 
     def _withdrawn(self, result: CheckResult, wait: UnfinishedWait, longer_s: int | None) -> CheckResult:
+        """Make a result unknown because of an unfinished wait. `longer_s` is the duration to suggest, if any."""
         is_running = "heal" not in self.observer.phases
         if self._has_capacity and (wait.overload or wait.is_backlog) and not wait.is_first_transaction:
             detail = f"{wait.clause} {_CAPACITY_LIFTED}. Lower the load, or raise `duration`"
@@ -407,6 +413,7 @@ class Evaluation:
         return has_disks and (self.sees_inside or not what.needs_insight)
 
     def _evaluate(self, evaluator: CheckEvaluator, check: PlannedCheck) -> CheckResult:
+        """Return one check's result. An optional invariant that lacks evidence accepts any outcome."""
         wanted = check.expression if check.invariant is None else INVARIANTS[check.invariant]
         if wanted is not None and not self._sees(wanted):
             return evaluator.unseen(check)
@@ -434,6 +441,7 @@ class Evaluation:
         return _qualified(replace(result, counts=counts), check.expression, scope)
 
     def _topics(self, evidence: Evidence, explanation: Explanation, end_us: int) -> tuple[TopicResult, ...]:
+        """Return each topic's downtime and counts. `lost` is None if no loss was found, but that proves nothing."""
         durability = self.invariants.by_name[_TOTALS["lost"]]
         acked = Counter(
             traced.event.topic

@@ -160,6 +160,7 @@ def _covers_metadata(step: StepFired) -> bool:
 
 
 def _raft_push(run: _Run) -> Iterator[str]:
+    """Yield a note for each fault under which Kafka's controllers, which pull their log, may elect differently."""
     if run.has_controller_step(("disk-slow",)):
         yield "a slow disk also delays a Kafka controller's Raft messages, which can cost it the leadership"
     later_controllers = list(select(run.trace, ControllerActivated))[1:]
@@ -221,6 +222,7 @@ def _restart_ended_outage(trace: Sequence[Traced], since_us: int) -> bool:
 
 
 def _interrupted_move(run: _Run) -> Iterator[str]:
+    """Yield a note for the first broker that went down while it moved a replica between log directories."""
     moving: dict[tuple[str, str, int], str] = {}
     for traced in select(run.trace, ReplicaPlaced, NodeFaulted):
         event = traced.event

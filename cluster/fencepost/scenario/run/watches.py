@@ -145,7 +145,7 @@ class Watch:
         missing = None if scope.unobserved is None else self.expression.missing_nodes(scope)
         if not self._is_due(scope, moments, is_in_gap=bool(missing)):
             return
-        if missing:
+        if missing:  # the trace lacks the events of these nodes now
             self.missing_nodes |= missing
         else:
             self._observe(scope)
@@ -169,6 +169,10 @@ class Watch:
         return replace(scope, window=window_of(self.check, moments)) if self.expression.waits else scope
 
     def _is_due(self, scope: Scope, moments: MomentTimes, *, is_in_gap: bool) -> bool:
+        """Whether to evaluate the condition now: its time window is open, and the values that it needs have appeared.
+
+        `_awaited` has the terms that never had a value. `is_in_gap` means that the trace lacks a needed node's events.
+        """
         if self._began_us is None and self.check.kind == "never":
             self._began_us = scope.now_us
         if self._awaited:
@@ -192,6 +196,7 @@ class Watch:
         return not self.expression.tests_absence and any(number(scope) is None for number in self.expression.numbers)
 
     def _observe(self, scope: Scope) -> None:
+        """Evaluate the condition, and note when it was first true or false. `seen` gets the values for a failure."""
         now_us = scope.now_us
         self.evaluations += 1
         is_true = self.expression.is_true(scope)
