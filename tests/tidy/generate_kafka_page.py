@@ -68,7 +68,6 @@ def page() -> str:
     kafkas = [config for config in supported if config not in own]
     legacy = [config.name for config in own if config.name.startswith("legacy.")]
     timeouts = [config for config in kafkas if _default(config, "fast") != _default(config, "kafka")]
-    group_timeouts = [config for config in timeouts if config.name.startswith("group.")]
     per_topic = [config for config in kafkas if config.topic_name and config not in timeouts]
     others = [config for config in kafkas if config not in timeouts and config not in per_topic]
     return _TEXT.format(
@@ -76,8 +75,7 @@ def page() -> str:
         departures=_table(("Kafka", "Fencepost"), differences),
         risks=_table(("Kafka", "Fencepost", "Effect"), risks),
         limits=_table(("Limit", "Applies to"), _limits()),
-        timeouts=_described([config for config in timeouts if config not in group_timeouts]),
-        group_timeouts=_table(("Config", "Default"), [(_code(each.name), _defaults(each)) for each in group_timeouts]),
+        timeouts=_table(("Config", "Default"), [(_code(config.name), _defaults(config)) for config in timeouts]),
         per_topic=", ".join(map(_with_topic_name, per_topic)),
         others=_by_release(others),
         own=_described([config for config in own if config.name not in (*legacy, *_FOR_SECOND_OPINIONS)]),
