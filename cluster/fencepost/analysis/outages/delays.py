@@ -177,8 +177,9 @@ class _Measurement:
         """Whether the longest wait of a group or consumer is worth reporting.
 
         A wait that ended with the group's planned first join never is. Any other is if it shares a second with an
-        outage, or reaches the expected delay plus the time to start: 4 s, if 1 s is expected and joining took 3 s. By
-        `started_us`, the reader had joined and worked off the backlog from that time.
+        outage, or reaches the expected delay plus the time to start: 4 s, if 1 s is expected and joining took 3 s. The
+        time to start counts twice for a wait that ended by `started_us`, when the reader had joined and caught up, if
+        that was well before any fault.
         """
         tracker = self._tracker
         if waits.longest_end_us <= self._joined_us(instances[0]):

@@ -441,7 +441,7 @@ class Evaluation:
         return _qualified(replace(result, counts=counts), check.expression, scope)
 
     def _topics(self, evidence: Evidence, explanation: Explanation, end_us: int) -> tuple[TopicResult, ...]:
-        """Return each topic's downtime and counts. `lost` is None if no loss was found, but that proves nothing."""
+        """Return each topic's downtime and counts. `lost` is None if a count of zero would lack evidence."""
         durability = self.invariants.by_name[_TOTALS["lost"]]
         acked = Counter(
             traced.event.topic
