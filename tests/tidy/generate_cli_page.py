@@ -68,8 +68,6 @@ def options_of(command):
 def describe(path, command):
     arguments = [each.metavar or each.name.upper() for each in command.params if each.param_type_name == "argument"]
     yield from (f"### {path}", "")
-    if arguments:
-        yield from (f"`{' '.join(['fencepost', path, *arguments])}`", "")
     summary = command.help.partition("\n\n")[0]
     yield from (escaped(summary), "")
     if path in ALIASES:
@@ -78,6 +76,8 @@ def describe(path, command):
         yield from ("[Faults and steps](faults.md) lists its subcommands and their options.", "")
     if path == "test":
         yield from ("See also the [guide](../testing-a-service.md) and the [reference](service-tests.md).", "")
+    if arguments:
+        yield from (f"Arguments: `{' '.join(arguments)}`.", "")
     if names := [f"`{name}`" for option in options_of(command) for name in (*option.opts, *option.secondary_opts)]:
         yield from (f"Options: {', '.join(names)}.", "")
 
