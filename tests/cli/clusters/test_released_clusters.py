@@ -69,6 +69,7 @@ def consume(servers, partitions, isolation):
         ("00c8ffe", 329),
         ("cdb1db7", 329),
         ("cd0b485", 329),
+        ("d446b7c", 329),
     ],
 )
 def test_released_cluster_serves_all_records_and_group_offsets(release, count, tmp_path):
