@@ -96,6 +96,11 @@ class Trial:
 
     remarks: tuple[Remark, ...] = ()
 
+    @property
+    def caveats(self) -> dict[str, str]:
+        """What each check that held does not show."""
+        return {remark.subject: remark.text for remark in self.remarks if remark.kind == "caveat"}
+
 
 def warnings_of(trials: Sequence[Trial], printed: Sequence[Trial] = ()) -> list[str]:
     """Return each remark once, unless the text of a `printed` trial has it."""
