@@ -68,16 +68,18 @@ def page() -> str:
     kafkas = [config for config in supported if config not in own]
     legacy = [config.name for config in own if config.name.startswith("legacy.")]
     timeouts = [config for config in kafkas if _default(config, "fast") != _default(config, "kafka")]
+    group_timeouts = [config for config in timeouts if config.name.startswith("group.")]
     per_topic = [config for config in kafkas if config.topic_name and config not in timeouts]
     others = [config for config in kafkas if config not in timeouts and config not in per_topic]
     return _TEXT.format(
-        apis=", ".join(f"{api.name} {api.oldest}-{api.newest}" for api in APIS),
+        apis=_table(("API", "Versions"), [(api.name, f"{api.oldest}-{api.newest}") for api in APIS]),
         departures=_table(("Kafka", "Fencepost"), differences),
         risks=_table(("Kafka", "Fencepost", "Effect"), risks),
         limits=_table(("Limit", "Applies to"), _limits()),
-        timeouts=_table(("Config", "Default"), [(_code(config.name), _defaults(config)) for config in timeouts]),
-        per_topic=", ".join(map(_with_topic_name, per_topic)),
-        others=_by_release(others),
+        timeouts=_described([config for config in timeouts if config not in group_timeouts]),
+        group_timeouts=_table(("Config", "Default"), [(_code(each.name), _defaults(each)) for each in group_timeouts]),
+        per_topic=_table(("Config", "Default"), [(_with_topic_name(each), _defaults(each)) for each in per_topic]),
+        others=_table(("Config", "Default"), [(_with_releases(each.name), _defaults(each)) for each in others]),
         own=_described([config for config in own if config.name not in (*legacy, *_FOR_SECOND_OPINIONS)]),
         legacy=", ".join(map(_code, legacy)),
         second_opinion=", ".join(map(_code, _FOR_SECOND_OPINIONS)),

@@ -70,13 +70,15 @@ def _limits(before: str, release: str) -> Iterator[str]:
 
 
 def _only_in(release: str, other: str) -> str:
-    """Name the topic configs, and the group configs that have an effect, that the other release lacks."""
-    names = []
-    for resource in ("topic", "group"):
-        configs = _TABLES[resource]
-        lacking = sorted(configs.in_release(release).keys() - configs.in_release(other).keys())
-        names += [name for name in lacking if resource == "topic" or _is_applied(configs[name])]
-    return _code(names)
+    """Count the configs that the other release lacks. Name those of topics, and those of groups that have an effect."""
+    parts = []
+    for resource, configs in _TABLES.items():
+        names = sorted(configs.in_release(release).keys() - configs.in_release(other).keys())
+        named = [name for name in names if resource == "topic" or (resource == "group" and _is_applied(configs[name]))]
+        if names:
+            such_as = ":" if named == names else ", such as"
+            parts.append(f"{len(names)} for {resource}s" + (f"{such_as} {_code(named)}" if named else ""))
+    return "; ".join(parts)
 
 
 def _is_applied(definition: ConfigDefinition) -> bool:

@@ -96,14 +96,8 @@ def test_the_command_reference_is_current_and_has_every_variable() -> None:
 
 
 def test_every_option_in_the_command_reference_has_a_description() -> None:
-    undescribed = [
-        (path, option.name)
-        for section in generate_cli_page.SECTIONS.values()
-        for path, command in generate_cli_page.commands_of(section)
-        for option in generate_cli_page.options_of(command)
-        if not option.help
-    ]
-    assert undescribed == []
+    rows = generate_cli_page.PAGE.read_text().splitlines()
+    assert [row for row in rows if re.search(r"` \| +(\||Default: )", row)] == []
 
 
 def test_the_paths_in_the_developer_guides_exist() -> None:
