@@ -95,7 +95,7 @@ def test_sweep_names_and_marks_the_setting_that_stops_writes(tmp_path):
     assert "min.insync.replicas=3 had not recovered" in repr(sweep)
     assert "--set duration=" in repr(sweep)
     sweep.save(tmp_path)
-    assert (tmp_path / "wait_s.svg").read_text().count(">≥</text>") == 1
+    assert (tmp_path / "wait_s-p1.svg").read_text().count(">≥</text>") == 1
 
 
 def starter_with(verb, *overrides):
