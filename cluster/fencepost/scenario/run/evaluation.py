@@ -244,25 +244,11 @@ class Evaluation:
         invariants.at_end(evidence, start_us)
         evidence = invariants.evidence
         evaluator = CheckEvaluator(observer.moments, start_us, end_us, evidence)
-        checks = [
-            *require_one_observable(
-                replace(
-                    evaluator.with_scope_caveat(check, self._evaluate(evaluator, check)),
-                    may_limit_outage=_may_limit_outage(check),
-                )
-                for check in self.checks
-            ),
-            check_invariants(invariants, start_us),
-            check_contract(invariants.summaries, evidence.read_back or evidence.is_running),
-            *further,
-        ]
+        checks = [*self._stated_and_built_in_checks(evaluator, evidence, start_us), *further]
         explanation = Explanation(self.outages, observer.trace, evidence.since_us, evidence.time_us)
         outages, topics = explanation.outages(), self._topics(evidence, explanation, end_us)
         unfinished = unfinished_waits(self.outages, evidence.time_us)
-        overloads: list[UnfinishedWait] = []
-        if self._has_capacity:
-            overloads += overloads_at_healing(self.outages, observer.trace, end_us)
-            overloads += (wait for wait in unfinished if wait.kind in CLIENT_KINDS and not wait.is_first_transaction)
+        overloads = self._overloads(unfinished, end_us)
         lags = self._lags_at_healing if "heal" in observer.phases else growing_lags(self.outages, evidence.time_us)
         undecided = self._undecided(checks, [*unfinished, *lags], overloads)
         is_cut_short = bool(undecided) or any(wait.kind != "broker" for wait in unfinished)
@@ -273,21 +259,11 @@ class Evaluation:
             for check in checks
         ]
         if longer_s is not None:
-            caveats = {check.id: timeout_caveat(check.invariant, unfinished, evidence.setting) for check in self.checks}
-            checks = [
-                replace(check, caveat=check.caveat or caveats.get(check.id, "")) if check.outcome == "holds" else check
-                for check in checks
-            ]
-        is_recovery_checked = any(check.invariant == _CLIENTS_RECOVER for check in self.checks)
-        lost_from = [counts.topic for counts in topics if counts.lost]
-        stalls = {} if is_recovery_checked else {name: explain_stall(name, lost_from) for name in evidence.stalled}
-        if not all(stalls.values()):
+            checks = self._with_timeout_caveats(checks, unfinished, evidence.setting)
+        stall_causes = self._stall_causes(evidence, topics, explain_stall)
+        if not all(stall_causes.values()):
             checks.append(self._evaluate(evaluator, named_check(_CLIENTS_RECOVER)))
-        optional = self.optional_steps
-        misses = observer.moments.misses(evidence.since_us)
-        idle = [describe_miss(miss) for step, miss in misses.items() if step not in optional]
-        missed = [step for step in missed_steps(self._steps, observer.moments) if step not in optional]
-        final = checks_without_steps(missed, checks, idle)
+        final = self._accounting_for_missed_steps(checks, evidence.since_us)
         delays = delays_of(self.outages, evidence.time_us, self._join_delay_us, self.warm_up_us, unfinished)
         story = story_of(invariants, start_us)
         counts = result_totals(observer.view)
@@ -322,31 +298,83 @@ class Evaluation:
             clients=tuple(client_services(explanation, outages, delays)),
             delays=delays,
             timeline=timeline_of(explanation, outages, delays, end_us),
-            run_remarks=(
-                *remarks_of("unfired", unfired_steps(self._steps, observer.moments)),
-                *(
-                    Remark("missed", f"optional step {describe_miss(miss)}", step)
-                    for step, miss in misses.items()
-                    if step in optional
-                ),
-                *self._short_repeats(),
-                *(
-                    Remark("unrecovered", f"{wait.clause} {_CAPACITY_LIFTED}", "cluster/capacity")
-                    for wait in overloads[:1]
-                ),
-                *(
-                    Remark("unrecovered", f"{name} did not recover, because {cause}")
-                    for name, cause in stalls.items()
-                    if cause
-                ),
-                *kafka_notes(observer.trace, evidence.setting.voters, evidence.since_us, presets=self._presets),
-                *release_warnings(observer.trace, evidence.setting.voters),
-            ),
+            run_remarks=tuple(self._remarks(evidence, overloads, stall_causes)),
             kafka_versions=traced_versions(observer.trace),
             healing_s=_seconds(end_us - start_us) if "heal" in observer.phases else None,
             suggested_duration_s=None if self.has_healing_failed else longer_s,
             has_outlasted_timeouts=has_duration and longer_s is None,
         )
+
+    def _stated_and_built_in_checks(
+        self, evaluator: CheckEvaluator, evidence: Evidence, start_us: int
+    ) -> list[CheckResult]:
+        """Return the results of `self.checks` in their order, followed by the two that every run has."""
+        stated = (
+            replace(
+                evaluator.with_scope_caveat(check, self._evaluate(evaluator, check)),
+                may_limit_outage=_may_limit_outage(check),
+            )
+            for check in self.checks
+        )
+        return [
+            *require_one_observable(stated),
+            check_invariants(self.invariants, start_us),
+            check_contract(self.invariants.summaries, evidence.read_back or evidence.is_running),
+        ]
+
+    def _overloads(self, unfinished: Sequence[UnfinishedWait], heal_us: int) -> list[UnfinishedWait]:
+        """Return the waits that may have ended only because the final healing lifted the cluster's capacity."""
+        if not self._has_capacity:
+            return []
+        of_clients = (wait for wait in unfinished if wait.kind in CLIENT_KINDS and not wait.is_first_transaction)
+        return [*overloads_at_healing(self.outages, self.observer.trace, heal_us), *of_clients]
+
+    def _with_timeout_caveats(
+        self, results: Sequence[CheckResult], unfinished: Sequence[UnfinishedWait], setting: Setting
+    ) -> list[CheckResult]:
+        """Add a caveat to each pass that a later timeout could change, unless it already has one."""
+        caveats = {check.id: timeout_caveat(check.invariant, unfinished, setting) for check in self.checks}
+        return [
+            replace(result, caveat=result.caveat or caveats.get(result.id, "")) if result.outcome == "holds" else result
+            for result in results
+        ]
+
+    def _stall_causes(
+        self, evidence: Evidence, topics: Sequence[TopicResult], explain_stall: StallCause
+    ) -> dict[str, str]:
+        """Return each stalled client's intended cause, or an empty string if it has none.
+
+        No client is returned if the scenario itself checks `clients-recover`.
+        """
+        if any(check.invariant == _CLIENTS_RECOVER for check in self.checks):
+            return {}
+        lost_from = [counts.topic for counts in topics if counts.lost]
+        return {name: explain_stall(name, lost_from) for name in evidence.stalled}
+
+    def _accounting_for_missed_steps(self, results: Sequence[CheckResult], since_us: int) -> tuple[CheckResult, ...]:
+        """Return the results that remain if a required step did not fire, or its fault hit nothing."""
+        moments, optional = self.observer.moments, self.optional_steps
+        idle = [describe_miss(miss) for step, miss in moments.misses(since_us).items() if step not in optional]
+        missed = [step for step in missed_steps(self._steps, moments) if step not in optional]
+        return checks_without_steps(missed, results, idle)
+
+    def _remarks(
+        self, evidence: Evidence, overloads: Sequence[UnfinishedWait], stall_causes: Mapping[str, str]
+    ) -> Iterator[Remark]:
+        """Yield the steps that fell short, what was not shown to recover, and where Kafka may differ."""
+        moments, trace = self.observer.moments, self.observer.trace
+        yield from remarks_of("unfired", unfired_steps(self._steps, moments))
+        for step, miss in moments.misses(evidence.since_us).items():
+            if step in self.optional_steps:
+                yield Remark("missed", f"optional step {describe_miss(miss)}", step)
+        yield from self._short_repeats()
+        if overloads:
+            yield Remark("unrecovered", f"{overloads[0].clause} {_CAPACITY_LIFTED}", "cluster/capacity")
+        for name, cause in stall_causes.items():
+            if cause:
+                yield Remark("unrecovered", f"{name} did not recover, because {cause}")
+        yield from kafka_notes(trace, evidence.setting.voters, evidence.since_us, presets=self._presets)
+        yield from release_warnings(trace, evidence.setting.voters)
 
     def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
         if event.phase == "heal":
