@@ -191,11 +191,11 @@ class ConsumerCauses(ABC):
         response = self.events.stale_offset(cursor, change)
         if response is None:
             return None
-        anomaly = contract.STALE_OFFSET
+        cause = contract.STALE_OFFSET
         if response.offset < 0:  # it returned no offset at all, so the consumer reset its position
-            anomaly = replace(self._reset(cursor, change, _COORDINATOR_BEHIND), code=anomaly.code)
+            cause = replace(self._reset(cursor, change, _COORDINATOR_BEHIND), code=cause.code)
         committed, resumed = self.events.last_commit(cursor, change.cause_us), self.events.positioned(cursor, change)
-        return anomaly.because(committed, response, resumed)
+        return cause.because(committed, response, resumed)
 
     def _position_outside_log(
         self, finding: Finding, cursor: ReadCursor, change: PositionChange

@@ -67,10 +67,8 @@ class ShareCauses:
         """
         for traced, event in self._acquisitions(finding):
             if event.isolation != "read_committed":
-                anomaly = contract.SHARE_READ_UNCOMMITTED
-                return (anomaly if event.isolation else anomaly.unproven()).because(
-                    self._delivered(finding, traced, event)
-                )
+                cause = contract.SHARE_READ_UNCOMMITTED
+                return (cause if event.isolation else cause.unproven()).because(self._delivered(finding, traced, event))
         return None
 
     # --- records that were not processed -----------------------------------------------------------

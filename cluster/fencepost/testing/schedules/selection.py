@@ -63,7 +63,11 @@ _SEEDS_BEFORE_STARTUP = 7
 @cache
 def catalogue() -> tuple[FaultSchedule, ...]:
     """Return the schedules of `fencepost test`, except the baseline and those that add bad input on request."""
-    schedules = [one for one in load_suite() if one.name != BASELINE and not (one.is_on_request and one.verify.inject)]
+    schedules = [
+        schedule
+        for schedule in load_suite()
+        if schedule.name != BASELINE and not (schedule.is_on_request and schedule.verify.inject)
+    ]
     variants = [variant for schedule in schedules for variant in _for_each_role(schedule)]
     gaps = _with_only_gaps(next(schedule for schedule in schedules if schedule.verify.inject == "aborted"))
     return (*variants, gaps, *_long_schedules(gaps))
@@ -123,8 +127,8 @@ def candidates(
         return next((index for index, start in enumerate(_FIRST) if schedule.name.startswith(start)), len(_FIRST))
 
     schedules = [*catalogue(), *_output_variants(tuple(outputs))]
-    schedules = [one for one in schedules if not one.is_on_request or one.name == requested]
-    return sorted((one for one in schedules if not kinds or _has_only(one, kinds)), key=rank)
+    schedules = [schedule for schedule in schedules if not schedule.is_on_request or schedule.name == requested]
+    return sorted((schedule for schedule in schedules if not kinds or _has_only(schedule, kinds)), key=rank)
 
 
 def startup_seeds(kinds: Collection[str], requested: str | None = None) -> dict[int, FaultSchedule]:

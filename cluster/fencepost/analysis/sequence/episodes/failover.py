@@ -63,11 +63,9 @@ def failover_episode(conversation: Conversation, query: Query) -> Episode:
         others = some(sorted(by_partition, key=lambda name: name.startswith("__")))
         raise QueryError(f"No failover of {partition} was observed. Partitions that had one: {others}.")
     predecessors = {new: old for old, new in by_partition[partition]}
-    (new,) = choose(conversation, query, [[predecessor] for predecessor in predecessors], "failover")
+    (new,) = choose(conversation, query, [[successor] for successor in predecessors], "failover")
     old_leader = predecessors[new].node
-    next_us = min(
-        (predecessor.time_us for predecessor in predecessors if predecessor.time_us > new.time_us), default=inf
-    )
+    next_us = min((successor.time_us for successor in predecessors if successor.time_us > new.time_us), default=inf)
 
     def of_partition(start_us: int, end_us: float, kind: Any) -> Iterator[Traced[Any]]:
         return (

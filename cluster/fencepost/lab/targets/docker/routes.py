@@ -41,7 +41,7 @@ def is_local(address: str, network_id: str) -> bool:
     bridges = {
         name
         for name, addresses in psutil.net_if_addrs().items()
-        if _DOCKER_BRIDGE.fullmatch(name) and any(route.address == address for route in addresses)
+        if _DOCKER_BRIDGE.fullmatch(name) and any(assigned.address == address for assigned in addresses)
     }
     if not address or (bridges and f"br-{network_id[:12]}" not in bridges):
         return False
