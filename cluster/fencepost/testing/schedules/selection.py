@@ -110,11 +110,6 @@ def _for_each_role(schedule: FaultSchedule) -> Iterator[FaultSchedule]:
         yield replace(schedule.with_steps(steps), name=schedule.name + suffix, description=description, verify=verify)
 
 
-@cache
-def _output_variants(outputs: tuple[str, ...]) -> list[FaultSchedule]:
-    return output_schedules(catalogue(), outputs)
-
-
 def candidates(
     outputs: Sequence[str], kinds: Collection[str] = (), requested: str | None = None
 ) -> list[FaultSchedule]:
@@ -126,7 +121,7 @@ def candidates(
     def rank(schedule: FaultSchedule) -> int:
         return next((index for index, start in enumerate(_FIRST) if schedule.name.startswith(start)), len(_FIRST))
 
-    schedules = [*catalogue(), *_output_variants(tuple(outputs))]
+    schedules = [*catalogue(), *output_schedules(catalogue(), outputs)]
     schedules = [schedule for schedule in schedules if not schedule.is_on_request or schedule.name == requested]
     return sorted((schedule for schedule in schedules if not kinds or _has_only(schedule, kinds)), key=rank)
 
