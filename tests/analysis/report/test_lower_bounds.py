@@ -83,6 +83,7 @@ def test_only_the_short_run_is_marked_and_only_the_long_one_recovered():
     assert marked[0] - marked[1] >= {"orders-0", "p1"}
     summaries = json.loads(json.dumps([run_summary(short), run_summary(long)]))
     assert ["recovered by itself" in summary["recovery"] for summary in summaries] == [False, True]
+    assert "still not serving" in summaries[1]["recovery"]
     (headline,) = comparison_summary([summary["compared"] for summary in summaries], [{}, {}])["sentences"]
     assert headline.index("at least") < headline.index("up to")
 

@@ -65,15 +65,16 @@ def _recovery_sentence(result: RunResult) -> str:
         return "Service was not back to normal when the run ended."
     if helped := [outage for outage in outages if outage.ended != "itself"]:
         return f"{helped[-1].subject} {helped[-1].harm}, {helped[-1].until}."
-    if failing := [outage for outage in result.outages if outage.kind == "broker" and outage.is_lower_bound]:
-        return f"{failing[0].subject} was still not serving when the run ended."
+    failing = [outage.subject for outage in result.outages if outage.kind == "broker" and outage.is_lower_bound]
+    still_failing = f" {failing[0]} was still not serving when the run ended." if failing else ""
     if not outages:
-        return "No topic or running client had an outage."
+        return f"No topic or running client had an outage.{still_failing}"
     end = duration_text(outages[-1].end_s)
     has_recurred = len({(outage.kind, outage.name, outage.problem) for outage in outages}) < len(outages)
     if has_recurred:
-        return f"Outages recurred, and each ended by itself. The last one ended at {end}."
-    return f"The cluster recovered by itself: the last outage ended at {end}."
+        return f"Outages recurred, and each ended by itself. The last one ended at {end}.{still_failing}"
+    recovered = "Service" if failing else "The cluster"
+    return f"{recovered} recovered by itself: the last outage ended at {end}.{still_failing}"
 
 
 def _located(harm: Harm, result: RunResult) -> Harm:
