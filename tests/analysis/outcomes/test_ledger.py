@@ -93,7 +93,7 @@ def test_outcomes_add_up_after_a_truncation_and_a_deletion():
     result = evaluate("worked-at-least-once", [*steps, fetch(6, 10, node="b2", epoch=1)])
     assert [str(one) for one in (*result.records, *result.groups)] == [
         "orders: 6 stored, 6 removed, 2 lost",
-        "billing: 8 delivered, 2 skipped, 2 in the backlog",
+        "billing: 8 delivered, 2 skipped, 2 backlog",
     ]
     assert result.checks[0].outcome == "violated"
 

@@ -107,9 +107,9 @@ class GroupRecords:
         return f"{shown(self.group)}: {self._listed(GROUP_OUTCOMES, always, {})}"
 
     def _listed(self, outcomes: Sequence[str], always: Collection[str], labels: Mapping[str, str]) -> str:
-        """Format counts as in `3 skipped, 0 in the backlog`. A count of zero is left out unless it is in `always`."""
+        """Format counts as in `3 skipped, 0 backlog`. A count of zero is left out unless it is in `always`."""
         labels = {
-            "pending": "in the backlog",
+            "pending": "backlog",
             "before_subscription": "before its first position",
             "aborted": "aborted but processed",
             **labels,
