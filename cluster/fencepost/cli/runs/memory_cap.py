@@ -12,6 +12,7 @@ import sys
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
+from importlib.util import find_spec
 from pathlib import Path
 
 from fencepost.cli.runs.progress_bar import clear_progress
@@ -19,6 +20,7 @@ from fencepost.cli.runs.run_estimate import SMALLER_RUN_ADVICE, memory_text
 from fencepost.lab.errors import COULD_NOT_START
 
 _CONTAINER_CAPS = (Path("/sys/fs/cgroup/memory.max"), Path("/sys/fs/cgroup/memory/memory.limit_in_bytes"))
+_STATUS_FILE = "/proc/self/status"
 _UNLIMITED_BYTES = 2**62
 _USABLE_SHARE = 0.95
 _INTERVAL_S = 0.05
@@ -27,14 +29,15 @@ _INTERVAL_S = 0.05
 @contextmanager
 def exit_at_memory_cap() -> Iterator[None]:
     """Watch the process during a block, unless a profiler has the timer."""
-    can_watch = sys.platform == "linux" and threading.current_thread() is threading.main_thread()
+    can_measure = os.path.exists(_STATUS_FILE) and find_spec("resource") is not None
+    can_watch = can_measure and threading.current_thread() is threading.main_thread()
     caps = _caps() if can_watch else {}
     if not caps or signal.getsignal(signal.SIGPROF) not in (signal.SIG_DFL, signal.SIG_IGN):
         yield
         return
 
     def check(*_: object) -> None:
-        used = _sizes("/proc/self/status")
+        used = _sizes(_STATUS_FILE)
         for measure, cap_bytes in caps.items():
             if used.get(measure, 0) > _USABLE_SHARE * cap_bytes:
                 clear_progress()
