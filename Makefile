@@ -106,7 +106,7 @@ library-bugs: $(READY) ## `fencepost test` on client libraries before and after 
 	$(BIN)/python -m tests.library_bugs $(ARGS)
 
 bench: $(READY) ## BASELINE=/path/to/another/fencepost adds ratios against that installation
-	$(BIN)/python -m tests.bench.experiments commands explore sizes up
+	$(BIN)/python -m tests.bench.experiments commands explore sizes up waits
 	FENCEPOST_JAVA_TESTS=1 $(BIN)/python -m tests.bench
 	$(BIN)/python -m tests.bench.record_cost
 	$(BIN)/python -m tests.bench.production
