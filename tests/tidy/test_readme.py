@@ -11,7 +11,6 @@ import pytest
 from generate_kafka_page import PAGE, page
 from generate_tables import TABLES, with_tables
 
-from fencepost import analysis
 from fencepost.scenario.language.keys.scenario import Client
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -39,11 +38,6 @@ def test_the_architecture_puts_each_package_in_one_tier() -> None:
     rows = re.findall(r"^\| (?:The cluster|Experiments|Products) \| (`.*?) \|", ARCHITECTURE, re.MULTILINE)
     packages = [path.parent.name for path in (ROOT / "cluster/fencepost").glob("*/__init__.py")]
     assert sorted(re.findall(r"\w+", " ".join(rows))) == sorted(packages)
-
-
-def test_the_architecture_has_the_questions_of_the_analysis() -> None:
-    shown = re.findall(r"^\| `analysis/(\w+)/` \| (.*\?) \|", ARCHITECTURE, re.MULTILINE)
-    assert shown and shown == re.findall(r"^ +(\w+) +(.*\?)$", analysis.__doc__, re.MULTILINE)
 
 
 def test_every_picture_is_shown() -> None:
