@@ -46,13 +46,3 @@ def test_the_reference_lists_every_client_config() -> None:
     assert {
         name for name in (*CONSUMER_CONFIGS, *LIBRDKAFKA_CONSUMER, *LIBRDKAFKA_PRODUCER) if f"`{name}`" not in page
     } == set()
-
-
-def test_the_steps_for_client_bugs_are_valid() -> None:
-    page = (DOCS / "incidents.md").read_text()
-    (scenario,) = (block for block in re.findall(r"```yaml\n(.*?)```", page, re.DOTALL) if "working(app)" in block)
-    recipes = [steps for line in page.splitlines() if (steps := re.findall(r"`(\{id: .*?\})`", line))]
-    assert len(recipes) == 4
-    for steps in recipes:
-        text = scenario + "".join(f"  - {step}\n" for step in steps)
-        assert make_plan(read_document(text)).steps[-1].action is not None

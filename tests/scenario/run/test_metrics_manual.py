@@ -64,7 +64,9 @@ def simulate(text: str) -> Run:
 
 def kind_of(metric: Metric) -> str:
     if isinstance(metric, Gauge):
-        return "gauge, active" if metric.of_whole_cluster else f"gauge, {metric.combine.__name__}"
+        if metric.of_whole_cluster:
+            return "gauge, active"
+        return "gauge" if metric.combine is sum else f"gauge, {metric.combine.__name__}"
     return "counter" if isinstance(metric, Counter) else "latency"
 
 

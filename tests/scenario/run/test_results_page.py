@@ -23,7 +23,7 @@ def test_example_prints_the_documented_output(tmp_path: Path) -> None:
     )
     assert done.returncode == 1, done.stderr
     # Times and the choice of leader change with any change to the simulated brokers.
-    assert re.sub(f"{TIMING}|{LANES}", " ", done.stdout).split() == re.sub(f"{TIMING}|{LANES}", " ", shown).split()
+    assert_shows(re.sub(f"{TIMING}|{LANES}", " ", shown), re.sub(f"{TIMING}|{LANES}", " ", done.stdout))
     assert max(map(len, done.stdout.splitlines())) <= 80
 
 
