@@ -203,3 +203,12 @@ def test_validate_loads_neither_broker_nor_controller(tmp_path):
     modules = python(code, tmp_path).stdout.split()
     assert "fencepost.lab.spec" in modules
     assert not {"fencepost.server.broker", "fencepost.server.controller"} & {*modules}
+
+
+@pytest.mark.thorough
+@pytest.mark.live
+def test_search_does_not_load_the_report(tmp_path):
+    code = "import sys, fencepost.cli; assert not fencepost.cli._run(['learn', 'isr']); print(*sys.modules)"
+    modules = python(code, tmp_path).stdout.split()
+    assert "fencepost.course.lookup.search" in modules
+    assert "fencepost.analysis.report" not in modules

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import locale
+import os
 import shutil
 import sys
 import textwrap
@@ -49,6 +51,15 @@ def fitted(line: str, indentation: int | None = None) -> str:
     indent = " " * (len(line) - len(line.lstrip()) + 2 if indentation is None else indentation)
     wrapped = textwrap.wrap(line, width, subsequent_indent=indent, break_long_words=False, break_on_hyphens=False)
     return "\n".join(wrapped) or line
+
+
+def needs_ascii() -> bool:
+    """Python writes UTF-8 in the C locale too. A script may rely on that, but a terminal may not understand it."""
+    encodings = [sys.stdout.encoding or "utf-8"]
+    if sys.stdout.isatty():
+        encodings.append("ascii" if os.environ.get("TERM") == "dumb" else locale.getencoding())
+    marks = "✔━░→"  # an encoding that has these has all the others
+    return any(marks.encode(encoding, "replace").decode(encoding) != marks for encoding in encodings)
 
 
 def _cell(value: object) -> str:

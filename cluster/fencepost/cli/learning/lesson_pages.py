@@ -7,6 +7,8 @@ import textwrap
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
+from fencepost.cli.show import needs_ascii
+
 if TYPE_CHECKING:
     from pathlib import Path
 
@@ -29,12 +31,12 @@ def _width() -> int:
 
 def print_page(lines: Sequence[str]) -> None:
     """Print lines, in ASCII if the output cannot show their marks."""
-    from fencepost.analysis.report.lanes import ASCII_MARKS
-    from fencepost.analysis.sequence.terminal import ASCII_ARROWS
-    from fencepost.cli.runs.screen import needs_ascii
-
     text = "\n".join(lines)
     if needs_ascii():
+        # These load most of the analysis, which a search does not need.
+        from fencepost.analysis.report.lanes import ASCII_MARKS
+        from fencepost.analysis.sequence.terminal import ASCII_ARROWS
+
         replacements = ASCII_MARKS | ASCII_ARROWS | {"✔": "+", "✖": "x"}
         text = "".join(replacements.get(mark, mark) for mark in text).encode("ascii", "backslashreplace").decode()
     print(text, flush=True)

@@ -5,7 +5,6 @@ A pipe gets plain lines, and no progress line. An output that cannot show the ma
 
 from __future__ import annotations
 
-import locale
 import os
 import re
 import shutil
@@ -18,7 +17,7 @@ from fencepost.analysis.report.terminal import REPLAY_PREFIX, TRACE_PREFIX, WHY_
 from fencepost.analysis.verdicts import FAIL, INCONCLUSIVE, PASS
 from fencepost.base.trace.events import PhaseBegan, RecordAcknowledged, StepEnded, StepFired, Traced
 from fencepost.base.units import US_PER_SECOND
-from fencepost.cli.show import fitted
+from fencepost.cli.show import fitted, needs_ascii
 
 _REDRAW_INTERVAL_S = 0.2
 _COMMAND_PREFIXES = (REPLAY_PREFIX, TRACE_PREFIX, WHY_PREFIX)
@@ -37,15 +36,6 @@ def shown(text: str) -> str:
 
 def _encodable(text: str) -> str:
     return "".join(_ASCII.get(mark, mark) for mark in text) if needs_ascii() else text
-
-
-def needs_ascii() -> bool:
-    """Python writes UTF-8 in the C locale too. A script may rely on that, but a terminal may not understand it."""
-    encodings = [sys.stdout.encoding or "utf-8"]
-    if sys.stdout.isatty():
-        encodings.append("ascii" if os.environ.get("TERM") == "dumb" else locale.getencoding())
-    marks = "".join(_ASCII)
-    return any(marks.encode(encoding, "replace").decode(encoding) != marks for encoding in encodings)
 
 
 def _shown_line(line: str) -> str:

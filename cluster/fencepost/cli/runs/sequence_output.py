@@ -15,7 +15,7 @@ from fencepost.analysis.sequence.rows import SequenceRow
 from fencepost.analysis.sequence.suggestions import suggestions
 from fencepost.analysis.sequence.terminal import ASCII_ARROWS, diagram_lines, row_lines
 from fencepost.base.plain_text import shown
-from fencepost.cli.runs.screen import needs_ascii
+from fencepost.cli.show import needs_ascii
 
 _WIDTH_MIN = 40
 
