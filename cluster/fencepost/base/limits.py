@@ -171,5 +171,8 @@ CAPTURED_FIELDS_BYTES_MAX = 64 * 1024
 CAPTURE_BUFFER_BYTES_MAX = 16 * 1024 * 1024
 """The captured messages and events that the supervisor keeps, and that each of its readers keeps."""
 
+LONG_SIMULATION_S = 6 * 3600
+"""From this duration of a run or a fault, the step `skip-time` is advised."""
+
 SKIP_SETTLING_MS = 500
 """How long the step `skip-time` gives brokers to run their expiry checks, and to replicate the deletions."""

@@ -17,7 +17,7 @@ from io import TextIOWrapper
 from types import ModuleType
 from typing import NoReturn
 
-from fencepost.runtime.collector import ProcessKind, keep_existing_objects, tune_collector
+from fencepost.runtime.collector import ProcessKind, is_out_of_memory, keep_existing_objects, tune_collector
 
 __all__ = ["exit_code_of", "main"]
 
@@ -48,13 +48,6 @@ def main(run: Callable[[list[str]], int] | None = None) -> None:
 def _is_interrupt(error: BaseException) -> bool:
     """Whether Ctrl-C caused an error. Python wraps an interrupt during class creation in a RuntimeError."""
     return isinstance(error.__cause__, KeyboardInterrupt)
-
-
-def _is_out_of_memory(error: BaseException | None) -> bool:
-    """A simulated node's error is the cause of the run's, and its tasks wrap it in groups."""
-    if isinstance(error, BaseExceptionGroup):
-        return any(map(_is_out_of_memory, error.exceptions))
-    return isinstance(error, MemoryError) or (error is not None and _is_out_of_memory(error.__cause__))
 
 
 def _exit_interrupted() -> NoReturn:
@@ -137,7 +130,7 @@ def exit_code_of(command: Callable[[], object]) -> int:
         if type(error).__name__ == "BrokenProcessPool":  # by name, because importing it would slow every command
             print_error(_WORKER_KILLED)
             return _COULD_NOT_START
-        if _is_out_of_memory(error):
+        if is_out_of_memory(error):
             print_error("fencepost: Out of memory.\nRaise the limit on memory, or use fewer records.")
             return _COULD_NOT_START
         import traceback

@@ -59,3 +59,10 @@ def keep_existing_objects() -> None:
     before an exit, to skip the last collections.
     """
     gc.freeze()
+
+
+def is_out_of_memory(error: BaseException | None) -> bool:
+    """A simulated node's error is the cause of the run's, and its tasks wrap it in groups."""
+    if isinstance(error, BaseExceptionGroup):
+        return any(map(is_out_of_memory, error.exceptions))
+    return isinstance(error, MemoryError) or (error is not None and is_out_of_memory(error.__cause__))

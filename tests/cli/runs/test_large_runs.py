@@ -12,6 +12,8 @@ from fencepost.cli import exit_code_of
 from fencepost.cli.runs import run_estimate
 from fencepost.runtime.sim import run_simulation
 from fencepost.scenario import make_plan, read_document
+from fencepost.scenario.sweep import runs
+from fencepost.scenario.sweep.combinations import Combination
 
 SCENARIO = """
 lab: v2
@@ -77,3 +79,9 @@ def test_run_under_a_cap_ends_with_an_error_and_no_verdict(tmp_path):
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     assert (done.returncode, done.stdout) == (4, "")
     assert "memory" in done.stderr and "Traceback" not in done.stderr
+
+
+def test_seed_that_runs_out_of_memory_says_so(monkeypatch):
+    monkeypatch.setattr(runs, "run_in_simulation", lambda *_, **__: bytes(2**62))
+    run = runs.simulate(read_document(SCENARIO % "rate: 1/s"), Combination(None, (), ()), 1)
+    assert run.problem.startswith("Out of memory")

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+import asyncio
 import os
 import re
+import time
 from pathlib import Path
 
 import pytest
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, TopicPartition
 
-from fencepost import Sim, simulated
+from fencepost import Inconclusive, Sim, simulated
 from fencepost.base.trace.events import LogCompacted, LogStartMoved
 from fencepost.base.trace.faults import TimeSkipped
 from fencepost.base.trace.groups import OffsetRemoved
@@ -130,6 +132,82 @@ expect:
 
 
 @pytest.mark.thorough
+def test_latencies_deadlines_and_timeouts_account_for_skipped_time() -> None:
+    steps = """
+steps:
+  - {id: away, at: 6s, hold: p1 -> b1, for: 6s}
+  - {id: just-before, at: 10s, note: at the same instant}
+  - {id: later, after: just-before, skip-time: 8d}
+expect:
+"""
+    expected = {
+        'finally: "latency(p1, max) < 1m"': "unknown",
+        'finally: "latency(p1, max) > 7d"': "unknown",
+        'finally: "latency(p1, max) < 9d"': "holds",
+        'finally: "latency(p1, max) < 1s"': "violated",
+        'never: "latency(p1, max, 5s) > 1m", between: [13s, end]': "unknown",
+        'never: "latency(p2, max, 5s) > 1m", between: [later, end]': "holds",
+        'always: "latency(p1, max) < 1s", between: [1s, away]': "holds",
+        'never: "metric(TotalTimeMs, Fetch) > 1m"': "unknown",
+        "eventually: acked(p1) == 16, within: 10s, of: away": "unknown",
+        "eventually: acked(p2) > 0, within: 10s, of: away": "unknown",
+        "eventually: acked(p2) > 0, within: 9s, of: just-before": "unknown",
+        "sometimes: acked(p2) > 0, between: [away, away + 10s]": "unknown",
+        "never: acked(p2) > 0, within: 10s, of: away": "unknown",
+        "eventually: acked(p2) > 0, within: 9d, of: away": "holds",
+        "eventually: acked(p2) > 0, within: 9s, of: later": "holds",
+        "eventually: sent(p1) == 16, within: 10s, of: away": "holds",
+        "finally: failed == 0": "unknown",
+        "finally: acked(p1) == sent(p1)": "unknown",
+        "finally: failed(p2) == 0": "holds",
+    }
+    result = simulate(ABSENT_CONSUMER + steps + "".join(f"  - {{{check}}}\n" for check in expected)).result
+    assert dict(zip(expected, (check.outcome for check in result.checks), strict=False)) == expected
+    assert "step away lasted 691206s instead of 6s, including skipped time" in result.warnings
+
+
+@pytest.mark.thorough
+def test_fault_of_days_is_cut_short_only_without_a_skip() -> None:
+    scenario = ABSENT_CONSUMER + "steps:\n  - {id: away, at: 6s, stop: r1, for: 8d}\n"
+    assert any("lasted only" in warning and "skip-time" in warning for warning in simulate(scenario).result.warnings)
+    skipped = simulate(scenario + "  - {at: 10s, skip-time: 8d}")
+    assert not any("lasted" in warning for warning in skipped.result.warnings)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    "fault", ["kill: r1", "hold: r1 -> b1", "blackhole: r1 -> b1", "drop: r1 -> b1, rate: 100%", "pause: b1"]
+)
+def test_advice_of_a_rejected_skip_works(fault: str) -> None:
+    scenario = ABSENT_CONSUMER + f"steps:\n  - {{id: away, at: 9s, {fault}}}\n  - {{at: 10s, skip-time: 8d}}"
+    (trigger,) = re.findall("`(after: .*?)`", " ".join(simulate(scenario).result.unfired))
+    run = simulate(scenario.replace("at: 10s", trigger.replace("FAULT", "away")).replace("20s", "70s"))
+    assert [*select(run.trace, TimeSkipped)]
+    assert expired(run)[1] == ({"g"} if "r1" in fault else set())
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("verb", ["kill", "pause"])
+@simulated(brokers=1, controllers=1, topics={"t": 1}, seeds=1)
+async def test_failed_application_without_a_client_id_must_have_left_its_group(sim: Sim, verb: str) -> None:
+    async def consume() -> None:
+        async with AIOKafkaConsumer("t", bootstrap_servers=sim.bootstrap, group_id="g") as consumer:
+            await consumer.getone()
+
+    application = asyncio.create_task(sim.client("billing", consume))
+    await asyncio.sleep(10)
+    await sim.fault(verb, "billing")
+    began_s = time.time()
+    await sim.fault("skip-time", "8d", optional=True)
+    assert time.time() - began_s < 60
+    await sim.wait("members(g) <= 0", "2m")
+    await sim.skip_time("8d")
+    async with AIOKafkaConsumer(bootstrap_servers=sim.bootstrap, group_id="g") as reader:
+        assert await reader.committed(TopicPartition("t", 0)) is None
+    application.cancel()
+
+
+@pytest.mark.thorough
 def test_expired_records_are_not_in_the_backlog() -> None:
     no_later_records = ABSENT_CONSUMER.replace("starts: 11s", "starts: 1s")
     result = simulate(no_later_records + RECIPE.replace("start: r1", "note: still away")).result
@@ -161,6 +239,8 @@ async def test_data_has_expired_when_the_call_returns(sim: Sim) -> None:
         await sim.skip_time("8d")
         assert await consumer.committed(partition) is None
         assert await consumer.beginning_offsets([partition]) == {partition: 1}
+    with pytest.raises(Inconclusive, match="skip-time"):
+        sim.check("latency(app, max) < 1m")
 
 
 @pytest.mark.parametrize("backend", ["local", "docker", "kafka"])

@@ -268,8 +268,7 @@ class LossCauses:
         The size of the log is not checked, so retention.bytes allows any deletion.
         """
         age_ms = batch.event.age_ms + (deletion.time_us - batch.appended_us) // 1000 + _CLOCK_TOLERANCE_MS
-        skips = self._timeline.skips
-        age_ms += sum(skipped_ms for at_us, skipped_ms in skips if batch.appended_us <= at_us <= deletion.time_us)
+        age_ms += self._timeline.skips.total_us(batch.appended_us, deletion.time_us) // 1000
         clocks = self._timeline.clock_faults
         is_skewed = any(
             node in clocks and clocks[node] <= deletion.time_us for node in (deletion.node, batch.leader.node)

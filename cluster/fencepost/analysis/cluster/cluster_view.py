@@ -25,6 +25,7 @@ from fencepost.analysis.cluster.log_directories import ObservedDirectories
 from fencepost.analysis.cluster.meters import Meter, Timer
 from fencepost.analysis.cluster.observed_clients import RECORD_COUNTS, ObservedClient
 from fencepost.analysis.cluster.setting import Setting
+from fencepost.analysis.cluster.skips import Skips
 from fencepost.base.ids import NO_EPOCH, NO_NODE, TopicPartition
 from fencepost.base.trace.events import (
     BrokerStateChanged,
@@ -100,6 +101,7 @@ class ClusterView:
 
         self.leader_gaps = LeaderGaps()
         self.now_us = 0
+        self.skips = Skips()
         self.phase = ""
         self.is_verifying = False
         self.controller: str | None = None

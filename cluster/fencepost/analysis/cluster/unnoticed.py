@@ -17,6 +17,9 @@ from fencepost.analysis.cluster.faults import are_separated, sides_of
 from fencepost.base.fault_catalogue import kind_of
 from fencepost.base.ids import NO_NODE, TopicPartition
 
+_TOTAL_LOSS = (("hold", ""), ("blackhole", ""), ("drop", "rate=100%"))
+"""The verbs and traced options of the faults that let no message through."""
+
 
 def in_isr(view: ClusterView, partition: TopicPartition) -> set[str]:
     """Return the failed members of an ISR. A partition without a leader keeps its last member on purpose."""
@@ -64,13 +67,25 @@ def as_controller(view: ClusterView) -> set[str]:
 
 def in_group(view: ClusterView, group: str) -> set[str]:
     """Return the failed clients that are members of a group."""
+    return {client for client in member_clients(view, group) if _has_client_failed(view, client)}
+
+
+def member_clients(view: ClusterView, group: str) -> set[str]:
+    """Return the client IDs of a group's members."""
     known = view.groups.get(group) or view.groups.get(group.removeprefix("group:"))
     if known is None:
         return set()
     # A classic static member is assigned under its instance ID. Its member ID adds the five parts of a UUID.
     members = {*known.members, *(member.rsplit("-", 5)[0] for member in known.members)}
-    clients = (client for member, client in known.clients.items() if member in members)
-    return {client for client in clients if _has_client_failed(view, client)}
+    return {client for member, client in known.clients.items() if member in members}
+
+
+def cannot_heartbeat(view: ClusterView, client: str, coordinator: str | None) -> bool:
+    """Whether a client has failed, or a fault stops all messages between it and its group's coordinator."""
+    links = (sides_of(fault) for fault in view.active_steps.values() if (fault.action, fault.options) in _TOTAL_LOSS)
+    is_blocked = any(client in one and coordinator in other for ends in links for one, other in permutations(ends, 2))
+    is_cut_off = coordinator is not None and _is_cut_off(view, client, coordinator)
+    return is_blocked or is_cut_off or _has_client_failed(view, client)
 
 
 def in_any_group(view: ClusterView) -> set[str]:

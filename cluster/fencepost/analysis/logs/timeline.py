@@ -20,6 +20,7 @@ from fencepost.analysis.cluster.epoch_runs import EpochRuns, holdings
 from fencepost.analysis.cluster.handlers import LeaderOnly
 from fencepost.analysis.cluster.ranges import END_OF_LOG, Ranges
 from fencepost.analysis.cluster.setting import Setting
+from fencepost.analysis.cluster.skips import Skips
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.logs.config_timeline import ConfigTimeline
 from fencepost.base.fault_catalogue import kind_of
@@ -303,8 +304,7 @@ class Timeline:
         """Each request for an unclean election, with its time."""
         self.broker_states: dict[int, list[Traced[BrokerStateChanged]]] = {}
         """By broker ID: each change of its registration, as first applied."""
-        self.skips: list[tuple[int, int]] = []
-        """When each `skip-time` step fired, and how many milliseconds it skipped."""
+        self.skips = Skips()
         self.clock_faults: dict[str, int] = {}
         """By node: when a fault first changed its clock."""
         self._elr_changes = [_ElrChange(time_us=-1, metadata_offset=-1, is_enabled=setting.eligible_leader_replicas)]
@@ -329,7 +329,7 @@ class Timeline:
             NodeStarted.kind: self._on_node_started,
             NodeFaulted.kind: self._on_node_faulted,
             StepFired.kind: self._on_step,
-            TimeSkipped.kind: lambda traced, event: self.skips.append((traced.time_us, event.duration_ms)),
+            TimeSkipped.kind: self.skips.add,
             BrokerStateChanged.kind: self._on_broker_state,
             **self.configs.handlers,
         }

@@ -113,20 +113,6 @@ def longest_delay(tracker: OutageTracker, kind: str, name: str, now_us: int, win
     return _with_late_reports(longest, shown(name), producers, now_us)
 
 
-def with_skipped_time(longest: Longest, tracker: OutageTracker, window: Window) -> Longest:
-    """Mark an outage or a delay as uncertain if it could include time that `skip-time` did not simulate."""
-    # A long wait counts in full, so it can reach a skip outside the window.
-    reach_us = longest.length_us if longest.length_us >= OUTAGE_US else 0
-    since_us, until_us = window.since_us - reach_us, window.until_us + reach_us
-    skipped_ms = sum(length_ms for at_us, length_ms in tracker.skips if since_us < at_us < until_us)
-    is_unbounded = bool(longest.uncertainty) and longest.worst_us is None
-    if not skipped_ms or is_unbounded:
-        return longest
-    uncertainty = "waits are not measured during skip-time. Use between to check the time before or after it"
-    worst_us = (longest.worst_us or longest.length_us) + 1000 * skipped_ms
-    return longest._replace(uncertainty=uncertainty, worst_us=worst_us)
-
-
 def _is_in(window: Window, records: Waiting, overdue_after_us: int = OUTAGE_US) -> bool:
     return window.includes(records.until_us - records.longest_us, records.until_us, overdue_after_us)
 

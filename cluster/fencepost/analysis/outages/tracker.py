@@ -50,7 +50,6 @@ class OutageTracker:
         self.state, self.clients = model.state, model.ledger.clients
         self.backlog = Backlog(self.state, model.ledger, is_traced=is_traced)
         """When each record was sent, and since when consumers could fetch it."""
-        self.skips = model.ledger.timeline.skips
         self.cluster = ClusterOutages(self.state)
         self.sends = ProducerOutages(self.state, self.clients)
         self.reads = ConsumerOutages(self.state, self.backlog, self.clients)

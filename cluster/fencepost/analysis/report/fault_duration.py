@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 
+from fencepost.base.limits import LONG_SIMULATION_S
+
 RUN_ENDED = ", because the run's duration was over"
 TEST_ENDED = ", because the test ended"
 
@@ -41,7 +43,9 @@ class FaultDuration:
         subject = f"{'a firing of ' if self.is_occasional else ''}step {self.step}"
         verb = "lasted" if self.key == "for" else "kept a process down for"
         only = "only " if self.is_cut_short else ""
-        return f"{subject} {verb} {only}{lengths} instead of {self.stated_s:.10g}s{self.cause}"
+        needs_skip = self.cause in (RUN_ENDED, TEST_ENDED) and self.stated_s >= LONG_SIMULATION_S
+        advice = ". To let data expire meanwhile, use the simulator's step skip-time" if needs_skip else ""
+        return f"{subject} {verb} {only}{lengths} instead of {self.stated_s:.10g}s{self.cause}{advice}"
 
 
 def shortest_as_stated_us(stated_us: int) -> int:

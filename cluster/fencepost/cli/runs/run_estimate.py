@@ -5,6 +5,7 @@ from __future__ import annotations
 from math import inf
 from time import process_time  # a simulation replaces the other clocks
 
+from fencepost.base.limits import LONG_SIMULATION_S
 from fencepost.base.trace.events import RecordSent, Traced
 from fencepost.base.units import US_PER_SECOND
 from fencepost.scenario import Plan
@@ -13,7 +14,6 @@ from fencepost.scenario.language.keys.clients import Client
 SMALLER_RUN_ADVICE = "send fewer and larger records (a lower rate, a greater size), or shorten the duration"
 
 _LARGE_RUN_RECORDS = 100_000
-_LONG_RUN_US = 6 * 3600 * US_PER_SECOND
 _SAMPLE_CPU_S = 2.0
 _NOTABLE_S = 90
 
@@ -34,7 +34,7 @@ class RunEstimate:
         for name, client in plan.clients.items():
             self._memory_bytes += records[name] * (_BYTES_PER_RECORD + client.size * replicas.get(client.topic, 1))
         self._busiest = max(records, key=lambda name: records[name], default="")
-        self._advises_skip = plan.scenario.duration >= _LONG_RUN_US
+        self._advises_skip = plan.scenario.duration >= LONG_SIMULATION_S * US_PER_SECOND
         self.is_pending = self._advises_skip or self._records >= _LARGE_RUN_RECORDS
         self._sent = 0
         self._began_s = 0.0

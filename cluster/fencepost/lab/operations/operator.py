@@ -59,9 +59,9 @@ class Operator:
         faults: FaultInjector,
         security: ClientSecurity | None = None,
         committed_topic_id: Callable[[str], str] = lambda _topic: "",
-        unnoticed_failures: Callable[[], Collection[str]] = tuple,
+        obstacle_to_skip: Callable[[], str] = str,
     ) -> None:
-        self._unnoticed_failures = unnoticed_failures
+        self._obstacle_to_skip = obstacle_to_skip
         self._target = target
         self._faults = faults
         self._security = security
@@ -164,9 +164,7 @@ class Operator:
     async def _skip_time(self, duration_ms: int) -> None:
         self._faults.check_backend(ResolvedFault("skip-time"))
         assert isinstance(self._target, SkipsTime), "the catalogue lists the backends that support it"
-        # No session times out in skipped time, so a dead member would keep its group's offsets from expiring.
-        if failed := ", ".join(sorted(self._unnoticed_failures())):
-            reason = f"the cluster has not noticed the failure of {failed}: skip after its session timeout"
+        if reason := self._obstacle_to_skip():
             raise Rejected(ErrorCode.INVALID_REQUEST, reason=reason)
         self._target.skip_time(duration_ms)
         await asyncio.sleep(SKIP_SETTLING_MS / 1000)

@@ -63,6 +63,7 @@ from fencepost.scenario.run.lower_bounds import (
 from fencepost.scenario.run.observer import Observer
 from fencepost.scenario.run.recovery_watch import watch_for
 from fencepost.scenario.run.releases import release_warnings, traced_versions
+from fencepost.scenario.run.skipped_time import with_skipped_time, with_skipped_waits
 from fencepost.scenario.run.start_up import with_start_up_advice
 from fencepost.scenario.run.verdicts import (
     NO_RECORDS,
@@ -309,13 +310,12 @@ class Evaluation:
         self, evaluator: CheckEvaluator, evidence: Evidence, start_us: int
     ) -> list[CheckResult]:
         """Return the results of `self.checks` in their order, followed by the two that every run has."""
-        stated = (
-            replace(
-                evaluator.with_scope_caveat(check, self._evaluate(evaluator, check)),
-                may_limit_outage=_may_limit_outage(check),
-            )
-            for check in self.checks
-        )
+        scope = replace(self.observer.scope, now_us=evidence.time_us)
+        stated = []
+        for check in self.checks:
+            result = evaluator.with_scope_caveat(check, self._evaluate(evaluator, check))
+            result = with_skipped_time(result, check, self.watches.get(check.id), self.observer.moments, scope)
+            stated.append(replace(result, may_limit_outage=_may_limit_outage(check)))
         return [
             *require_one_observable(stated),
             check_invariants(self.invariants, start_us),
@@ -516,6 +516,7 @@ def evaluate_now(statement: str, expression: Expression, scope: Scope) -> CheckR
     assert scope.outages is not None
     outcome: Outcome = "holds" if expression.is_true(scope) else "violated"
     result = _qualified(CheckResult(statement, "finally", statement, outcome, "holds"), expression, scope)
+    result = with_skipped_waits(result, expression, scope)
     waits = [*unfinished_waits(scope.outages, scope.now_us), *growing_lags(scope.outages, scope.now_us)]
     if result.outcome == "holds" and (wait := LongerWaits(waits, scope).that_could_break(expression)):
         return replace(result, outcome="unknown", detail=wait_in_test(wait), pending=True)

@@ -9,6 +9,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
+from fencepost.analysis.cluster.skips import Skips
 from fencepost.analysis.cluster.steps import StepExecution, Steps
 from fencepost.analysis.report.fault_duration import RUN_ENDED, FaultDuration, shortest_as_stated_us
 from fencepost.base.fault_catalogue import BY_VERB
@@ -43,8 +44,8 @@ class _Deviation(NamedTuple):
 class FaultDurations:
     """Measures the faults of a finished run, whose final healing began at `heal_us`."""
 
-    def __init__(self, moments: Steps, trace: Sequence[Traced], heal_us: int) -> None:
-        self._moments, self._heal_us = moments, heal_us
+    def __init__(self, moments: Steps, trace: Sequence[Traced], heal_us: int, skips: Skips) -> None:
+        self._moments, self._heal_us, self._skips = moments, heal_us, skips
         self._states: defaultdict[str, list[tuple[int, str]]] = defaultdict(list)
         for traced in select(trace, NodeFaulted, ClientFaulted):
             event = traced.event
@@ -88,19 +89,22 @@ class FaultDurations:
         longest_us = stated_us + max(_LATE_US, stated_us // 2)
 
         def is_as_stated(period: _Period) -> bool:
-            return shortest_us <= period.ended_us - period.fired_us <= longest_us
+            return shortest_us <= self._skips.elapsed_us(period.fired_us, period.ended_us) <= longest_us
 
         is_occasional = any(periods and all(map(is_as_stated, periods)) for periods in firings)
         durations_s: defaultdict[_Deviation, list[float]] = defaultdict(list)
         for period in (period for periods in firings for period in periods if not is_as_stated(period)):
-            lasted_us = period.ended_us - period.fired_us
+            lasted_us = self._skips.elapsed_us(period.fired_us, period.ended_us)
             is_short = lasted_us < shortest_us
-            is_slow_shutdown = not is_short and shortest_us <= period.ended_us - period.down_us <= longest_us
+            downtime_us = self._skips.elapsed_us(period.down_us, period.ended_us)
+            is_slow_shutdown = not is_short and shortest_us <= downtime_us <= longest_us
             cause = ""
             if is_short and period.ended_us >= self._heal_us:
                 cause = RUN_ENDED
             elif is_slow_shutdown:
                 cause = ", including the time to shut down"
+            elif self._skips.total_us(period.fired_us, period.ended_us):
+                cause = ", including skipped time"
             deviation = _Deviation(cause, is_short, is_tried=is_occasional or is_slow_shutdown)
             durations_s[deviation].append(lasted_us / US_PER_SECOND)
         for (cause, is_short, is_tried), lasted_s in durations_s.items():

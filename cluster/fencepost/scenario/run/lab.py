@@ -25,7 +25,6 @@ from typing import Any
 
 from pydantic import ValidationError
 
-from fencepost.analysis.cluster import unnoticed
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.report import CheckResult
@@ -70,6 +69,7 @@ from fencepost.scenario.language.planning.step_planner import StepPlanner
 from fencepost.scenario.language.validation_errors import describe_error_detail
 from fencepost.scenario.run.evaluation import evaluate_now
 from fencepost.scenario.run.observer import Observer
+from fencepost.scenario.run.skipped_time import obstacle_to_skip
 from fencepost.scenario.run.watches import current_values
 
 _ROLE_CHANGES = (
@@ -138,7 +138,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         self._reconfigure = reconfigure
         self._temporary_changes: dict[str, Callable[[], None]] = {}  # how to undo each, by the ID of its firing
         self._operator = Operator(
-            target, faults, committed_topic_id=self._topic_id, unnoticed_failures=self._unnoticed_failures
+            target, faults, committed_topic_id=self._topic_id, obstacle_to_skip=self._obstacle_to_skip
         )
         self.interrupted_operations = 0
         """How many operator steps were still waiting for their response when they were cancelled."""
@@ -434,11 +434,10 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         self._observer.catch_up()
         return self._observer.view.partition_count(topic)
 
-    def _unnoticed_failures(self) -> set[str]:
+    def _obstacle_to_skip(self) -> str:
         self._observer.catch_up()
-        view = self._observer.view
-        can_fence = view.active_controller() is not None
-        return unnoticed.in_any_group(view) | (unnoticed.in_any_isr(view) if can_fence else set())
+        exited_hosts = [name for name, client in self._clients.items() if client.state == "down"]
+        return obstacle_to_skip(self._observer.view, self._observer.ledger.clients, exited_hosts)
 
     def _topic_id(self, topic: str) -> str:
         # The trace of real nodes arrives late, and in combined mode it has only the brokers' metadata.

@@ -417,7 +417,7 @@ class _Runner:
         load, trace = self._load(), self._observer.trace
         steady = steady_state(load, trace, RecordTimes(trace)) if self._plan.scenario.measures_throughput else None
         moments, phases = self._observer.moments, self._observer.phases
-        faults = FaultDurations(moments, trace, phases["heal"])
+        faults = FaultDurations(moments, trace, phases["heal"], self._observer.view.skips)
         untried = [
             *faults.unfinished_loops(self._fired),
             *unreached_starts(self._plan.clients, phases["heal"] - phases["faults"]),

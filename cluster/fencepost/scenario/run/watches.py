@@ -127,7 +127,10 @@ class Watch:
         """When a `never` check first lacked a number that it had before, such as the lag of an offline partition."""
         self.highest: dict[str, float] = {}
         """The highest value of each lag and consumed count in the check's window."""
+        self.longest_recent_ms = 0.0
+        """The highest value since a skip of a latency with its own window. The final state does not show it."""
 
+        self._recent_latencies = [side.read for side in self.expression.sensitivities if side.is_recent_latency]
         self._count_terms = _count_terms(self.expression)
         self._began_us: int | None = None
         # A number that never existed is no evidence for `never`, although no comparison with it is true.
@@ -152,6 +155,9 @@ class Watch:
             for term, read in self._count_terms.items():
                 if isinstance(count := read(scope), int | float):
                     self.highest[term] = max(count, self.highest.get(term, count))
+            for read in self._recent_latencies if scope.view.skips else ():
+                if isinstance(latency_ms := read(scope), int | float):
+                    self.longest_recent_ms = max(latency_ms, self.longest_recent_ms)
             if self.expression.unnoticed and self.check.kind in ("always", "never"):
                 _, end_us = scope_of(self.check, moments)
                 if scope.now_us != end_us:  # the step that ends the scope may be a fault

@@ -12,6 +12,7 @@ from fencepost.analysis.report.remarks import Remark
 from fencepost.analysis.report.variants import verdict_label
 from fencepost.analysis.verdicts import BY_NAME, INCONCLUSIVE, PASS
 from fencepost.lab.errors import COULD_NOT_START, USAGE, LabError
+from fencepost.runtime.collector import is_out_of_memory
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.explore.pools import Pool
 from fencepost.scenario.language.document import Document
@@ -96,4 +97,6 @@ def simulate(document: Document, combination: Combination, seed: int) -> Measure
         problem, code = error.problems[0], USAGE
     except Exception as error:  # noqa: BLE001 - reported with the command that repeats it
         problem, code = f"{type(error).__name__}: {error}", COULD_NOT_START
+        if is_out_of_memory(error):
+            problem = "Out of memory. Raise the limit, or send fewer records."
     return MeasuredRun(combination, seed, CRASHED, problem=problem.partition("\n")[0], error_code=code)

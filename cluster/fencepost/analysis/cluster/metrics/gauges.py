@@ -53,7 +53,8 @@ class Hosted(Struct, frozen=True):
             return False
         name = "transaction.max.timeout.ms"
         timeout_ms = int(self.state.nodes[self.replica.node].config(name) or DEFINITIONS[name].default)
-        return now_us - unstable[0].began_us > (timeout_ms + _LATE_TRANSACTION_MARGIN_MS) * 1000
+        open_us = self.state.skips.elapsed_us(unstable[0].began_us, now_us)
+        return open_us > (timeout_ms + _LATE_TRANSACTION_MARGIN_MS) * 1000
 
     def stable_offset_lag(self) -> int:
         """The distance from the last stable offset to the high watermark."""

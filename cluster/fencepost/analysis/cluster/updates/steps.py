@@ -10,6 +10,7 @@ from fencepost.base.trace.events import (
     StepFired,
     Traced,
 )
+from fencepost.base.trace.faults import TimeSkipped
 
 
 def _on_phase(cluster: ClusterView, traced: Traced, event: PhaseBegan) -> None:
@@ -56,4 +57,5 @@ UPDATES: Updates = {
     StepFired.kind: _on_step_fired,
     StepEnded.kind: _on_step_ended,
     PhaseBegan.kind: _on_phase,
+    TimeSkipped.kind: lambda cluster, traced, event: cluster.skips.add(traced, event),
 }

@@ -20,7 +20,7 @@ from fencepost.analysis.cluster.metrics.definition import Counter, Gauge, Latenc
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.cluster.unnoticed import as_owner
 from fencepost.analysis.logs.acknowledgements import Acknowledgements
-from fencepost.analysis.outages.limits import Longest, latency_ms, longest_delay, longest_outage, with_skipped_time
+from fencepost.analysis.outages.limits import Longest, latency_ms, longest_delay, longest_outage
 from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.analysis.outages.tracker import OutageTracker
 from fencepost.analysis.outages.wait_times import WHOLE_RUN, Window
@@ -131,6 +131,11 @@ class Sensitivity:
     """Evaluates the condition with another value of the term."""
     is_windowed: bool
     """Whether the term depends on `Scope.window`."""
+
+    @property
+    def is_recent_latency(self) -> bool:
+        """Whether the term is a latency over the last seconds."""
+        return self.term.measure == "latency" and not self.is_windowed
 
 
 @dataclass(frozen=True, slots=True)
@@ -386,8 +391,7 @@ def _longest(find: Callable[[OutageTracker, str, str, int, Window], Longest], ki
 
     def measure(scope: Scope) -> Longest:
         assert scope.outages is not None
-        longest = find(scope.outages, kind, name, scope.now_us, scope.window)
-        return with_skipped_time(longest, scope.outages, scope.window)
+        return find(scope.outages, kind, name, scope.now_us, scope.window)
 
     def read(scope: Scope) -> Value:
         if scope.outages is None:
@@ -724,6 +728,8 @@ class _Parser:
         part.unnoticed = UNNOTICED_IN_METRIC.get(metric.name)
         part.wait_term = metric_term(metric.name, selection)
         part.in_ms = part.of_running_clients = isinstance(metric, LatencyMetric)
+        if part.in_ms and part.wait_term is None:
+            part.wait_term = WaitTerm("latency", kinds=())  # no outage tracks these waits, but a skip can lengthen them
         part.is_sampled = part.in_ms or (isinstance(metric, Gauge) and metric.changes_with_time)
         if isinstance(metric, Counter):
             part.per_second = lambda scope: metric.rate(scope.view, scope.now_us, selection)
