@@ -1,7 +1,11 @@
 """A value from before a fault took effect satisfies neither `eventually` nor a wait. Kafka's real timeouts apply."""
 
-import pytest
+import asyncio
 
+import pytest
+from aiokafka import AIOKafkaConsumer
+
+from fencepost import Sim, simulated
 from fencepost.analysis.cluster.steps import Steps
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 
@@ -129,3 +133,22 @@ def test_step_does_not_fire_while_the_replica_is_down():
     result = run(6, ["kill: b2", "after: fault, when: isr-full, timeout: 2s, kill: b1"]).result
     assert result.verdict == "inconclusive"
     assert "isr-full was never true in 2.0s" in result.unfired[0]
+
+
+@pytest.mark.parametrize("verb", ["kill", "pause", "isolate"])
+@simulated(brokers=1, controllers=1, topics={"t": 2}, seeds=1)
+async def test_failed_application_with_the_default_client_id_ends_no_wait(sim: Sim, verb: str) -> None:
+    async def consume() -> None:
+        async with AIOKafkaConsumer("t", bootstrap_servers=sim.bootstrap, group_id="g") as consumer:
+            await consumer.getone()
+
+    applications = [asyncio.create_task(sim.client(name, consume)) for name in ("billing", "survivor")]
+    await sim.wait("lag(group:g) == 0", "30s")
+    await sim.fault(verb, "billing")
+    for condition in ("members(g) == 2", "group-state(g) == Stable", "lag(group:g) == 0", "assigned(billing) > 0"):
+        with pytest.raises(TimeoutError, match="had not noticed"):
+            await sim.wait(condition, "500ms")
+    await sim.wait("group-state(g) == Stable", "30s")
+    assert sim.is_true("members(g) == 1")
+    for application in applications:
+        application.cancel()

@@ -217,6 +217,8 @@ class ObservedGroup(Struct):
     committed: dict[TopicPartition, int] = field(default_factory=dict)
     clients: dict[str, str] = field(default_factory=dict)
     """The client ID of each member in `owned`."""
+    hosts: dict[str, str] = field(default_factory=dict)
+    """The host of each member in `clients`, if known."""
     ever_assigned: dict[TopicPartition, None] = field(default_factory=dict)
     """These partitions have lag even without a committed offset, and while no member owns them."""
     ends_at_mark: dict[TopicPartition, int] = field(default_factory=dict)
@@ -228,6 +230,11 @@ class ObservedGroup(Struct):
     def is_deleted(self) -> bool:
         """Whether it was deleted, and no client has committed an offset under its name since."""
         return self.state == DEAD and not self.committed
+
+    def names_of(self, member: str) -> set[str]:
+        """Return the names by which a fault can target a member: its client ID, and its simulated machine."""
+        client = self.clients[member]
+        return {client, self.hosts.get(member, client)}
 
 
 def request_label(metric: str, api: str) -> str:

@@ -161,8 +161,8 @@ class ObservedClient(Struct):
     principal: str = ""
     owners: dict[str, None] = field(default_factory=dict)
     """The hosts that it connected from, and the programs that use it. A simulated client's host is its name."""
-    connections: dict[tuple[str, int], None] = field(default_factory=dict)
-    """Open connections, as broker and connection number."""
+    connections: dict[tuple[str, int], str] = field(default_factory=dict)
+    """The host of each open connection, by broker and connection number."""
     groups: dict[str, None] = field(default_factory=dict)
     positions: dict[TopicPartition, int] = field(default_factory=dict)
     """The offset after the last one that it fetched."""

@@ -13,6 +13,7 @@ from __future__ import annotations
 from itertools import permutations
 
 from fencepost.analysis.cluster.cluster_view import ClusterView
+from fencepost.analysis.cluster.entities import ObservedGroup
 from fencepost.analysis.cluster.faults import are_separated, sides_of
 from fencepost.base.fault_catalogue import kind_of
 from fencepost.base.ids import NO_NODE, TopicPartition
@@ -67,17 +68,17 @@ def as_controller(view: ClusterView) -> set[str]:
 
 def in_group(view: ClusterView, group: str) -> set[str]:
     """Return the failed clients that are members of a group."""
-    return {client for client in member_clients(view, group) if _has_client_failed(view, client)}
-
-
-def member_clients(view: ClusterView, group: str) -> set[str]:
-    """Return the client IDs of a group's members."""
     known = view.groups.get(group) or view.groups.get(group.removeprefix("group:"))
     if known is None:
         return set()
+    return {name for member in member_clients(known) for name in _failed_names(view, known, member)}
+
+
+def member_clients(group: ObservedGroup) -> dict[str, str]:
+    """Return the client ID of each current member."""
     # A classic static member is assigned under its instance ID. Its member ID adds the five parts of a UUID.
-    members = {*known.members, *(member.rsplit("-", 5)[0] for member in known.members)}
-    return {client for member, client in known.clients.items() if member in members}
+    members = {*group.members, *(member.rsplit("-", 5)[0] for member in group.members)}
+    return {member: client for member, client in group.clients.items() if member in members}
 
 
 def cannot_heartbeat(view: ClusterView, client: str, coordinator: str | None) -> bool:
@@ -101,7 +102,7 @@ def as_owner(view: ClusterView, name: str) -> set[str]:
         if name in ("", group.name)
         for member, client in group.clients.items()
         if member in group.members and group.owned.get(member)
-        if member in group.killed_members or _has_client_failed(view, client)
+        if member in group.killed_members or _failed_names(view, group, member)
     }
 
 
@@ -120,6 +121,10 @@ def _has_replica_failed(view: ClusterView, broker: str, partition: TopicPartitio
     awaits_role = view.node(broker).is_restarting and (replica is None or not replica.is_open)
     misses_heartbeats = controller is not None and _is_cut_off(view, broker, controller)
     return not _responds(view, broker) or awaits_role or misses_heartbeats
+
+
+def _failed_names(view: ClusterView, group: ObservedGroup, member: str) -> set[str]:
+    return {name for name in group.names_of(member) if _has_client_failed(view, name)}
 
 
 def _has_client_failed(view: ClusterView, client: str) -> bool:

@@ -27,12 +27,13 @@ from fencepost.scenario.run.watches import MomentTimes, Watch, window_of
 _UNMEASURED = "waits are not measured during skip-time. Use between to check the time before or after it"
 _NO_TIMEOUT = "a send was waiting during skip-time, in which it cannot time out. Skip when no send is waiting"
 _PAST_DEADLINE = "skip-time let the check's scope run out. Count it from the skip-time step, or a later one"
+_PAST_START = "the check's scope would have begun during skip-time. Count it from the skip-time step, or a later one"
 
 
 def obstacle_to_skip(view: ClusterState, clients: Clients, exited_hosts: Collection[str]) -> str:
     """Return why time cannot be skipped yet, or an empty string. A dead member would keep offsets from expiring."""
     for name, group in view.groups.items():
-        members = unnoticed.member_clients(view, name)
+        members = set(unnoticed.member_clients(group).values())
         if absent := {client_id for client_id in members if _is_absent(view, clients, name, client_id, exited_hosts)}:
             remaining = 0 if absent == members else len(group.members) - len(absent)
             return _advice_to_wait(absent, f"members({name}) <= {remaining}")
@@ -64,17 +65,20 @@ def _advice_to_wait(failed: set[str], condition: str) -> str:
 def with_skipped_time(
     result: CheckResult, check: PlannedCheck, watch: Watch | None, moments: MomentTimes, scope: Scope
 ) -> CheckResult:
-    """Make a result unknown if skipped time could change its waits, or ended its scope before it was decided."""
+    """Make a result unknown if skipped time could change its waits, or either end of its scope."""
     if not scope.view.skips or result.outcome == "unknown":
         return result
     window = window_of(check, moments)
+    decided_us = _decided_us(result, watch, scope)
     deadline = check.of if check.between is None else check.between[1]
     if deadline is not None and deadline.step in moments.executions and (check.within_us or deadline.plus_us > 0):
         counted_from_us = _earliest_skip_us(deadline, moments) - deadline.plus_us
-        decided_us = _decided_us(result, watch, scope)
         skipped_us = scope.view.skips.total_us(counted_from_us, decided_us - 1)
         if skipped_us and decided_us + skipped_us > window.until_us:
             return _withdrawn(result, _PAST_DEADLINE)
+    rests_on_whole_scope = decided_us == -inf
+    if rests_on_whole_scope and check.moments and _is_delayed_by_skip(check.moments[0], moments, scope):
+        return _withdrawn(result, _PAST_START)
     if check.expression is None:
         return result
     if check.moments:
@@ -125,6 +129,14 @@ def _has_send_waited_in_skip(client: str, scope: Scope) -> bool:
         for period in producer.periods(scope.now_us)
         if period.ended_us - period.began_us >= OUTAGE_US
     )
+
+
+def _is_delayed_by_skip(moment: StepTime, moments: MomentTimes, scope: Scope) -> bool:
+    """Whether time was skipped during the 10 s of a moment such as `STEP + 10s`."""
+    if moment.step not in moments.executions or moment.plus_us <= 0:
+        return False
+    time_us = _earliest_skip_us(moment, moments)
+    return scope.view.skips.total_us(time_us - moment.plus_us, time_us - 1) > 0
 
 
 def _earliest_skip_us(moment: StepTime, moments: MomentTimes) -> float:

@@ -39,7 +39,8 @@ def _on_placed(cluster: ClusterView, traced: Traced, event: ConsumerPlaced) -> N
 def _on_connected(cluster: ClusterView, traced: Traced, event: ClientConnected) -> None:
     client = cluster.observed_client(event.client)
     client.software, client.principal = event.software or client.software, event.principal
-    client.owners[event.host] = client.connections[traced.node, event.connection] = None
+    client.owners[event.host] = None
+    client.connections[traced.node, event.connection] = event.host
 
 
 def _on_identified(cluster: ClusterView, traced: Traced, event: ClientIdentified) -> None:

@@ -50,8 +50,9 @@ def _on_assigned(cluster: ClusterView, traced: Traced, event: GroupAssigned) -> 
         group.assigned_in = event.generation  # the group leader has computed a new assignment
         group.owned.clear()
         group.clients.clear()
+        group.hosts.clear()
     group.owned[event.member] = event.partitions
-    _add_consumer(cluster, event)
+    _add_consumer(cluster, traced.node, event)
 
 
 def _on_epoch_member(
@@ -65,25 +66,27 @@ def _on_epoch_member(
         member.assigned = event.partitions
     group.owned[event.member] = tuple(dict.fromkeys((*member.assigned, *member.reported)))
     if isinstance(event, ConsumerAssigned):
-        _add_consumer(cluster, event)
+        _add_consumer(cluster, traced.node, event)
     elif isinstance(event, ShareMemberAssigned):
         group.clients[event.member] = event.client
 
 
-def _add_consumer(cluster: ClusterView, event: GroupAssigned | ConsumerAssigned) -> None:
+def _add_consumer(cluster: ClusterView, coordinator: str, event: GroupAssigned | ConsumerAssigned) -> None:
     group = cluster.group(event.group)
     for key in parse_partitions(event.partitions):
         group.ever_assigned[key] = None
         group.ends_at_mark.pop(key, None)
     if event.client or event.client in cluster.observed:
         group.clients[event.member] = event.client
-    if event.client in cluster.observed:
-        cluster.observed[event.client].groups[event.group] = None
+    if (client := cluster.observed.get(event.client)) is not None:
+        client.groups[event.group] = None
+        if host := client.connections.get((coordinator, event.connection)):
+            group.hosts[event.member] = host
 
 
 def _on_member_gone(cluster: ClusterView, traced: Traced, event: ConsumerGone) -> None:
     group = cluster.group(event.group)
-    for by_member in (group.owned, group.epoch_members, group.clients):
+    for by_member in (group.owned, group.epoch_members, group.clients, group.hosts):
         by_member.pop(event.member, None)
 
 

@@ -126,7 +126,7 @@ def _close(cluster: ClusterView, node: str) -> None:
         cluster.controller = None
     cluster.node(node).is_active_controller = False
     for client in cluster.observed.values():
-        client.connections = {key: None for key in client.connections if key[0] != node}
+        client.connections = {key: host for key, host in client.connections.items() if key[0] != node}
         client.outcomes.broker_stopped(node)
     for partition in cluster.partitions.values():
         replica = partition.replicas.get(node)

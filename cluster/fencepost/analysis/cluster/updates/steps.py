@@ -39,8 +39,8 @@ def _on_step_fired(cluster: ClusterView, traced: Traced, event: StepFired) -> No
         for group in cluster.groups.values():
             group.killed_members = {
                 member
-                for member, client in group.clients.items()
-                if client in event.targets or member in group.killed_members
+                for member in group.clients
+                if group.names_of(member).intersection(event.targets) or member in group.killed_members
             }
     if kind.damages_disk:
         for node in event.targets:
