@@ -19,6 +19,8 @@ from fencepost.base.trace.selection import select
 from fencepost.scenario import ScenarioError, make_plan, read_document, run_in_simulation
 from fencepost.scenario.language.planning.target_support import unsupported_features
 from fencepost.scenario.run.runner import Run
+from fencepost.scenario.why.experiment import Experiment
+from fencepost.scenario.why.findings import findings_of
 
 SKIPPED_S = int(os.environ.get("SKIPPED_S", "120"))
 MANUAL = (Path(__file__).parents[3] / "docs/scenarios.md").read_text()
@@ -208,6 +210,18 @@ async def test_failed_application_without_a_client_id_must_have_left_its_group(s
     async with AIOKafkaConsumer(bootstrap_servers=sim.bootstrap, group_id="g") as reader:
         assert await reader.committed(TopicPartition("t", 0)) is None
     application.cancel()
+
+
+@pytest.mark.thorough
+def test_setting_that_prevents_the_skip_is_no_cure() -> None:
+    scenario = ABSENT_CONSUMER + RECIPE
+    experiment = Experiment(make_plan(read_document(scenario)), simulate(scenario).result, seeds=3)
+    labels = ("with static membership", "without step later")
+    experiment.tested = [tested for tested in experiment.tested if tested.change.label in labels]
+    experiment.run(jobs=1)
+    findings = findings_of(experiment)
+    assert [row.label for row in findings.changes] == ["without step later"]
+    assert any("static membership" in remark and "skip-time" in remark for remark in findings.remarks)
 
 
 @pytest.mark.thorough

@@ -17,6 +17,8 @@ from fencepost.analysis.report import RunResult
 from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.analysis.report.figures.measurement import Figures, has_lower_bound
 from fencepost.analysis.report.remarks import NOT_IN_WHY, Remark, merged_sentences, sentences
+from fencepost.base.trace.faults import TimeSkipped
+from fencepost.base.trace.selection import select
 from fencepost.lab import LabError
 from fencepost.runtime.sim import SimulationError
 from fencepost.scenario.errors import ScenarioError
@@ -54,6 +56,7 @@ _BATCH = 8
 _NOT_REPEATED = ("lesson", "incident", "found")
 _STEP_CHECKS = ("steps", "faults")
 _RECOVERY_CHECKS = ("recovered", "clients-recover")
+_MISSED_SKIP = "its step skip-time was rejected or did not fire, so the effect of that change is unknown."
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,6 +67,8 @@ class Observed:
     outcomes: Mapping[str, str] = field(default_factory=dict)
     error: str = ""
     remarks: tuple[Remark, ...] = ()
+    has_missed_skip: bool = False
+    """Whether a required `skip-time` step did not happen. No setting stops time, so that is no cure."""
 
     @property
     def has_idle_steps(self) -> bool:
@@ -109,11 +114,13 @@ def observe(document: Document, seed: int) -> Observed:
     """Run a scenario in the simulator."""
     plan = make_plan(document)
     try:
-        result = run_in_simulation(plan, seed, "", is_hashing=False).result
+        run = run_in_simulation(plan, seed, "", is_hashing=False)
     except (SimulationError, LabError, ScenarioError) as error:
         return Observed(Figures(), error=f"seed {seed}: {type(error).__name__}: {error}")
-    outcomes = {check.id: check.outcome for check in result.checks}
-    return Observed(harm_of(plan, result), outcomes, remarks=result.remarks)
+    outcomes = {check.id: check.outcome for check in run.result.checks}
+    required_skips = sum(step.verb == "skip-time" and not step.is_optional for step in plan.steps)
+    has_missed_skip = len([*select(run.trace, TimeSkipped)]) < required_skips
+    return Observed(harm_of(plan, run.result), outcomes, remarks=run.result.remarks, has_missed_skip=has_missed_skip)
 
 
 def _observe_numbered(number: int, document: Document, seed: int) -> tuple[int, Observed]:
@@ -312,7 +319,9 @@ class Experiment:
                     self._repeat_as_written(pool, list(self._as_written), self.seeds)
                 calls = [self._trial(len(tested.runs), tested.change) for tested in undecided]
                 for number, observed in self._observe(pool, calls):
-                    undecided[number].runs.append(observed)
+                    tested = undecided[number]
+                    prevents_skip = tested.change.is_setting and observed.has_missed_skip and not self._result.unfired
+                    tested.runs.append(Observed(Figures(), error=_MISSED_SKIP) if prevents_skip else observed)
 
     def _screen(self, pool: Pool, changes: Sequence[Tested]) -> None:
         while remaining := [
