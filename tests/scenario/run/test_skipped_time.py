@@ -16,6 +16,7 @@ from fencepost.base.trace.events import LogCompacted, LogStartMoved
 from fencepost.base.trace.faults import TimeSkipped
 from fencepost.base.trace.groups import OffsetRemoved
 from fencepost.base.trace.selection import select
+from fencepost.lab import LabError
 from fencepost.scenario import ScenarioError, make_plan, read_document, run_in_simulation
 from fencepost.scenario.language.planning.target_support import unsupported_features
 from fencepost.scenario.run.runner import Run
@@ -258,6 +259,14 @@ async def test_data_has_expired_when_the_call_returns(sim: Sim) -> None:
         assert await consumer.beginning_offsets([partition]) == {partition: 1}
     with pytest.raises(Inconclusive, match="skip-time"):
         sim.check("latency(app, max) < 1m")
+    for condition in ("latency(app, max) < 1m", "delay(app) < 1m"):
+        with pytest.raises(LabError, match="skip-time"):
+            sim.is_true(condition)
+        with pytest.raises(LabError, match="skip-time"):
+            await sim.wait(condition)
+    assert sim.is_true("delay(app) < 9d")
+    assert sim.is_true("failed(app) == 0")
+    await sim.wait("acked(app) == 1")
 
 
 @pytest.mark.parametrize("backend", ["local", "docker", "kafka"])

@@ -69,7 +69,7 @@ from fencepost.scenario.language.planning.step_planner import StepPlanner
 from fencepost.scenario.language.validation_errors import describe_error_detail
 from fencepost.scenario.run.evaluation import evaluate_now
 from fencepost.scenario.run.observer import Observer
-from fencepost.scenario.run.skipped_time import obstacle_to_skip
+from fencepost.scenario.run.skipped_time import doubt_from_skips, obstacle_to_skip
 from fencepost.scenario.run.watches import current_values
 
 _ROLE_CHANGES = (
@@ -168,14 +168,28 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
 
     async def wait(self, condition: str, timeout: str = "30s", id: str | None = None) -> bool:  # noqa: A002, ASYNC109
         """Wait until a condition is true. Return False on timeout; checks that refer to `id` are then unknown."""
-        return await self.perform(self._read({"when": condition, "timeout": timeout}, id)) is not None
+        if await self.perform(self._read({"when": condition, "timeout": timeout}, id)) is None:
+            return False
+        self._require_measured(condition, is_true=True)
+        return True
 
     def is_true(self, condition: str) -> bool:
-        """Whether a condition is true now."""
+        """Whether a condition is true now. Raises LabError if that depends on time that was skipped."""
         scope = self._observer.scope
         scope.now_us = self._target.now_us()
         self._learn_topics()
-        return self._planner.expression(condition).is_true(scope)
+        is_true = self._planner.expression(condition).is_true(scope)
+        self._require_measured(condition, is_true=is_true)
+        return is_true
+
+    def _require_measured(self, condition: str, *, is_true: bool) -> None:
+        """Unlike a check, a Boolean cannot be inconclusive."""
+        scope = self._observer.scope
+        if scope.view.skips and doubt_from_skips(self._planner.expression(condition), scope, was_true=is_true):
+            raise LabError(
+                f"Whether {condition} depends on the time that skip-time did not simulate.",
+                "Evaluate it before the skip, or use a check with `between`.",
+            )
 
     def describe_values(self, condition: str) -> str:
         """Return the current values of a condition's terms, such as `acked(shop) was 37`, and the errors of sends."""

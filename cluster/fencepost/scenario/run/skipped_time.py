@@ -93,16 +93,22 @@ def with_skipped_waits(
     if not scope.view.skips or result.outcome == "unknown":
         return result
     was_true = (result.outcome == "holds") != (result.kind == "never")
+    reason = doubt_from_skips(condition, scope, watch, was_true=was_true)
+    return _withdrawn(result, reason) if reason else result
+
+
+def doubt_from_skips(condition: Expression, scope: Scope, watch: Watch | None = None, *, was_true: bool) -> str:
+    """Return why skipped time could change a condition's value, or an empty string."""
     for side in condition.sensitivities:
         if side.text in condition.durations:
             worst_ms = _length_with_skips_ms(side, scope, watch)
             if worst_ms is not None and side.is_true_at(scope, worst_ms) != was_true:
-                return _withdrawn(result, _UNMEASURED)
+                return _UNMEASURED
         elif side.term.measure in ("errors", "writes") and _has_send_waited_in_skip(side.term.name, scope):
             worst_count = side.read(scope) if side.term.is_progress else inf
             if side.is_true_at(scope, worst_count) != was_true:
-                return _withdrawn(result, _NO_TIMEOUT)
-    return result
+                return _NO_TIMEOUT
+    return ""
 
 
 def _length_with_skips_ms(side: Sensitivity, scope: Scope, watch: Watch | None) -> float | None:
