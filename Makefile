@@ -9,7 +9,7 @@ LOCK := tests/requirements.lock
 # Python images often disable the bytecode cache, which makes every process recompile its imports.
 export PYTHONDONTWRITEBYTECODE :=
 
-.PHONY: demo test axe-core thorough thorough-simulated thorough-real-time thorough-exclusive extended lowest newest release-interface check parity upstream library-bugs bench explore oracle pinned soak lessons lessons-on-kafka format generate coverage lock docs pictures clean
+.PHONY: demo test axe-core thorough thorough-simulated thorough-real-time thorough-exclusive extended lowest newest release-interface compare-releases check parity upstream library-bugs bench explore oracle pinned soak lessons lessons-on-kafka format generate coverage lock docs pictures clean
 
 demo: $(READY) ## Kill a controller and a leader on real processes, then a leader in the simulator with acks=all and acks=1
 	@$(BIN)/fencepost run two-elections --on local --no-report
@@ -84,6 +84,9 @@ newest: $(READY) ## The same tests with the newest versions, which users get
 
 release-interface: $(READY) ## Store this version's commands, routes, fields and names, which later versions must keep
 	$(BIN)/python -m tests.released.interface
+
+compare-releases: $(READY) ## Run the same uses on the commits in RELEASES and on the checkout. ARGS=--help lists the options
+	$(BIN)/python -m tests.released.comparison $(RELEASES) $(ARGS)
 
 check: $(READY)
 	$(BIN)/ruff format --check .
