@@ -9,7 +9,7 @@ LOCK := tests/requirements.lock
 # Python images often disable the bytecode cache, which makes every process recompile its imports.
 export PYTHONDONTWRITEBYTECODE :=
 
-.PHONY: demo test axe-core thorough thorough-simulated thorough-real-time thorough-exclusive extended lowest newest release-interface compare-releases check parity upstream library-bugs bench explore oracle pinned soak lessons lessons-on-kafka format generate coverage lock docs pictures clean
+.PHONY: demo test axe-core thorough thorough-simulated thorough-real-time thorough-exclusive extended containers lowest newest release-interface compare-releases check parity upstream library-bugs bench explore oracle pinned soak lessons lessons-on-kafka format generate coverage lock docs pictures clean
 
 demo: $(READY) ## Kill a controller and a leader on real processes, then a leader in the simulator with acks=all and acks=1
 	@$(BIN)/fencepost run two-elections --on local --no-report
@@ -57,6 +57,14 @@ thorough-exclusive: $(READY)
 extended: $(READY) axe-core ## The slowest tests, which tests/extended.py lists
 	$(BIN)/python -m pytest -m "extended and not exclusive and not soak" -n $(LIVE_WORKERS) --dist loadfile
 	$(BIN)/python -m pytest -m "extended and exclusive and not soak" $(EXCLUSIVE_FILES)
+
+# The Compose projects of `fencepost test` mount this environment's packages, so they need the same Python version.
+SERVICE_IMAGES = postgres:15 $$($(BIN)/python -c 'import sys; print(f"python:3.{sys.version_info.minor}-slim")')
+containers: $(READY) ## Build the image, and run the tests that need Docker. BUILD_ARGS are passed to `docker build`
+	docker build --tag fencepost $(BUILD_ARGS) .
+	for image in $(SERVICE_IMAGES); do docker image inspect $$image >/dev/null 2>&1 || docker pull $$image || exit 1; done
+	FENCEPOST_JAVA_TESTS=1 $(BIN)/python -m pytest --no-skips -m "not soak" --durations=10 \
+		tests/lab/targets/docker tests/service/suite/test_compose_project*.py $(ARGS)
 
 LOWEST := build/venv-lowest
 NEWEST := build/venv-newest

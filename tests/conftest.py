@@ -59,6 +59,7 @@ UNMET = {
 
 def pytest_addoption(parser):
     parser.addoption("--rewrite-pinned", action="store_true", help="store the current results in tests/pinned/results")
+    parser.addoption("--no-skips", action="store_true", help="fail every skipped test, even those in ALLOWED_SKIPS")
     parser.addoption("--shard", type=parse_shard, metavar="K/N", help="collect only part K of N of the test files")
 
 
@@ -117,10 +118,10 @@ def pytest_runtest_teardown(item: pytest.Item, nextitem: pytest.Item | None):
 
 
 ALLOWED_SKIPS = {
-    "tests/lab/targets/docker/": "needs a Docker engine and the image",
+    "tests/lab/targets/docker/": "needs a Docker engine; `make containers` runs it",
     "tests/lab/targets/test_containers_without_docker.py::test_run_checks": "needs user and time namespaces",
     "tests/network/": "needs user and network namespaces, which many containers forbid",
-    "tests/service/suite/test_compose_project": "needs a Docker engine and images",
+    "tests/service/suite/test_compose_project": "needs a Docker engine; `make containers` runs it",
     "tests/parity/test_scenarios.py": "takes over an hour; `make parity` runs it",
     "tests/course/test_lesson_commands.py::test_commands_work_with_kafkas": "`make lessons-on-kafka` runs it",
     "tests/parity/test_releases.py::test_apache_kafka": "`make parity` runs it",
@@ -130,19 +131,25 @@ ALLOWED_SKIPS = {
 """Test ID prefixes that may be skipped when FENCEPOST_STRICT_SKIPS is set, with the reason."""
 
 
-def reject_unexpected_skip(report):
-    is_skip = report.skipped and not hasattr(report, "wasxfail")
-    if is_skip and os.environ.get("FENCEPOST_STRICT_SKIPS") and not report.nodeid.startswith(tuple(ALLOWED_SKIPS)):
-        report.outcome = "failed"
-        report.longrepr = f"{report.longrepr[2]}\nInstall what the test needs, or add it to ALLOWED_SKIPS."
+def reject_unexpected_skip(report, config):
+    if not report.skipped or hasattr(report, "wasxfail"):
+        return report
+    if config.getoption("--no-skips"):
+        remedy = "Install what the test needs."
+    elif os.environ.get("FENCEPOST_STRICT_SKIPS") and not report.nodeid.startswith(tuple(ALLOWED_SKIPS)):
+        remedy = "Install what the test needs, or add it to ALLOWED_SKIPS."
+    else:
+        return report
+    report.outcome = "failed"
+    report.longrepr = f"{report.longrepr[2]}\n{remedy}"
     return report
 
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)
-def pytest_runtest_makereport():
-    return reject_unexpected_skip((yield))
+def pytest_runtest_makereport(item):
+    return reject_unexpected_skip((yield), item.config)
 
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)
-def pytest_make_collect_report():
-    return reject_unexpected_skip((yield))
+def pytest_make_collect_report(collector):
+    return reject_unexpected_skip((yield), collector.config)

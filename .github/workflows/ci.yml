@@ -15,7 +15,7 @@ env:
 
 jobs:
   test:
-    runs-on: ubuntu-24.04 # includes Java, Maven, Go, Node and Chromium
+    runs-on: ubuntu-24.04 # includes Java, Maven, Go, Node, Chromium and Docker
     timeout-minutes: 90
     strategy:
       fail-fast: false
@@ -24,6 +24,7 @@ jobs:
           - {python: "3.11", targets: check docs test}
           - {python: "3.11", targets: thorough}
           - {python: "3.11", targets: extended}
+          - {python: "3.11", targets: containers}
           - {python: "3.11", targets: upstream ARGS=--sample}
           - {python: "3.14", targets: test}
     steps:

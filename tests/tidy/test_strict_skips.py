@@ -12,7 +12,11 @@ TESTS = Path(__file__).resolve().parents[1]
 
 
 @pytest.mark.thorough
-def test_only_listed_skips_and_expected_failures_pass(tmp_path):
+@pytest.mark.parametrize(
+    ("options", "summary"),
+    [((), "1 failed, 1 skipped, 1 xfailed, 1 error"), (("--no-skips",), "2 failed, 1 xfailed, 1 error")],
+)
+def test_only_allowed_skips_and_expected_failures_pass(tmp_path, options, summary):
     tests = tmp_path / "tests"
     (tests / "parity").mkdir(parents=True)
     for name in ("conftest.py", "extended.py", "shards.py"):
@@ -21,11 +25,11 @@ def test_only_listed_skips_and_expected_failures_pass(tmp_path):
     (tests / "test_call.py").write_text("import pytest\ndef test_a(): pytest.skip()\ndef test_b(): pytest.xfail()")
     (tests / "parity" / "test_scenarios.py").write_text("import pytest\ndef test_listed(): pytest.skip()")
     done = subprocess.run(
-        [sys.executable, "-m", "pytest", "--continue-on-collection-errors", "-W", "ignore"],
+        [sys.executable, "-m", "pytest", "--continue-on-collection-errors", "-W", "ignore", *options],
         cwd=tmp_path,
         env={**os.environ, "FENCEPOST_STRICT_SKIPS": "1"},
         capture_output=True,
         text=True,
         check=False,
     )
-    assert "1 failed, 1 skipped, 1 xfailed, 1 error" in done.stdout
+    assert summary in done.stdout
