@@ -125,6 +125,7 @@ class Cluster(FaultVerbs[Fault]):
         self.unawaited = Unawaited()
         self._unchecked: list[str] = []  # faults that no check has covered
         self._has_timed_faults = False
+        self._has_checks = False
         self._reported_failovers: set[str] = set()
         self._reported_remarks: set[str] = set()
         self._replicas = min(_REPLICATION_FACTOR, brokers)
@@ -173,6 +174,7 @@ class Cluster(FaultVerbs[Fault]):
             if failure is None:
                 self.warn_of_misses()
                 self.warn_of_short_faults()
+                self.warn_of_undecided_counts()
                 self.warn_of_failovers()
             elif isinstance(failure, type) and not issubclass(failure, KeyboardInterrupt | SystemExit):
                 self.warn_of_failovers()  # one may explain the failure
@@ -292,6 +294,7 @@ class Cluster(FaultVerbs[Fault]):
         __tracebackhide__ = True
         checks, timeout_s = expectations(statements, keywords), duration_us(timeout, "timeout") / US_PER_SECOND
         result: Mapping[str, Any] = self._send("check", checks=checks, timeout_s=timeout_s)
+        self._has_checks = True
         self._unchecked = []
         self.warn_of_failovers()
         self._warn_of_remarks(result)
@@ -359,6 +362,13 @@ class Cluster(FaultVerbs[Fault]):
         has_timed_faults, self._has_timed_faults = self._has_timed_faults, False
         if has_timed_faults and self.bootstrap:
             for text in send_command(self.name, "short-faults"):
+                warn(text, PartialPass, stacklevel=3)
+
+    def warn_of_undecided_counts(self) -> None:
+        """Warn about checked counts that a waiting send could change. Called at the end of a test or `with` block."""
+        has_checks, self._has_checks = self._has_checks, False
+        if has_checks and self.bootstrap:
+            for text in self._send("undecided-counts"):
                 warn(text, PartialPass, stacklevel=3)
 
     def warn_of_failovers(self) -> None:

@@ -31,6 +31,7 @@ from fencepost.runtime.live.processes.launch_spec import LOG_FILE
 from fencepost.testing.failovers import UnplannedFailovers
 from fencepost.testing.processing import processed_event, require_partition
 from fencepost.testing.timeline import NotableEvents, TimelineEntry, section
+from fencepost.testing.undecided_counts import UndecidedCounts
 from fencepost.testing.watching.intake import Intake
 from fencepost.testing.watching.stream import read_histories
 
@@ -60,6 +61,7 @@ class ConditionService:
             "misses": self._misses,
             "failovers": self._unplanned_failovers,
             "short-faults": self._short_faults,
+            "undecided-counts": self._count_warnings,
             "crashes": self._crashes,
             "report": self._report,
             "metrics": self._metrics,
@@ -73,6 +75,7 @@ class ConditionService:
         self._failovers = UnplannedFailovers(self._target.spec, self.state.name)
         self._since_us = 0
         self._faults_before_mark = 0
+        self._undecided_counts = UndecidedCounts()
         self._intake = Intake()
         supervisor.streams["histories"] = partial(read_histories, self._intake, self._target.tracing.merge)
         self._changed = asyncio.Event()
@@ -152,6 +155,7 @@ class ConditionService:
         self._target.emit(LAB, MARK)
         self._since_us = self._target.now_us()
         self._faults_before_mark = len(self._supervisor.faults.history)
+        self._undecided_counts.clear()
         self._intake.mark(self._since_us)
         return {}
 
@@ -159,7 +163,7 @@ class ConditionService:
     def _checks(self) -> LiveChecks:
         from fencepost.testing.live_checks import LiveChecks
 
-        return LiveChecks(self._supervisor, self._log)
+        return LiveChecks(self._supervisor, self._log, self._undecided_counts)
 
     async def _check(self, request: dict[str, Any]) -> dict[str, Any]:
         vocabulary = await self._vocabulary()
@@ -214,6 +218,12 @@ class ConditionService:
         from fencepost.testing import short_faults
 
         return list(short_faults.on_processes(faults, end_ms))
+
+    async def _count_warnings(self, _request: dict[str, Any]) -> list[str]:
+        """Describe the counts that have passed since the mark, and that a waiting send could still change."""
+        if self._undecided_counts.warnings():
+            await self._target.settle()  # the send's outcome may be on its way
+        return self._undecided_counts.warnings()
 
     async def _crashes(self, _request: dict[str, Any]) -> list[str]:
         """Describe the crashes of nodes since the mark."""

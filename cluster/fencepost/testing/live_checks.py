@@ -28,7 +28,7 @@ from fencepost.lab.supervisor.trace_segments import TraceGone
 from fencepost.runtime.collector import keep_existing_objects
 from fencepost.runtime.live.processes.launcher import NodeExit
 from fencepost.scenario import Run
-from fencepost.scenario.language.conditions.expressions import Vocabulary
+from fencepost.scenario.language.conditions.expressions import Scope, Vocabulary
 from fencepost.scenario.language.keys.scenario import Check
 from fencepost.scenario.language.planning.check_planner import plan_check
 from fencepost.scenario.language.planning.plan import PlannedCheck
@@ -43,6 +43,7 @@ from fencepost.testing.goals.report import GoalResult
 from fencepost.testing.goals.verdict import GoalOutcome, check_goal, invariants_of, own_check
 from fencepost.testing.goals.waiting import final_result
 from fencepost.testing.html_report import render_report
+from fencepost.testing.undecided_counts import UndecidedCounts
 
 _RETRY_S = 0.2
 
@@ -52,7 +53,8 @@ Bindings = Mapping[str, tuple[str, ...]]
 class LiveChecks:
     """Reads the events from disk for each evaluation, so that the supervisor does not hold them in memory."""
 
-    def __init__(self, supervisor: Supervisor, log: TraceLog) -> None:
+    def __init__(self, supervisor: Supervisor, log: TraceLog, undecided_counts: UndecidedCounts) -> None:
+        self._undecided_counts = undecided_counts
         self._supervisor = supervisor
         self._target = supervisor.target
         self._log = log
@@ -76,8 +78,17 @@ class LiveChecks:
         while True:
             result = (await self._evaluate(checks, bindings, start)).result
             if not any(check.pending for check in result.checks) or time.monotonic() >= deadline_s:
+                self._remember_passes(checks, result, bindings)
                 return {**result.to_json(), "text": terminal_text(result)}
             await asyncio.sleep(_RETRY_S)
+
+    def _remember_passes(self, checks: Sequence[PlannedCheck], result: RunResult, bindings: Bindings) -> None:
+        scope = Scope(self._state, bindings, self._target.now_us(), clients=self._log.ledger.clients)
+        passed = {check.id for check in result.checks if check.outcome == "holds"}
+        for check in checks:
+            includes_present = check.kind in ("always", "never", "finally") and not check.moments
+            if check.expression is not None and check.id in passed and includes_present:
+                self._undecided_counts.on_pass(check.expression, scope)
 
     async def verify(
         self, keys: Mapping[str, Any], vocabulary: Vocabulary, start: TraceCheckpoint, timeout_s: float

@@ -28,6 +28,7 @@ from fencepost.testing.processes.program import Program
 from fencepost.testing.processes.supervisor import Restart, Service, Supervisor
 from fencepost.testing.processing import processed_event, require_partition
 from fencepost.testing.unawaited import Unawaited, must_await
+from fencepost.testing.undecided_counts import UndecidedCounts
 
 APPLICATION = "app"
 """The machine on which the test runs. Faults on it affect all of the test's own clients."""
@@ -60,6 +61,7 @@ class Sim(FaultVerbs[PendingFault[Broken]]):
         self.goal_with_repeated_input: Goal | None = None
         self.has_checks = False
         self.caveats: dict[str, str] = {}  # of the conditions that were checked at once
+        self.undecided_counts = UndecidedCounts()
         self.verified_groups: set[str] = set()
         self._lab = lab
         self.injected: dict[str, Broken] = {}
@@ -143,7 +145,7 @@ class Sim(FaultVerbs[PendingFault[Broken]]):
         """Raise CheckFailed for a false condition. Return False if it can only be evaluated when the run ends."""
         __tracebackhide__ = True
         try:
-            result = self._lab.evaluate(statement)
+            result = self._lab.evaluate(statement, self.undecided_counts.on_pass)
         except SelectorError:  # an invariant, or an invalid statement that Lab.check reports
             return False
         if result is None:

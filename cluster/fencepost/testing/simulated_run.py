@@ -74,6 +74,7 @@ class SimulatedRun:
         self._error: BaseException | None = None
         self._sim: Sim | None = None
         self._run: Run | None = None
+        self._count_warnings: list[str] = []
         self._held = HeldRecords()
         self._supervisor: Supervisor | None = None
 
@@ -107,6 +108,7 @@ class SimulatedRun:
         return [
             *self._supervisor.warnings.values(),
             *self._work.warnings(),
+            *self._count_warnings,
             *commit_order_warnings(self._lab, self._began_us, self._sim.verified_groups),
             *short_faults.in_simulation((remark.duration for remark in remarks if remark.duration), self._sim.injected),
             *(remark.text for remark in remarks if not remark.duration),
@@ -207,6 +209,7 @@ class SimulatedRun:
             try:
                 await self._test(sim)
                 await asyncio.sleep(0)  # let newly created tasks start
+                self._count_warnings = sim.undecided_counts.warnings()
                 outcome = sim.unawaited.take_error()
             except (KeyboardInterrupt, GeneratorExit):
                 raise

@@ -294,7 +294,7 @@ def test_low_lag_is_no_recovery_while_a_dead_member_owns_a_partition(fault, conf
         lambda sim: sim.check("latency(shop, p99) < 1m"),
         lambda sim: sim.check(finally_="latency(shop, p99) < 1m"),
         lambda sim: sim.check(finally_="acked(shop) == sent(shop)"),
-        lambda sim: sim.check("failed(shop) == 0"),
+        lambda sim: sim.check("acked(shop) == sent(shop)"),
     ],
 )
 def test_simulated_test_passes_only_if_its_wait_has_ended(check, is_healed):

@@ -47,6 +47,11 @@ class ProduceOutcomes:
         """Records that were appended and await their response."""
         return sum(batch.count for _, batch in self._pending.values())
 
+    @property
+    def pending_batches(self) -> frozenset[object]:
+        """A key for each batch that awaits its response. A retry of the same batch has the same key."""
+        return frozenset(self._pending)
+
     def _is_superseded(self, broker: str, batch: ProduceAppended | ProduceCompleted) -> bool:
         """Whether a former leader, perhaps after a pause, handles a request that was already retried on the new one."""
         leader, first = self._first_of_epoch.get((batch.topic, batch.partition), (broker, []))

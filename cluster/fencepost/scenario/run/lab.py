@@ -60,6 +60,7 @@ from fencepost.lab.operations.operator import Operator
 from fencepost.lab.quantities import parse_duration_us
 from fencepost.lab.selectors import NothingSelected, did_you_mean
 from fencepost.scenario.errors import ScenarioError
+from fencepost.scenario.language.conditions.expressions import Expression, Scope
 from fencepost.scenario.language.keys.reconfiguration import Reconfiguration
 from fencepost.scenario.language.keys.scenario import Check
 from fencepost.scenario.language.keys.steps import FullStep
@@ -206,13 +207,20 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         """Whether a condition is about the outcomes of records, and there have been none."""
         return self._planner.expression(condition).is_vacuous(self._observer.scope)
 
-    def evaluate(self, condition: str) -> CheckResult | None:
+    def evaluate(
+        self, condition: str, on_pass: Callable[[Expression, Scope], None] | None = None
+    ) -> CheckResult | None:
         """Check a condition now. Return None if it needs the whole run."""
         scope = self._observer.scope
         scope.now_us = self._target.now_us()
         self._learn_topics()
         expression = self._planner.expression(condition, at_end=True)
-        return None if expression.at_end_only or expression.outages else evaluate_now(condition, expression, scope)
+        if expression.at_end_only or expression.outages:
+            return None
+        result = evaluate_now(condition, expression, scope)
+        if on_pass is not None and result.outcome == "holds":
+            on_pass(expression, scope)
+        return result
 
     # --- injecting and healing ---------------------------------------------------------------------
 

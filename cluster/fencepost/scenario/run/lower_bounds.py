@@ -84,6 +84,8 @@ class LongerWaits:
             term = side.term
             if term.is_progress and not (kind == "finally" and is_true):
                 continue
+            if term.measure == "errors" and self.heal_us is None:
+                continue  # in the middle of a test, a count describes the present
             if term.measure == "lag" and kind == "finally" and not self._limits_lag_under_fault(side):
                 continue  # it states what the lag is, and not how high it may get
             worst = self.counts_at_healing.get(side.text, side.read(self.scope)) if term.is_progress else inf
@@ -91,10 +93,10 @@ class LongerWaits:
                 yield from ((side, wait) for wait in self.waits if term.depends_on(wait, self.scope.view))
 
     def _limits_lag_under_fault(self, side: Sensitivity) -> bool:
-        if self.heal_us is not None:  # followers catch up, but a group may exit before it has committed its backlog
-            return side.term.is_group_lag and side.is_true_at(self.scope, 0)
-        is_under_fault = bool(self.scope.view.active_steps)
-        return is_under_fault and bool(side.read(self.scope)) and side.is_true_at(self.scope, 0)
+        if self.heal_us is None:
+            return False
+        # Followers catch up after the healing, but a group may exit before it has committed its backlog.
+        return side.term.is_group_lag and side.is_true_at(self.scope, 0)
 
 
 def timeout_caveat(invariant: str | None, waits: Sequence[UnfinishedWait], setting: Setting) -> str:

@@ -98,6 +98,10 @@ class ClusterApi:
         """Describe the faults since the last mark that are shorter than stated if the test ends now."""
         return await self._execute("short-faults")
 
+    async def list_undecided_counts(self) -> Any:
+        """Describe the checked counts that a waiting send could still change if the test ends now."""
+        return await self._execute("undecided-counts")
+
     async def get_report(self) -> Any:
         """Get the HTML report."""
         return await self._execute("report")
@@ -140,6 +144,7 @@ _OPERATIONS = (
     _ApiOperation("POST", "/histories", ClusterApi.report_histories, dict[str, Any], schema.HistoriesRequest),
     _ApiOperation("POST", "/mark", ClusterApi.mark, dict[str, Any]),
     _ApiOperation("GET", "/short-faults", ClusterApi.list_short_faults, list[str]),
+    _ApiOperation("GET", "/undecided-counts", ClusterApi.list_undecided_counts, list[str]),
     _ApiOperation("GET", "/unplanned-failovers", ClusterApi.list_unplanned_failovers, list[str]),
     _ApiOperation("GET", "/report", ClusterApi.get_report, str),
 )

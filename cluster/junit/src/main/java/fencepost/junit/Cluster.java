@@ -205,6 +205,12 @@ public final class Cluster extends FaultMethods {
         mark();
     }
 
+    /** Prints the checked counts that a waiting send could still change. Healing would end that send's wait. */
+    void printUndecidedCounts() {
+        histories.awaitSent();
+        api.getList("undecided-counts").forEach(Cluster::warn);
+    }
+
     /** Prints the faults of this test that were shorter than stated, and the failovers that no fault caused. */
     void printWarnings() {
         for (String route : List.of("short-faults", "unplanned-failovers")) {

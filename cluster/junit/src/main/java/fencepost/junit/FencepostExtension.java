@@ -21,6 +21,7 @@ final class FencepostExtension implements BeforeEachCallback, AfterEachCallback,
     public void afterEach(ExtensionContext context) {
         Cluster cluster = cluster(context);
         try {
+            cluster.printUndecidedCounts();
             cluster.recover();
         } finally {
             cluster.printWarnings(); // one may explain why the cluster did not recover
