@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 VERDICT = re.compile(r"^(?:AS EXPECTED|DIFFERENT|INCONCLUSIVE|PASS|FAIL)[A-Z-]*\b", re.MULTILINE)
 VERDICT_FIELDS = ("verdict", "outcome")
-PROSE_FIELDS = ("caveat", "caveats", "detail", "evidence", "problem", "remarks", "story", "warnings")
+PROSE_FIELDS = ("caveat", "caveats", "detail", "evidence", "notes", "problem", "remarks", "story", "warnings")
 """Explanations for people. The field must stay, but there may be nothing to explain."""
 
 EMPTY = (None, "", [], {})

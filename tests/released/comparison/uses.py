@@ -83,7 +83,7 @@ def sweep_uses():
         "slow": ([slow_followers], "--vary latency=50ms,400ms,2s"),
         "loss": ([slow_followers | {"for": "3s"}, crash], "--vary acks=1,all --vary latency=100ms,800ms"),
         "failover": ([crash], "--vary for=2s,5s"),
-        "seeds": ([crash], "--seeds 2"),
+        "seeds": ([crash], "--seeds 2 --vary acks=1,all"),
     }
     for name, (steps, options) in sweeps.items():
         scenario = with_distant_limits(document | {"steps": steps})
