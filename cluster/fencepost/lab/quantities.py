@@ -26,7 +26,7 @@ def parse_duration_us(text: object) -> int:
     """Read `300ms`, `1.5s`, `2m` as microseconds. Raises ValueError for a number without a unit."""
     match = DURATION.fullmatch(str(text).strip())
     if match is None:
-        raise ValueError(f"{text!r} is not a duration: write a number and its unit, such as 10s, 300ms or 2m")
+        raise ValueError(f"{text!r} is not a duration: write a number and its unit, such as 300ms, 10s, 2m, 1h or 7d")
     return round(float(match[1]) * _UNITS_US[match[2]])
 
 

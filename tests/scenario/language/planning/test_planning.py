@@ -64,6 +64,7 @@ def test_bundled_scenarios_and_their_variants_are_valid(path: Path) -> None:
         ("duration: 20s", "durration: 20s", "unknown key 'durration'; did you mean duration?"),
         ("duration: 20s", "duration: 20", "write a number and its unit"),
         ("duration: 20s", "duration: 1:30", "'1:30' is not a duration"),
+        ("duration: 20s", "duration: 1w", "1h or 7d"),
         ("at: 5s", "at: 5", "steps/crash/at: 5 is not a duration"),
         ("at: 5s,", "", "a step needs a trigger"),
         ("at: 5s", "at: 5s, every: 5", "5 is not a duration"),
