@@ -182,3 +182,34 @@ def test_finding_added_partitions_later_is_no_cure(monkeypatch):
     sooner, later = (f"with metadata.max.age.ms={age_ms} for worker" for age_ms in (300, 30000))
     remarks = advice(monkeypatch, skipped, {sooner: {skipped: 2}, later: {skipped: 0}}, plan=plan)
     assert list(remarks) == [sooner, later] and "after the end of the run" in remarks[later][0]
+
+
+@pytest.mark.thorough
+def test_moving_a_coordinator_follows_even_a_partial_remedy(monkeypatch):
+    stated = ("cluster/config/offsets.topic.num.partitions=1", "cluster/config/offsets.topic.replication.factor=1")
+    results = {
+        "with offsets.topic.replication.factor=3": {WAIT: 9},
+        "with offsets.topic.num.partitions at its default": {WAIT: 0},
+    }
+    assert list(advice(monkeypatch, WAIT, results, plan=make_plan(DOCUMENT, None, stated))) == list(results)
+
+
+RECORDS, OFFSETS = "retention.ms=-1", "offsets.retention.minutes=28800"
+EACH_AND_BOTH = [RECORDS, OFFSETS, f"{RECORDS} and {OFFSETS}"]
+
+
+@pytest.mark.parametrize(
+    ("override", "expected"),
+    [
+        ("steps=[{id: later, at: 1s, skip-time: 6d}]", []),
+        ("steps=[{id: later, at: 1s, skip-time: 10d}]", EACH_AND_BOTH),
+        ("steps=[{id: first, at: 1s, skip-time: 5d}, {id: second, at: 5s, skip-time: 5d}]", EACH_AND_BOTH),
+        ("steps=[{id: later, every: 5s, skip-time: 5d}]", EACH_AND_BOTH),
+        ("steps=[{id: later, at: 1s, clock: brokers, bump: 10d}]", EACH_AND_BOTH),
+        ("clients/auditor/timestamp=-8d", [RECORDS]),
+        ("cluster/config/log.retention.ms=2000", [RECORDS]),
+    ],
+)
+def test_longer_retention_is_tried_for_what_can_expire(override, expected):
+    tried = remedies(make_plan(DOCUMENT, None, ("duration=10s", override)), ["skipped"])
+    assert [remedy.name for remedy, _ in tried if "retention" in remedy.name] == expected

@@ -234,7 +234,8 @@ def test_changes_with_equal_figures_share_a_row():
     for tested in experiment.tested:
         tested.runs += [Observed(Figures(dict.fromkeys(experiment.studied, 0)))] * 3
     findings = findings_of(experiment)
-    settings, faults = findings.sections
+    settings, placement, faults = findings.sections
+    assert "move a coordinator" in placement.title
     free, weaker = settings.rows
     assert "with profile at its default (kafka, was fast)" in free.labels
     assert weaker.remarks == ("weakens a guarantee: sends fail after a shorter outage",)

@@ -81,15 +81,27 @@ def test_screening_lists_the_same_changes_as_full_runs(monkeypatch, result):
     "patch",
     [
         {"cluster": {"capacity": {"bandwidth": "1MB/s"}}},
+        {"steps": {"cap": {"at": "1s", "quota": {"client": "shop", "producer-byte-rate": "1KB/s"}}}},
+        {"steps": {"cap": {"at": "1s", "throttle": "shop -> brokers", "bandwidth": "1KB/s"}}},
+        {"steps": {"cap": {"at": "1s", "limit": "b1", "request-time": "50ms"}}},
+    ],
+)
+def test_scenario_with_a_limit_on_throughput_is_not_screened(result, patch):
+    assert not list(screenings(make_plan(patched(DOCUMENT, patch)), result, [WAIT]))
+
+
+@pytest.mark.parametrize(
+    "patch",
+    [
+        {"cluster": {"network": {"latency": "25ms"}}},
         {"cluster": {"topics": {"orders": {"config": {"retention.bytes": 1000}}}}},
         {"clients": {"mailer": {"consume": "orders", "group": "mail", "work": "10ms"}}},
-        {"steps": {"cap": {"at": "1s", "quota": {"client": "shop", "producer-byte-rate": "1KB/s"}}}},
         {"steps": {"lossy": {"at": "1s", "drop": "shop -> brokers", "rate": "20%"}}},
         {"steps": {"flaky": {"at": "1s", "lose-reply": "brokers", "apis": ["Produce"], "rate": "10%"}}},
     ],
 )
-def test_harm_that_can_depend_on_the_load_is_not_screened(result, patch):
-    assert not list(screenings(make_plan(patched(DOCUMENT, patch)), result, [WAIT]))
+def test_ordinary_settings_leave_it_to_the_cheaper_run(result, patch):
+    assert list(screenings(make_plan(patched(DOCUMENT, patch)), result, [WAIT]))
 
 
 def test_count_keeps_the_rate_and_failed_check_is_not_screened(result):
@@ -103,6 +115,15 @@ def test_figures_come_only_from_full_runs(explain, stated_seeds, full_runs):
     assert [(row.label, row.figures[0].values) for row in findings.changes] == [(REMEDY, (0.25,) * full_runs)]
     assert {(row.figures[0].values, row.remarks[-1]) for row in findings.others} == {((), "only screened")}
     assert "screened" in findings_text(findings)
+
+
+def test_standard_remedy_runs_in_full_if_no_screened_setting_helps(explain):
+    findings = explain([None] * 5, [CURED] * 5)
+    assert [(row.label, row.seeds, row.remarks) for row in findings.changes] == [(REMEDY, 5, ())]
+    assert [row.label for row in findings.others if row.seeds] == [
+        "with broker.session.timeout.ms=3000",
+        "with replica.lag.time.max.ms=10000",
+    ]
 
 
 def test_change_that_helps_only_in_cheaper_runs_is_not_listed(explain):

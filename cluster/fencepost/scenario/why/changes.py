@@ -15,13 +15,14 @@ from fencepost.scenario.language.planning.planner import make_plan
 
 Path = tuple[str, ...]
 
-Origin = Literal["standard", "stated", "probe", "bundle", "workload"]
+Origin = Literal["standard", "stated", "probe", "bundle", "placement", "workload"]
 """What a change of settings is, which affects its place in the advice:
 
     standard   A standard remedy.
     stated     Another value for a setting that the scenario states.
     probe      Another value for a config that was at its default.
     bundle     A key that stands for many settings, such as `profile`.
+    placement  The partition count of an internal topic, which decides which broker is a client's coordinator.
     workload   A property of the application or the hardware, which a user cannot simply configure.
 """
 
@@ -50,6 +51,11 @@ class Change:
     def is_setting(self) -> bool:
         """Whether it changes settings, and keeps all steps and clients."""
         return self.kind in ("setting", "remedy")
+
+    @property
+    def can_be_cure(self) -> bool:
+        """Whether it is a setting that a user could adopt, and that does more than avoid this run's fault."""
+        return self.is_setting and self.origin not in ("placement", "workload")
 
     def applied_to(self, document: Document) -> Document:
         """Return the changed scenario."""

@@ -5,6 +5,7 @@ A seed has the same timer phases and step times with every change.
 
 If a cheaper form of the scenario has the same harms, each change is first screened on that, with all seeds. One that
 passes is confirmed on the scenario as written. Two seeds suffice for that, unless they differ from the screening.
+If no setting then reduces the worst harm, the standard remedies that were ruled out run in full after all.
 """
 
 from __future__ import annotations
@@ -233,10 +234,21 @@ class Experiment:
         if not self.repeatable:
             return
         steps = [tested for tested in self.tested if tested.change.kind == "step"]
-        self._test(pool, [tested for tested in self.tested if tested.change.origin == "standard"])
+        standard = [tested for tested in self.tested if tested.change.origin == "standard"]
+        self._test(pool, standard)
         self._test(pool, steps)
         self._find_sufficient_steps(pool, steps)
         self._test(pool, self.tested)
+        if not any(map(self._is_remedy, self.tested)):
+            for tested in standard:
+                tested.is_screened_out = False
+            self._run_in_full(pool, self.tested)
+
+    def _is_remedy(self, tested: Tested) -> bool:
+        """Whether a setting reduces the worst harm, and keeps every guarantee."""
+        reduces_worst_harm = any(self.baseline.is_reduced(worst, tested.harms) for worst in self.repeatable[:1])
+        gives_up_guarantee = any(weakening.is_given_up for weakening in tested.weakened)
+        return tested.change.can_be_cure and reduces_worst_harm and not gives_up_guarantee
 
     def _choose_screening(self, pool: Pool) -> None:
         """Use the first cheaper form that has the harms of the run, if they also recur on every seed."""
@@ -313,15 +325,18 @@ class Experiment:
         while batch := [tested for tested in changes if not self.is_decided(tested)][:_BATCH]:
             if self.screening is not None:
                 self._screen(pool, batch)
-            while undecided := [tested for tested in batch if not self.is_decided(tested)]:
-                if any(len(tested.runs) == len(self._as_written) for tested in undecided):
-                    # It differs from its screening. The copy keeps the findings consistent until all seeds have run.
-                    self._repeat_as_written(pool, list(self._as_written), self.seeds)
-                calls = [self._trial(len(tested.runs), tested.change) for tested in undecided]
-                for number, observed in self._observe(pool, calls):
-                    tested = undecided[number]
-                    prevents_skip = tested.change.is_setting and observed.has_missed_skip and not self._result.unfired
-                    tested.runs.append(Observed(Figures(), error=_MISSED_SKIP) if prevents_skip else observed)
+            self._run_in_full(pool, batch)
+
+    def _run_in_full(self, pool: Pool, changes: Sequence[Tested]) -> None:
+        while undecided := [tested for tested in changes if not self.is_decided(tested)]:
+            if any(len(tested.runs) == len(self._as_written) for tested in undecided):
+                # It differs from its screening. The copy keeps the findings consistent until all seeds have run.
+                self._repeat_as_written(pool, list(self._as_written), self.seeds)
+            calls = [self._trial(len(tested.runs), tested.change) for tested in undecided]
+            for number, observed in self._observe(pool, calls):
+                tested = undecided[number]
+                prevents_skip = tested.change.is_setting and observed.has_missed_skip and not self._result.unfired
+                tested.runs.append(Observed(Figures(), error=_MISSED_SKIP) if prevents_skip else observed)
 
     def _screen(self, pool: Pool, changes: Sequence[Tested]) -> None:
         while remaining := [

@@ -19,6 +19,11 @@ _TRIGGER_KEYS = ("id", "at", "after", "every", "when", "timeout")
 _HARDWARE_SECTIONS = ("storage", "restarts", "capacity", "network")
 _CLUSTER_SECTIONS = ("features", "legacy", *_HARDWARE_SECTIONS)
 _CLUSTER_KEYS = ("profile", "version", "combined")
+_COORDINATOR_PARTITIONS = (
+    "offsets.topic.num.partitions",
+    "transaction.state.log.num.partitions",
+    "share.coordinator.state.topic.num.partitions",
+)
 _WORKLOAD_KEYS = ("work", "lifetime", "size", "timestamp", "poison", "abort-every", "release", "reject", "rack")
 _CLIENT_KEYS = ("acks", "commit", "on-poison", "partitioner", "library", *_WORKLOAD_KEYS)
 """The settings of a workload. Its other keys say what it is, and have no neutral default."""
@@ -168,6 +173,8 @@ def _origin(path: Path) -> Origin:
     match path:
         case ("cluster", "restarts", "grace") | ("cluster", "network", "stable-bootstrap"):
             return "stated"
+        case ("cluster", "config", config) if config in _COORDINATOR_PARTITIONS:
+            return "placement"
         case ("cluster", section, _) if section in _HARDWARE_SECTIONS:
             return "workload"
         case ("clients", _, key) if key in _WORKLOAD_KEYS:

@@ -24,6 +24,7 @@ class Advice(Enum):
     TRADE = "Settings that give up a guarantee, or cause a harm as bad"
     LESSER_RELIEF = "Settings that reduce only a lesser harm"
     POSTPONEMENT = "Settings that may only postpone the harm"
+    PLACEMENT = "Settings that may only move a coordinator away from the fault"
     WORKLOAD = "Changes to the workload or the hardware"
     CAUSE = "Faults and clients that the harm needs"
     FACTOR = "Faults and clients that add to a harm"
@@ -41,7 +42,9 @@ def helpful(experiment: Experiment) -> list[Tested]:
 
     def rank(tested: Tested) -> tuple[object, ...]:
         change = tested.change
-        return [-share for share in _effect(experiment, tested)], _KINDS.index(change.kind), len(change.dependents)
+        largest_effect_first = [-share for share in _effect(experiment, tested)]
+        moves_coordinator = change.origin == "placement"
+        return largest_effect_first, moves_coordinator, _KINDS.index(change.kind), len(change.dependents)
 
     return sorted((tested for tested in helping if not is_due_to_a_step(tested)), key=rank)
 
@@ -76,6 +79,8 @@ def _advice(experiment: Experiment, tested: Tested) -> Advice:
         return Advice.CAUSE if removes_harm else Advice.FACTOR
     if tested.change.origin == "workload":
         return Advice.WORKLOAD
+    if tested.change.origin == "placement":
+        return Advice.PLACEMENT
     if tested.delays_discovery:
         return Advice.POSTPONEMENT
     if not experiment.baseline.is_reduced(worst, tested.harms):

@@ -4,14 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import dataclass
+from math import ceil
 from typing import Any
 
 from fencepost.base.config.configs import TOPIC_DEFINITIONS
 from fencepost.base.config.presets import REPLICATION_FACTORS
 from fencepost.client.consumer.config import assignor_names
+from fencepost.lab.faults.actions import FaultAction
+from fencepost.lab.operations.models import SkipTime
 from fencepost.scenario.language.keys.client_configs import ASSIGNORS, accepted_configs
 from fencepost.scenario.language.keys.clients import Client
-from fencepost.scenario.language.planning.plan import Plan
+from fencepost.scenario.language.planning.plan import OperationAction, Plan, PlannedStep
 from fencepost.scenario.why.changes import Change, Origin, Path, patch_of
 from fencepost.scenario.why.values import broker_configs, client_number
 
@@ -19,6 +22,7 @@ Edits = dict[Path, Any]
 
 _USUAL_REPLICAS = 3
 _MIN_ISR = "min.insync.replicas"
+_OFFSET_RETENTION = "offsets.retention.minutes"
 _INTERNAL_TOPICS: Mapping[str, tuple[str, Callable[[Client], object]]] = {
     "__consumer_offsets": (_MIN_ISR, lambda client: client.group or client.share_group or client.transact),
     "__transaction_state": ("transaction.state.log.min.isr", lambda client: client.is_transactional),
@@ -27,6 +31,7 @@ _INTERNAL_TOPICS: Mapping[str, tuple[str, Callable[[Client], object]]] = {
 """The broker config with each one's minimum ISR, and whether a client needs the topic."""
 
 _MORE_COPIES = "more disk space and replication traffic"
+_GROWING_LOG = "the log keeps growing, so choose a limit that outlasts the longest absence of a reader"
 _STRICTER_ISR = "writes with acks=all stop while only one replica is in sync"
 _WAITS_FOR_ISR = "each send waits for all in-sync replicas"
 
@@ -321,9 +326,48 @@ def _for_large_records(plan: Plan) -> Iterator[Remedy]:
             yield Remedy(label, ("failed", "lost", "dropped"), _fixed(edits), trade_off="requests need more memory")
 
 
+def _clock_jump_us(step: PlannedStep) -> int:
+    match step.action:
+        case OperationAction(SkipTime() as skip):
+            return 1000 * skip.duration_ms
+        case FaultAction(settings=settings):
+            return abs(int(settings.get("bump") or settings.get("strobe") or 0))
+    return 0
+
+
+def _elapsed_ms(plan: Plan) -> int:
+    """Return the most time that can pass on a broker's clock during the run."""
+    elapsed_us = plan.scenario.duration
+    for step in plan.steps:
+        firings = 1
+        if step.every is not None:
+            firings = step.every.count or ceil(plan.scenario.duration / step.every.period_us)
+        elapsed_us += firings * _clock_jump_us(step)
+    return elapsed_us // 1000
+
+
+def _for_expiry(plan: Plan) -> Iterator[Remedy]:
+    """Keep offsets and records for longer, if they can expire in the run. A group that was away may need both."""
+    harms = (*_LAG, "skipped", "missed", "unread", "repeated", "check")
+    clients, elapsed_ms = plan.clients.values(), _elapsed_ms(plan)
+    backdated_ms = max((-client.timestamp // 1000 for client in clients if client.timestamp < 0), default=0)
+    of_records = _topics("retention.ms", -1, lambda now, _: 0 <= int(now) <= elapsed_ms + backdated_ms)
+    records = Remedy("retention.ms=-1", harms, of_records, trade_off=_GROWING_LOG)
+    yield records
+
+    elapsed_minutes = elapsed_ms // 60_000
+    can_expire = broker_configs(plan).integer(_OFFSET_RETENTION) <= elapsed_minutes
+    if can_expire and any(client.commits_offsets for client in clients):
+        offsets = _on_brokers(_OFFSET_RETENTION, 2 * elapsed_minutes, harms, "unused groups are kept for longer")
+        yield offsets
+        if record_edits := records.edits(plan):
+            both = _fixed(offsets.edits(plan) | record_edits)
+            yield Remedy(f"{records.name} and {offsets.name}", harms, both, trade_off=_GROWING_LOG)
+
+
 def remedies(plan: Plan, harms: Collection[str]) -> Iterator[tuple[Remedy, Change]]:
     """Yield the remedies for some kinds of harm that would change the scenario."""
-    for remedy in (*REMEDIES, *_for_internal_topics(plan), *_for_large_records(plan)):
+    for remedy in (*REMEDIES, *_for_internal_topics(plan), *_for_large_records(plan), *_for_expiry(plan)):
         if not set(harms).isdisjoint(remedy.harms) and (edits := remedy.edits(plan)):
             change = Change(
                 "remedy",

@@ -20,13 +20,8 @@ _SETTLING_S = 5
 _SAVING_MIN = 2
 """A rate or a duration must fall by this factor to repay the additional runs."""
 
-_LOAD_KEYS = frozenset(
-    {"capacity", "recovery-rate", "rack-latency", "links", "latency", "jitter", "iteration-time"}  # of the cluster
-    | {"work", "size", "poison", "reconfigure"}  # of clients
-    | {"limit", "throttle", "quota", "slow", "disk-slow"}  # of steps
-    | {"drop", "fail", "lose-reply", "disk-error", "disk-misread"}  # they can hit a share or a number of requests
-)
-_LOAD_CONFIG_ENDINGS = (".bytes", ".size", ".memory", ".rate", ".records", ".messages", ".locks", ".per.second")
+_LIMIT_KEYS = frozenset({"capacity", "limit", "throttle", "quota"})
+_LIMIT_CONFIG_ENDINGS = (".rate", ".per.second")
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,7 +51,7 @@ class Screening:
 def screenings(plan: Plan, result: RunResult, harms: Sequence[Figure]) -> Iterator[Screening]:
     """Yield the candidates, the cheapest first. Only a run can show whether one has the same harms."""
     studies_check = any(harm.kind == "check" for harm in harms)  # it may state any count or time
-    if studies_check or _can_depend_on_load(plan):
+    if studies_check or _limits_throughput(plan):
         return
     duration_s = _shorter_duration_s(plan, result)
     if all(harm.is_time for harm in harms) and (rates := _lower_rates(plan)):
@@ -65,12 +60,11 @@ def screenings(plan: Plan, result: RunResult, harms: Sequence[Figure]) -> Iterat
         yield Screening({}, duration_s)
 
 
-def _can_depend_on_load(plan: Plan) -> bool:
-    """Whether the scenario states anything that limits how many records or bytes get through."""
-    document = plan.document
-    sections = [document.get("cluster", {}), *document.get("clients", {}).values(), *document.get("steps", ())]
+def _limits_throughput(plan: Plan) -> bool:
+    """Whether the scenario limits or measures throughput. A change may then help only under the full load."""
+    sections = [plan.document.get("cluster", {}), *plan.document.get("steps", ())]
     keys = {str(key) for section in sections for path in paths_of(section) for key in path}
-    states_limit = any(key in _LOAD_KEYS or key.endswith(_LOAD_CONFIG_ENDINGS) for key in keys)
+    states_limit = any(key in _LIMIT_KEYS or key.endswith(_LIMIT_CONFIG_ENDINGS) for key in keys)
     brokers = plan.scenario.cluster.brokers
     has_small_disk = isinstance(brokers, list) and any(broker.capacity for broker in brokers)
     return states_limit or has_small_disk or plan.scenario.measures_throughput
