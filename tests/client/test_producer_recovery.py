@@ -35,6 +35,20 @@ def new_producer(sim, properties):
     return Producer(config, [split_address(address) for address in sim.bootstrap.split(",")])
 
 
+@pytest.mark.thorough
+@simulated
+async def test_expired_record_is_never_stored_only_if_it_never_left_the_client(sim):
+    timeouts = {"delivery.timeout.ms": "3000", "request.timeout.ms": "2000"}
+    producer = new_producer(sim, timeouts | {"max.in.flight.requests.per.connection": "1", "batch.size": "1"})
+    await (await producer.send("orders", b"first", partition=0))
+    await sim.fault("hold", "leader(orders-0) -> app", client_ids=["app"], apis=["Produce"])
+    sent, queued = [await producer.send("orders", b"." * 100, partition=0) for _ in range(2)]
+    await asyncio.wait([sent, queued])
+    assert (sent.exception().is_never_stored, queued.exception().is_never_stored) == (False, True)
+    await sim.heal()
+    await producer.close()
+
+
 @simulated
 async def test_renumbered_batch_that_is_out_of_order_again_gets_another_epoch(sim):
     producer = new_producer(sim, {})

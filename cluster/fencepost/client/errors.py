@@ -108,7 +108,7 @@ class ClientError(Exception):
     """Kafka's error code, or NONE for an error that only clients have."""
 
     is_never_stored = False
-    """Whether a broker rejected every attempt to write the record before its append."""
+    """Whether the record never left the client, or a broker rejected every attempt before its append."""
 
     @property
     def name(self) -> str:

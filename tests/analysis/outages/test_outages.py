@@ -92,7 +92,8 @@ def test_writes_that_are_given_up_are_in_the_summary():
     result = run(SHOP + "steps: [{id: s, at: 1s, stop: b1, for: 4s}]", ONE_REPLICA, timeouts)
     shop = outage_of(result, "shop")
     assert shop.failed == result.failed + result.unknown > 0 and 4 <= shop.duration_s < 5.5
-    assert f"{shop.failed} of {result.sent} sends of shop had an unknown outcome" in text_of(result)
+    assert f"{result.failed} of {result.sent} sends of shop failed" in text_of(result)
+    assert f"{result.unknown} of {result.sent} sends of shop had an unknown outcome" in text_of(result)
 
 
 @pytest.mark.thorough

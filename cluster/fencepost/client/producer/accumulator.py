@@ -155,8 +155,10 @@ class Accumulator:
         """Fail the batches that have reached `delivery.timeout.ms`, even in flight."""
         while self.next_expiry_ms() <= now_ms:
             batch = next(iter(self.incomplete))
+            is_in_flight = batch not in self.queues.get(batch.partition, ())
             self._dequeue(batch)
             error = Timeout(f"no acknowledgement from {batch.partition} in {now_ms - batch.created_ms} ms")
+            error.is_never_stored = not (is_in_flight or batch.may_be_stored)
             self._fail(batch, error, is_rejected=False)
             if self.transactions is not None and batch.retries:
                 self.sequences.mark_unresolved(batch)
