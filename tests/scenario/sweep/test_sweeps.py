@@ -52,7 +52,7 @@ def results_with(sweep, outcomes, figure=LOST):
     results = SweepResults(sweep, "sim", lambda combination, seed: f"replay {combination.overrides} {seed}")
     for (combination, seed), (verdict, value) in zip(sweep.runs(), outcomes, strict=False):
         figures = Figures() if value is None else Figures({figure: value}, frozenset([figure] if value else []))
-        results.add(MeasuredRun(combination, seed, verdict, figures))
+        results.add(MeasuredRun(combination, seed, verdict, figures, is_untried=verdict == "inconclusive"))
     return results
 
 
@@ -435,6 +435,20 @@ def test_crashed_and_inconclusive_runs_are_never_zero():
     assert [point.heights is None and point.has_unknown for point in series.points] == [False, True, True, False]
     assert "L" not in series.path
     assert results.closing_line() == "INCONCLUSIVE: 2 of 5 runs ended as expected. 1 crashed. 1 did not finish."
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("override", "lost"),
+    [
+        ("expect=[{finally: 'outage(client:absent) < 5s'}]", 0),
+        ("steps=[{id: late, when: acked > 999, kill: b1}]", None),
+        ("steps=[{id: idle, at: 100ms, hold: p1 -> brokers, apis: [EndTxn]}]", None),
+    ],
+)
+def test_inconclusive_run_keeps_its_zeros_unless_a_fault_missed(override, lost):
+    run = simulate(DOCUMENT, Combination(None, (), (override,)), 1)
+    assert (run.verdict, run.conclusive_figures.values[LOST]) == ("inconclusive", lost)
 
 
 def test_point_has_the_range_of_its_seeds_and_replays_the_median():

@@ -22,6 +22,7 @@ from fencepost.scenario.run.runner import Run
 from fencepost.scenario.sweep.combinations import Combination, SweepPlan
 
 CRASHED = "crashed"
+_CHECKS_OF_MISSES = ("steps", "faults")
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,6 +40,8 @@ class MeasuredRun:
     """The errors of the sends that failed or had an unknown outcome."""
     remarks: tuple[Remark, ...] = ()
     qualified_label: str = ""
+    is_untried: bool = False
+    """Whether a step did not fire, a fault hit nothing, or a varied value never applied."""
     suggested_duration_s: int | None = None
     has_outlasted_timeouts: bool = False
 
@@ -52,6 +55,7 @@ class MeasuredRun:
         ]
         if untried and result.verdict == PASS.run:
             result, problems = replace(result, verdict="inconclusive"), untried
+        has_missed = any(check.id in _CHECKS_OF_MISSES and check.outcome == "unknown" for check in result.checks)
         errors = dict.fromkeys(sends.error for delay in result.delays for sends in delay.errors)
         figures = figures_of(result, run.trace)
         counts = {Figure("checked", title): count for check in result.checks for title, count in check.counts}
@@ -64,6 +68,7 @@ class MeasuredRun:
             send_errors=tuple(errors),
             remarks=result.remarks,
             qualified_label=verdict_label(result),
+            is_untried=has_missed or bool(untried),
             suggested_duration_s=result.suggested_duration_s,
             has_outlasted_timeouts=result.has_outlasted_timeouts,
         )
@@ -75,8 +80,8 @@ class MeasuredRun:
 
     @property
     def conclusive_figures(self) -> Figures:
-        """The figures to compare. The zeros of an inconclusive run are unknown, because its fault may have missed."""
-        if self.verdict != INCONCLUSIVE.run:
+        """The figures to compare. The zeros of a run without its stated fault are unknown."""
+        if self.verdict != INCONCLUSIVE.run or not self.is_untried:
             return self.figures
         return replace(self.figures, values={figure: value or None for figure, value in self.figures.values.items()})
 

@@ -74,7 +74,8 @@ def _run(row: Mapping[str, str], varied: Sequence[str], common_overrides: set[st
     combination = Combination(row["variant"] or None, tuple(row[name] for name in varied), overrides, paths=paths)
     values = {figure: float(text) if text else None for name, text in row.items() if (figure := figure_named(name))}
     harmful = frozenset(figure for figure, value in values.items() if value and figure.kind in _ALWAYS_HARM)
-    return MeasuredRun(combination, int(row["seed"]), row["verdict"], Figures(values, harmful), row["problem"])
+    figures, is_untried = Figures(values, harmful), row["verdict"] == "inconclusive"  # the file does not say why
+    return MeasuredRun(combination, int(row["seed"]), row["verdict"], figures, row["problem"], is_untried=is_untried)
 
 
 def _option_values(option: str, row: Mapping[str, str]) -> list[str]:
