@@ -240,6 +240,9 @@ class ServiceResult:
     observed: str = ""
     """In a baseline, the service's exits, reads, writes and commits."""
 
+    rejected_topics: tuple[str, ...] = ()
+    """The topics to which one of the service's writes failed."""
+
     @property
     def facts_of_failure(self) -> str:
         """What was observed in a baseline that did not pass. Otherwise an empty string."""

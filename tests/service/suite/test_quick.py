@@ -16,7 +16,7 @@ from fencepost.service.suite.output_schedules import output_schedules
 from fencepost.service.suite.quick import quick_names
 from fencepost.service.suite.report import ScheduleOutcome, SuiteReport
 from fencepost.service.suite.runner import SuiteRunner
-from fencepost.service.suite.schedules import ServiceUnderTest, load_suite
+from fencepost.service.suite.schedules import ServiceUnderTest, load_suite, select
 
 pytestmark = pytest.mark.thorough
 
@@ -34,6 +34,8 @@ CAUGHT_BY = {
     "two_topics.py": "write-errors-receipts",
     "auto_committer.py": "sigkill-after-commit",
     "outbox-skip-on-error": "db-down",
+    "parker.py unchecked": "db-and-writes",
+    "parker.py in-memory": "sigkill-db-failing",
     # These were each run once with --only.
     "ignore-delivery-errors": "write-errors-invoices",
     "one-bootstrap": "broker-gone",
@@ -58,8 +60,38 @@ def test_quick_schedules_cover_three_quarters_of_the_broken_programs(suite):
         for program, schedule in CAUGHT_BY.items()
         if not quick_names([suite[schedule]], {"results": ["rows"]} if program in WITH_STORE else {})
     ]
-    assert missed == ["no-flush", "same-epoch", "no-restart", "busy-loop", "illegal-generation", "stranded-batch"]
+    assert missed == [
+        "no-flush",
+        "read-uncommitted",
+        "same-epoch",
+        "no-restart",
+        "busy-loop",
+        "illegal-generation",
+        "stranded-batch",
+        "parker.py in-memory",
+    ]
     assert len(missed) <= len(CAUGHT_BY) / 4
+
+
+@pytest.mark.parametrize(("guarantee", "is_quick"), [("at-least-once", False), ("exactly-once", True)])
+def test_aborted_input_is_quick_only_under_exactly_once(suite, guarantee, is_quick):
+    assert bool(quick_names([suite["aborted-input"]], {"guarantee": guarantee})) == is_quick
+
+
+@pytest.mark.parametrize(
+    ("only", "include", "is_excused"), [([], [], True), (["aborted-input"], [], False), ([], ["aborted-input"], False)]
+)
+def test_aborted_input_is_required_once_it_is_named(suite, only, include, is_excused):
+    (schedule,) = select([suite["aborted-input"]], only, include, [])
+    assert schedule.bind(COPIER)["clients"]["service"]["verify"]["may-read-aborted"] == is_excused
+
+
+def test_each_dependency_and_sink_has_one_quick_schedule_with_a_second_fault():
+    schedules = dependency_schedules(STANDARD_SUITE, ["db"], has_registry=False, sinks=["api"])
+    paired = [schedule for schedule in schedules if schedule.name.endswith("-and-writes")]
+    steps = [step for schedule in paired for step in schedule.document["steps"]]
+    assert quick_names(paired, {}) == ["db-and-writes", "api-and-writes"]
+    assert [step["kill"] for step in steps if "kill" in step] == ["db", "api-errors"]
 
 
 def test_summary_names_every_schedule_that_quick_left_out(suite):

@@ -64,9 +64,26 @@ def test_single_topic_gets_an_error_that_is_not_retried(suite):
     assert [variant.name for variant in variants] == ["write-errors-a"]
 
 
+@pytest.mark.parametrize(("written", "is_skipped"), [(("a",), True), (("a", "c"), False)])
+def test_dead_letter_topic_fails_if_the_baseline_wrote_to_it(suite, written, is_skipped):
+    (variant,) = output_schedules([suite["write-errors"]], [], ["c"])
+    profile = Profile(contract={"expect": {"a": 1}, "dead-letter": "c"}, written_topics=written)
+    assert not variant.is_on_request
+    assert bool(variant.skip_reason(SERVICE, profile)) == is_skipped
+
+
+def test_retry_topic_that_the_baseline_left_empty_is_no_target_of_write_faults(suite):
+    verify = {"input": "in", "output": ["a"], "via": ["retry"], "results": ["rows"]}
+    service = replace(SERVICE, client={"run": ["app"], "verify": verify})
+    profile = Profile(capabilities=("output",), contract={"expect": {"a": 1}}, unused_outputs=("retry",))
+    (variant,) = output_schedules([suite["write-errors"]], ["retry"])
+    assert variant.skip_reason(service, profile)
+    assert suite["lost-responses"].bind(service, profile)["steps"][-1]["lose-reply"] == "leader(a-0)"
+
+
 def test_dead_letter_topic_fails_during_malformed_input_on_request(suite):
     standard = list(suite.values())
-    _, variant = output_schedules(standard, ["a"], ["c"])
+    *_, variant = output_schedules(standard, ["a"], ["c"])
     assert variant not in select([*standard, variant], [], [], [])
     assert variant in select([*standard, variant], [], ["malformed-input"], [])
     profile = Profile(capabilities=("input", "input-topic"), contract={"expect": {"a": 1}}, unused_outputs=("c",))

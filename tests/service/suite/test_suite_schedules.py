@@ -362,12 +362,13 @@ def test_summary_names_the_setting_that_would_check_more(keys, has_dependencies,
     assert report.blind_spot in report.to_html()
 
 
-@pytest.mark.parametrize(("capabilities", "is_named"), [((), True), (("output",), False)])
-def test_summary_names_written_topics_if_no_schedule_can_fail_a_write(capabilities, is_named):
-    result = ServiceResult(profile=Profile(capabilities=capabilities, written_topics=("retry",)))
-    report = SuiteReport(
-        "app", Verify(input="in", results=["ids"]), [], [], [ScheduleOutcome("baseline", "", result)], 1
-    )
+@pytest.mark.parametrize("writer", ["baseline", "db-down"])
+@pytest.mark.parametrize(("rejected", "is_named"), [((), True), (("out",), True), (("retry",), False)])
+def test_summary_names_written_topics_in_which_no_write_failed(writer, rejected, is_named):
+    results = {"baseline": ServiceResult(), "db-and-writes": ServiceResult(rejected_topics=rejected)}
+    results[writer] = ServiceResult(profile=Profile(written_topics=("retry",)))
+    outcomes = [ScheduleOutcome(name, "", result) for name, result in results.items()]
+    report = SuiteReport("app", Verify(input="in", results=["ids"]), [], [], outcomes, 1)
     assert ("failed writes to retry." in report.blind_spot) == is_named
     assert report.blind_spot in report.to_junit()
 

@@ -21,7 +21,7 @@ from fencepost.base.trace.clients import (
     RequestFailed,
 )
 from fencepost.base.trace.faults import ClientFaulted
-from fencepost.base.trace.groups import OffsetCommitted
+from fencepost.base.trace.groups import GroupAssigned, JoinRequested, OffsetCommitted
 from fencepost.base.trace.programs import BatchReceived, ProgramExited
 from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.activity import InjectedFault
@@ -135,6 +135,24 @@ def test_restart_at_the_latest_offset_is_seen_although_everything_had_been_fetch
     assert loss_cause(activity_of([FETCH, *RESTART, *start]), tracker_of([0, 1])).code == code
     given_up = [FETCH, rejected("NOT_ENOUGH_REPLICAS"), *RESTART, *start]
     assert first_input_loss(tracker_of([]), given_up, {"input": "in"}).code == "delivery-error"
+
+
+@pytest.mark.parametrize(
+    ("joins", "code"), [([JoinRequested("g", "app", 6000, 6000)], "offset-reset"), ([], "unknown")]
+)
+def test_lookup_of_the_latest_offset_is_a_reset_after_a_rebalance_too(joins, code):
+    start = [OffsetListed("app", "in", 0, -1, 3), RecordsFetched("app", "in", 0, 3, 5, 3, 0, 6, 6)]
+    assert loss_cause(activity_of([FETCH, *joins, *start]), tracker_of([0, 1])).code == code
+
+
+@pytest.mark.parametrize(("topic", "code"), [("retry", "delivery-error"), ("other", "dependency-error")])
+def test_rejected_write_during_an_outage_is_the_cause_if_the_service_reads_that_topic(topic, code):
+    denied = ProduceCompleted("app", topic, 0, -1, 1, -1, -1, error="TOPIC_AUTHORIZATION_FAILED")
+    activity = with_db([GroupAssigned("g", 1, "m", ("in-0", "retry-0"), "app"), DOWN, FETCH, denied, COMMIT, UP])
+    activity.sightings.batches = [SentBatch(4, "b2", BatchReceived("app", topic, 0, 0, -1), [(2,)])]
+    cause = loss_cause(activity, tracker_of([0, 1]), input="in", results=["ids"])
+    assert cause.code == code
+    assert {line.kind for line in cause.proof} == {"DependencyFailed", "WriteRejected", "Committed"}
 
 
 @pytest.mark.parametrize(("acks", "closed", "code"), [(0, 7, "acks"), (1, 7, "unknown"), (0, 8, "unknown")])

@@ -105,10 +105,10 @@ def test(
         raise typer.Exit(_recheck(recheck, settings, contract_file, as_json=as_json))
     suite = values.get("suite", STANDARD_SUITE)
     available = schedules.load_suite(suite)
-    available += output_schedules(available, written_topics(settings), values.get("dead-letter", ()))
     available += dependency_schedules(
         suite, values.get("dependency", ()), has_registry=has_registry(values), sinks=sink_keys(values)
     )
+    available += output_schedules(available, written_topics(settings), values.get("dead-letter", ()))
     if list_:
         _list(available, as_json=as_json)
         return
@@ -137,7 +137,8 @@ def test(
     if on == "kafka":
         service = options.on_kafka(service, selected[0], kafka_directory(kafka, fetch_kafka, starts_kafka=True))
     repeated = [*cluster_flags, *(["--config", str(config)] if config else []), *repeatable_flags(flags)]
-    unselected = [schedule.name for schedule in available if schedule not in selected]
+    selected_names = {schedule.name for schedule in selected}
+    unselected = [schedule.name for schedule in available if schedule.name not in selected_names]
     raise typer.Exit(
         _run(
             service,

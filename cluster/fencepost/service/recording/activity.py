@@ -14,7 +14,13 @@ from typing import Literal, NamedTuple, TypeVar
 from msgspec import Struct
 
 from fencepost.base.ids import TopicPartition
-from fencepost.base.trace.clients import ClientConnected, ClientDisconnected, ProduceAppended, ProduceCompleted
+from fencepost.base.trace.clients import (
+    ClientConnected,
+    ClientDisconnected,
+    OffsetListed,
+    ProduceAppended,
+    ProduceCompleted,
+)
 from fencepost.base.trace.events import NodeFaulted, StepFired, Traced, TraceEvent
 from fencepost.base.trace.faults import ClientFaulted
 from fencepost.base.trace.programs import ProgramExited, ProgramStarted
@@ -24,6 +30,8 @@ from fencepost.service.recording.sightings import IdObservations
 _E = TypeVar("_E", bound=TraceEvent)
 
 NEVER_US = 1 << 62
+
+_ROUTING_ERRORS = ("NOT_LEADER_OR_FOLLOWER", "UNKNOWN_TOPIC_OR_PARTITION", "UNKNOWN_TOPIC_ID")
 
 
 class InjectedFault(NamedTuple):
@@ -228,6 +236,10 @@ class Activity(ABC):
 
     # --- reads -------------------------------------------------------------------------------------
 
+    def read_topics(self) -> set[str]:
+        """Return the topics that the program reads, including those in which it has found no record."""
+        return {key.topic for key in self.partitions_read()} | {lookup.topic for lookup in self.events(OffsetListed)}
+
     def deliveries(self, partition: TopicPartition, offset: int) -> list[Delivery]:
         """Return the runs of fetches that included a record, oldest first."""
         runs = (run for cursor in self.cursors(partition) for run in cursor.deliveries if run.first <= offset < run.end)
@@ -269,6 +281,14 @@ class Activity(ABC):
         return len(current) > 1 and any(map(is_behind, current))
 
     # --- writes ------------------------------------------------------------------------------------
+
+    def written_topics(self) -> set[str]:
+        """Return the topics in which a broker has appended a batch of the program."""
+        return {batch.event.topic for batch in self.batches}
+
+    def rejected_topics(self) -> set[str]:
+        """Return the topics to which a write failed, other than by reaching the wrong broker."""
+        return {event.topic for _, event in self.rejections() if event.error not in _ROUTING_ERRORS}
 
     def is_transactional(self) -> bool:
         """Whether the program has written in a transaction."""

@@ -6,7 +6,6 @@ from contextlib import suppress
 
 import psutil
 
-from fencepost.base.trace.clients import OffsetListed
 from fencepost.base.trace.groups import ConsumerAssigned, GroupAssigned, JoinRequested, TxnOffsetCommitted
 from fencepost.base.units import US_PER_SECOND
 from fencepost.scenario.language.programs.program import Capability
@@ -33,7 +32,7 @@ def measure_profile(seen: Assessment, activity: LiveActivity, deployment: Deploy
     has: dict[Capability, object] = {
         "input": verify.has_input,
         "input-topic": verify.input,
-        "output": verify.via or uses_a_topic,
+        "output": uses_a_topic or activity.written_topics().intersection(verify.via),
         "results": verify.results or verify.sinks,
         "group": is_member,
         "scale-out": is_member,
@@ -60,13 +59,8 @@ def measure_profile(seen: Assessment, activity: LiveActivity, deployment: Deploy
         uses_consumer_protocol=bool(activity.select(ConsumerAssigned)),
         first_time_ms=seen.records.first_time_ms if verify.event_time else None,
         weak_outputs=tuple(sorted({batch.event.topic for batch in activity.batches if batch.event.acks >= 0})),
-        read_topics=tuple(
-            sorted(
-                {key.topic for key in activity.partitions_read()}
-                | {listed.topic for listed in activity.events(OffsetListed)}
-            )
-        ),
-        written_topics=tuple(sorted({batch.event.topic for batch in activity.batches})),
+        read_topics=tuple(sorted(activity.read_topics())),
+        written_topics=tuple(sorted(activity.written_topics())),
         committing_groups=activity.committing_groups([*verify.input_topics, *verify.via]),
         other_servers=() if deployment.program.compose else tuple(deployment.other_servers()),
     )

@@ -42,6 +42,8 @@ def dependency_schedules(
         for name in sinks
         for path in _files(suite, _SINK)
     ]
+    # A sink is also a dependency. Its own version of a schedule replaces the one with the same name.
+    schedules = list({schedule.name: schedule for schedule in schedules}.values())
     return schedules + [parse_schedule(path, schedule_text(path)) for path in _files(suite, REGISTRY) if has_registry]
 
 

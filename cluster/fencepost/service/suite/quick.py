@@ -17,12 +17,13 @@ _QUICK = (
     "write-errors-TOPIC",
     "abortable-errors",
     "broker-gone",
-    "aborted-input",
     "sigkill-writing",
     "sigkill-committing",
     "dependency-down",
     "sigkill-dependency",
     "sink-errors",
+    "dependency-and-writes",
+    "sink-and-writes",
 )
 _QUICK_WITH_STORE = (*_QUICK, "sigkill-after-commit", "sigkill-working")
 """Brokers cannot block the writes to a data store or a sink, so `sigkill-writing` does not test those."""
@@ -30,5 +31,7 @@ _QUICK_WITH_STORE = (*_QUICK, "sigkill-after-commit", "sigkill-working")
 
 def quick_names(schedules: Sequence[FaultSchedule], verify: Document) -> list[str]:
     """Return the names of a suite's quick schedules, for a service with the keys `verify`."""
-    quick = _QUICK_WITH_STORE if verify.get("results") or verify.get("sinks") else _QUICK
+    quick = set(_QUICK_WITH_STORE if verify.get("results") or verify.get("sinks") else _QUICK)
+    if verify.get("guarantee") == "exactly-once":  # the only guarantee that covers transactions
+        quick.add("aborted-input")
     return [schedule.name for schedule in schedules if (schedule.template or schedule.name) in quick]

@@ -214,14 +214,24 @@ class SuiteReport:
             gaps.append("records that the service drops before it sends them. Give it input with --feed.")
         elif self.verify.results is not None and not self.has_dependencies:
             gaps.append("a slow or failing data store. If it is a server, name it with --dependency.")
-        profile = self.outcomes[0].result.profile
-        if profile.written_topics and "output" not in profile.capabilities:
-            topics = ", ".join(profile.written_topics)
-            gaps.append(f"failed writes to {topics}. Name a topic with --output or, if the service reads it, --via.")
+        if untested_writes := self._untested_writes():
+            gaps.append(untested_writes)
         is_proposed = self.verify.compare == "auto" and not self.verify.contract.is_complete
         if is_proposed and any(outcome.result.profile.has_unchecked_total for outcome in self.outcomes):
             gaps.append("a number that grows in the output. If it is a count or a sum, state it in `totals`.")
         return " ".join(f"Not checked: {gap}" for gap in gaps)
+
+    def _untested_writes(self) -> str:
+        """Name the topics that the service wrote to in any schedule, and in which no write ever failed."""
+        results = [outcome.result for outcome in self.outcomes]
+        written = {topic for result in results for topic in result.profile.written_topics}
+        untested = written.difference(*(result.rejected_topics for result in results))
+        if not untested:
+            return ""
+        text = f"failed writes to {', '.join(sorted(untested))}."
+        if untested.difference(self.verify.output, self.verify.via):
+            text += " Name a topic with --output, --dead-letter or, if the service reads it, --via."
+        return text
 
     def rerun(self, name: str) -> str:
         """Return the command that runs one schedule again."""

@@ -58,6 +58,7 @@ _SCHEDULE_KEYS = (
     "rate",
     "stall-timeout",
     "may-exit",
+    "may-read-aborted",
     "requires-progress",
 )
 """The keys of `verify` that a schedule may set. Commands and their environment come from the command line only."""
@@ -77,6 +78,7 @@ LACKING: dict[Capability, str] = {
     "transactional-commits": "the service commits no offsets in transactions",
     "classic-commits": "the service commits no offsets as a member of a classic group, outside transactions",
     "registry": "the service does not use the schema registry",
+    "dead-letters": "no input of the baseline went to that dead-letter topic",
 }
 
 
@@ -128,6 +130,8 @@ class FaultSchedule:
     """The name before a topic, dependency or sink was put into it, such as `write-errors-TOPIC`."""
     only_output: str = ""
     """If set, the service's other topics get the input's leader, so that a fault can hit this one alone."""
+    rejects_dead_letters: bool = False
+    """Whether `only_output` is a dead-letter topic, which may get no write."""
 
     @property
     def is_on_request(self) -> bool:
@@ -149,13 +153,25 @@ class FaultSchedule:
         document = self.document | {"steps": steps}
         return replace(self, document=document, steps=_plan(document).steps)
 
+    def with_verify(self, keys: Document) -> FaultSchedule:
+        """Return a copy in which these keys of `verify` are replaced."""
+        document = copy.deepcopy(self.document)
+        verify = document["clients"][SERVICE]["verify"]
+        verify |= keys
+        return replace(self, document=document, verify=Verify.model_validate(verify))
+
+    def as_requested(self) -> FaultSchedule:
+        """Return the schedule for a user who named it, and so stated that its input can occur."""
+        return self.with_verify({"may-read-aborted": False}) if self.verify.may_read_aborted else self
+
     def skip_reason(self, service: ServiceUnderTest, profile: Profile) -> str:
         """Return why the schedule does not apply to a service, or an empty string."""
         has = {*profile.capabilities, *(() if service.has_one_address else ["bootstrap-list"])}
         has |= {"group-coordinator"} if has & {"group", "commits"} else set()
+        has |= {"dead-letters"} if self.only_output in profile.written_topics else set()
         needs: list[Capability] = [*self.verify.needs, *(("input-topic",) if self.writes_input_topic else ())]
         reason = next((LACKING[need] for need in needs if need not in has), "")
-        needs_steady_output = not reason and self.only_output and self.verify.inject != "dead-letter"
+        needs_steady_output = not reason and self.only_output and not self.rejects_dead_letters
         if needs_steady_output and self.only_output not in _written_per_input(service.client["verify"], profile):
             reason = f"the baseline's inputs had no required output in {self.only_output}"
         return reason or self.kafka_obstacle(service, profile)
@@ -362,7 +378,8 @@ def select(
     wanted = {BASELINE, *include, *(only or [schedule.name for schedule in schedules if not schedule.is_on_request])}
     wanted |= {schedule.name for schedule in schedules if schedule.variant_of in include and schedule.is_on_request}
     skipped = {schedule.name for schedule in schedules if schedule.name in skip or schedule.variant_of in skip}
-    return [schedule for schedule in schedules if schedule.name in wanted - skipped]
+    selected = [schedule for schedule in schedules if schedule.name in wanted - skipped]
+    return [schedule.as_requested() if schedule.name in (*only, *include) else schedule for schedule in selected]
 
 
 def _load(path: Path) -> FaultSchedule:

@@ -34,6 +34,7 @@ from fencepost.service.result import (
     counted,
 )
 from fencepost.service.verdict import causes, dead_letters, id_findings, proposal
+from fencepost.service.verdict.aborted_input import excuse_aborted_input
 from fencepost.service.verdict.assessment import assess
 from fencepost.service.verdict.causes import explain_no_recovery
 from fencepost.service.verdict.commit_order import commit_order_findings
@@ -57,7 +58,7 @@ from fencepost.service.verdict.unreturned_errors import unreturned_errors
 def evaluate(recording: Recording, verify: Verify, answer: CheckAnswer | None = None) -> ServiceResult:
     """Return the result of a run under the contract of `verify`. `answer` is that of its check command."""
     assert answer is not None or verify.contract.check is None, "the caller runs the check command"
-    return _Evaluation(recording, verify, answer or CheckAnswer()).result()
+    return excuse_aborted_input(_Evaluation(recording, verify, answer or CheckAnswer()).result(), verify)
 
 
 class _Evaluation:
@@ -245,12 +246,16 @@ class _Evaluation:
             unreturned_errors=unreturned_errors(recording.retriable_apis, self._activity.events(RequestFailed)),
             withholds_errors=recording.withholds_errors,
             observed=observed if self._verify.is_baseline else "",
+            rejected_topics=tuple(sorted(self._activity.rejected_topics())),
         )
 
     def _skip_reason(self) -> str:
         """Return why the run tested nothing: a fault on the dead-letter topic needs a dead letter to hit."""
         if self._verify.inject == "dead-letter" and not dead_letters.provoked_rejections(self._assessment):
             return "the service wrote no dead letter for the malformed input while that topic was failing"
+        has_rejected_dead_letter = not self._tracker.dead_letter_topics.isdisjoint(self._activity.rejected_topics())
+        if "dead-letters" in self._verify.needs and not has_rejected_dead_letter:
+            return "the service wrote no dead letter while that topic was failing"
         return ""
 
     # --- findings ----------------------------------------------------------------------------------
@@ -393,9 +398,11 @@ class _Evaluation:
             or comparison.why_fields_are_unchecked()
         ):
             return reason
-        # `via` lists the topics that one part of the service writes and another reads.
-        if unused_internal_topics := sorted(set(verify.via) - {batch.event.topic for batch in self._activity.batches}):
-            return f"the service wrote nothing to {unused_internal_topics[0]}; check --via"
+        # A retry topic gets records only after a failure, but a topic that is not even read may be misspelled.
+        unused_via = sorted(set(self._unwritten_via()) - self._activity.read_topics())
+        follows_baseline = verify.learned.cycle is not None  # which has checked the names
+        if unused_via and not follows_baseline:
+            return f"the service wrote nothing to {unused_via[0]}; check --via"
         if not verify.has_input and not self._activity.batches:
             return "a producer-only service is checked by the brokers' trace, which shows none of its writes"
         if not verify.has_input and not all(assessment.records.id_text(out) for out in outputs):
@@ -408,6 +415,10 @@ class _Evaluation:
         if verify.ordered and (reason := comparison.why_order_is_unchecked()):
             return reason
         return self._recording.shortfall  # why the schedule did not run as described, if it did not
+
+    def _unwritten_via(self) -> list[str]:
+        """Return the topics between the service's parts that got no record."""
+        return sorted(set(self._verify.via) - self._activity.written_topics())
 
     def _why_recovery_is_unproven(self) -> str:
         """Return why the output after the faults does not show that the service works normally, or an empty string."""
@@ -449,7 +460,7 @@ class _Evaluation:
         return replace(
             profile,
             yields=proposal.repeating_pattern(outputs_per_input, assessment.records.cycle) or (1,),
-            unused_outputs=proposal.unused_topics(assessment),
+            unused_outputs=(*proposal.unused_topics(assessment), *self._unwritten_via()),
             cycle=assessment.records.cycle,
             contract=self._contract_keys(profile) if verify.has_input else None,
             equal_outputs=self._equal_outputs,

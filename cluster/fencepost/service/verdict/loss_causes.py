@@ -15,9 +15,10 @@ from dataclasses import replace
 from functools import cached_property
 from itertools import chain, pairwise
 
+from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.clients import OffsetListed, RecordsFetched
 from fencepost.base.trace.events import NodeFaulted
-from fencepost.base.trace.groups import OffsetCommitted, OffsetFetched, TxnOffsetCommitted
+from fencepost.base.trace.groups import JoinRequested, OffsetCommitted, OffsetFetched, TxnOffsetCommitted
 from fencepost.base.trace.histories import LATEST
 from fencepost.base.trace.programs import RecordsHeld
 from fencepost.client.errors import RETRIABLE
@@ -209,10 +210,22 @@ class _Loss:
             *([self._not_processed] if kind == "lost" else []),  # a wrong value may have been processed
         )
         cause = next((cause for rule in rules if (cause := rule())), causes.UNKNOWN)
+        cause = self._with_both_failures(cause)
         has_no_offset_to_commit = self._stage is None and self._timelines.verify.feed is not None
         if cause.code == "delivery-error" and has_no_offset_to_commit:
             return replace(cause, fix=causes.ACKNOWLEDGE_LATER)
         return cause
+
+    def _with_both_failures(self, cause: Cause) -> Cause:
+        """If a dependency failed and a write was rejected, add both and the commit to the proof."""
+        rejected = self._rejected_writes or self._timeline.select(facts.WriteRejected)
+        if not rejected or not cause.proof:
+            return cause
+        first_failure = self._failed_requests[-1] if self._failed_requests else self._dependency_outage()
+        if first_failure is None:
+            return cause
+        lines = (fact.line for fact in (first_failure, rejected[-1], self._commit) if fact is not None)
+        return replace(cause, proof=tuple(dict.fromkeys([*cause.proof, *lines])))
 
     def _find_topics_on_way(self) -> set[str]:
         """Return the topics that the missing output had yet to reach. Another destination is not on its way.
@@ -223,7 +236,7 @@ class _Loss:
         timelines, stored = self._timelines, self._timeline.select(facts.WriteStored)
         reached = {output.topic for output in self._entry.outputs}
         reached |= {write.partition.topic for write in stored if write.outcome == "kept"}
-        on_the_way = {*timelines.verify.via, *timelines.fetched_topics, *timelines.tracker.dead_letter_topics}
+        on_the_way = {*timelines.verify.via, *timelines.read_topics, *timelines.tracker.dead_letter_topics}
         return {*timelines.alternatives(self._timeline.topic), *(on_the_way - reached)}
 
     def _find_failures_without_ids(self) -> list[facts.WriteDropped | facts.WriteRejected]:
@@ -569,22 +582,36 @@ class _Loss:
     # --- conditions --------------------------------------------------------------------------------
 
     def _restart_at_latest(self) -> facts.StartedAtLatest | None:
-        """Return the lookup of the latest offset at which a new process began, if the input had only been fetched.
+        """Return the lookup of the latest offset at which the consumer began again, if it had only fetched the input.
 
-        The ledger sees no reset if the last process had fetched everything, because the position does not change.
+        The ledger sees no reset if the consumer had fetched everything, because the position does not change. A lookup
+        that follows neither an exit nor a rebalance only measures the lag.
         """
         was_only_fetched = self._fetches and not self._commit and not self.failed_attempts
-        if not was_only_fetched or (ended := self._exit_while_pending()) is None:
+        if not was_only_fetched:
             return None
         partition = self._fetches[-1].partition
-        fetches = (fetch.event for fetch in self._activity.select(RecordsFetched) if fetch.time_us > ended.time_us)
-        start = next((fetch.first_offset for fetch in fetches if (fetch.topic, fetch.partition) == partition), -1)
+        restarted_us = self._consumer_restart_us(partition)
         for traced in self._activity.select(OffsetListed):
             lookup = traced.event
             is_latest = (lookup.topic, lookup.partition) == partition and lookup.timestamp == LATEST
-            if is_latest and traced.time_us > ended.time_us and lookup.offset == start:
-                return facts.StartedAtLatest(self._timelines.run.of(traced), partition, start)
+            is_after_restart = restarted_us < traced.time_us <= self._timeline.passed_us
+            if is_latest and is_after_restart and lookup.offset == self._next_fetched_offset(partition, traced.time_us):
+                return facts.StartedAtLatest(self._timelines.run.of(traced), partition, lookup.offset)
         return None
+
+    def _consumer_restart_us(self, partition: TopicPartition) -> int:
+        """Return the time of the first exit, rejoin or new assignment since the input's last fetch, or NEVER_US."""
+        times_us = [
+            *(ended.time_us for ended in self._timelines.run.exits),
+            *(join.time_us for join in self._activity.select(JoinRequested)),
+            *(cursor.owned_since_us or 0 for cursor in self._activity.cursors(partition)),
+        ]
+        return min((time_us for time_us in times_us if time_us >= self._last_fetch_us), default=NEVER_US)
+
+    def _next_fetched_offset(self, partition: TopicPartition, since_us: int) -> int | None:
+        fetches = (fetch.event for fetch in self._activity.select(RecordsFetched) if fetch.time_us > since_us)
+        return next((fetch.first_offset for fetch in fetches if (fetch.topic, fetch.partition) == partition), None)
 
     def _exit_while_pending(self) -> facts.ProcessEnded | None:
         """Return the end of a process that may have taken the input's unwritten output with it, or None.

@@ -87,6 +87,7 @@ class Timelines:
         for fetch in activity.select(RecordsFetched):
             self._fetches[fetch.event.topic, fetch.event.partition].append(fetch)
         self.fetched_topics = {topic for topic, _ in self._fetches}
+        self.read_topics = self.fetched_topics | activity.read_topics()
         commits: list[OffsetCommitted | TxnOffsetCommitted] = [
             *activity.events(OffsetCommitted),
             *activity.events(TxnOffsetCommitted),

@@ -44,6 +44,7 @@ Capability = Literal[
     "scale-out",
     "bootstrap-list",
     "registry",
+    "dead-letters",
 ]
 Injection = Literal["aborted", "duplicate", "malformed", "dead-letter"]
 """Special input after the faults. `dead-letter` is a single malformed record during the first fault instead."""
@@ -208,6 +209,9 @@ class Verify(Strict):
 
     may_exit: Flag = False
     """Whether the faults include an error that a client cannot retry, so that an exit is no crash."""
+
+    may_read_aborted: Flag = False
+    """Whether the real input may have no transactions, so that a failure with `inject: aborted` is only a warning."""
 
     requires_progress: Flag = False
     """Whether the cluster stays usable during the faults, so that a stall fails even if healing them would end it."""

@@ -1,0 +1,23 @@
+# Finds services that commit an input although its write to a retry or dead-letter topic failed. Others may write
+# nothing. A correct service may stop working after this error, so it is restarted, as an operator would.
+# Fetches are held first, so that a consumer has records to process even if the fault also stops their producer.
+lab: v2
+name: sink-and-writes
+description: Writes are denied while sink returns 503
+duration: 30m
+clients:
+  service:
+    run: [python, service.py]
+    dependencies: {sink: auto}
+    verify: {input: input, output: output, sinks: {sink: {}}, may-exit: true}
+steps:
+  - {id: started, when: working(service), timeout: 10m}
+  - {id: backlog, after: started, hold: service -> brokers, apis: [Fetch], optional: true}
+  - {id: reject, after: backlog + 1s, fail: brokers, clients: [service], apis: [Produce],
+     error: TOPIC_AUTHORIZATION_FAILED, optional: true}
+  - {id: down, after: reject + 200ms, kill: sink-errors}
+  - {id: release, after: down, heal: backlog}
+  - {id: hit, after: release, when: hits(service) > 0, timeout: 90s}
+  - {id: outage, after: hit + 8s, heal: down}
+  - {id: allow, after: outage, heal: reject}
+  - {id: repair, after: allow + 2s, restart: service}

@@ -1,0 +1,27 @@
+"""Report a failure on transactional input as a warning, if nothing states that the real input has transactions.
+
+The transaction is such a run's only fault. It can show as a phantom record, as a wrong total or, in a client that takes
+its marker for a record, as a crash or a stall. So all findings become one.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from fencepost.scenario.language.programs.program import Verify
+from fencepost.service.result import ServiceResult
+
+_CONDITION = "This matters only if the input is written in transactions. If it is, add --include aborted-input."
+
+
+def excuse_aborted_input(result: ServiceResult, verify: Verify) -> ServiceResult:
+    """Return the result with one warning in place of its problems, unless the user requires read_committed."""
+    is_required = verify.strict or verify.guarantee == "exactly-once" or not verify.may_read_aborted
+    if verify.inject != "aborted" or is_required or result.status != "fail":
+        return result
+    isolation_findings = (finding for finding in result.findings if finding.cause.code == "read-uncommitted")
+    main = next(isolation_findings, result.findings[0])
+    summary = "; ".join(finding.summary for finding in result.findings if finding.severity != "allowed")
+    warning = replace(main, severity="warn", summary=summary, evidence=f"{main.evidence} {_CONDITION}".lstrip())
+    # A stall also leaves output unchecked, which must not make the warning inconclusive.
+    return replace(result, findings=(warning,), inconclusive=result.inconclusive if result.is_error else "")

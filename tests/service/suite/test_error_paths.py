@@ -1,0 +1,60 @@
+"""The schedules with a second fault fail a service whose error path loses records, and pass its careful twin."""
+
+import json
+import subprocess
+import sys
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from threading import Thread
+
+import pytest
+
+pytestmark = [pytest.mark.live, pytest.mark.thorough]
+
+PARKER = Path(__file__).with_name("services") / "parker.py"
+
+
+@pytest.fixture
+def store(tmp_path):
+    """The address of a data store, which appends the body of each request to the file `rows`."""
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_POST(self):
+            rows.write(self.rfile.read(int(self.headers["Content-Length"])) + b"\n")
+            self.send_response_only(204)
+            self.end_headers()
+
+    with (tmp_path / "rows").open("ab", buffering=0) as rows, ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+        Thread(target=server.serve_forever).start()
+        yield f"127.0.0.1:{server.server_port}"
+        server.shutdown()
+
+
+@pytest.mark.parametrize("is_broken", [False, True], ids=["careful", "broken"])
+@pytest.mark.parametrize(
+    ("schedule", "kind", "topics", "mistake", "cause"),
+    [
+        ("api-and-writes", "sink", "retry", "unchecked", "delivery-error"),
+        ("api-and-writes", "store", "dead", "unchecked", "delivery-error"),
+        ("sigkill-api-failing", "sink", "dead", "in-memory", "commit-before-write"),
+        ("sigkill-api-failing", "store", "retry", "in-memory", "commit-before-write"),
+        ("api-and-writes-dead", "sink", "retry,dead", "unchecked", "delivery-error"),
+        ("write-errors-dead", "invalid-input", "dead", "unchecked", "delivery-error"),
+    ],
+)
+def test_only_the_broken_error_path_fails(tmp_path, store, *, schedule, kind, topics, mistake, cause, is_broken):
+    settings = {
+        "sink": {"sink": "api"},
+        "store": {"dependency": {"api": store}, "results": "cat rows"},
+        "invalid-input": {"sink": "api", "template": ['{"id": {id}}', '{"id": {id}, "invalid": true}']},
+    }[kind]
+    settings |= {"input": "orders", "only": schedule, "outage": "2s"}
+    settings |= {"via" if topic == "retry" else "dead-letter": topic for topic in topics.split(",")}
+    (tmp_path / "fencepost-test.yaml").write_text(json.dumps(settings))
+    service = [sys.executable, PARKER, "http://{api}", topics, *([mistake] if is_broken else [])]
+    command = [sys.executable, "-m", "fencepost", "test", "--json", "--", *service]
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    baseline, result = json.loads(done.stdout)["schedules"]
+    causes = {finding["cause"]["code"] for finding in result["findings"] if finding["severity"] == "fail"}
+    assert baseline["status"] == "pass", done.stderr
+    assert (result["status"], causes) == (("fail", {cause}) if is_broken else ("pass", set())), done.stderr
