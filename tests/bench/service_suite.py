@@ -2,6 +2,8 @@
 
 BASELINE adds the full suite of another installation, which the targets then refer to. Each full suite takes about
 eight minutes.
+
+With the argument `dependency`, it instead times a service that calls an HTTP API, in both installations at once.
 """
 
 import json
@@ -10,6 +12,8 @@ import subprocess
 import sys
 import tempfile
 from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from itertools import pairwise
 from pathlib import Path
 
@@ -17,6 +21,7 @@ from tests.bench.baseline import programs
 
 QUICK_RATIO_MAX, FULL_RATIO_MAX = 0.25, 1.15
 EXAMPLE = Path(__file__).resolve().parents[2] / "scenarios/example/billing.py"
+PARKER = Path(__file__).resolve().parents[1] / "service/suite/services/parker.py"
 STAGES = {
     "start": "cluster start",
     "faults": "service start",
@@ -54,8 +59,30 @@ def measure(label: str, fencepost: str, *flags: str) -> float:
     return report["wall_s"]
 
 
+def time_with_dependency_s(flags: list[str], fencepost: str) -> float:
+    """Return the duration of a test of a service with a sink. Raises CalledProcessError unless it passes."""
+    with tempfile.TemporaryDirectory() as directory:
+        options = ["--input", "orders", "--sink", "api", "--dead-letter", "dead", "--json", "--report", directory]
+        service = [sys.executable, str(PARKER), "http://{api}", "dead"]
+        command = [fencepost, "test", "--jobs", "1", *flags, *options, "--", *service]
+        return json.loads(subprocess.run(command, stdout=subprocess.PIPE, check=True).stdout)["wall_s"]
+
+
+def ratio_with_dependency(label: str, *flags: str) -> float:
+    """Print and return this installation's time as a multiple of the baseline's."""
+    if len(programs()) < 2:
+        sys.exit("Set BASELINE to the path of another installation's `fencepost`.")
+    with ThreadPoolExecutor() as pool:
+        own_s, baseline_s = pool.map(partial(time_with_dependency_s, list(flags)), programs())
+    ratio = own_s / baseline_s
+    print(f"{label}: {own_s:.0f} s, BASELINE {baseline_s:.0f} s: {ratio:.3f} times, at most {FULL_RATIO_MAX}")
+    return ratio
+
+
 def main() -> int:
     """Return 1 if a target is missed."""
+    if sys.argv[1:] == ["dependency"]:
+        return int(max(ratio_with_dependency("quick", "--quick"), ratio_with_dependency("full")) > FULL_RATIO_MAX)
     fencepost, *baseline = programs()
     quick_s, full_s = measure("quick", fencepost, "--quick"), measure("full", fencepost)
     reference_s = measure("BASELINE", *baseline) if baseline else full_s
