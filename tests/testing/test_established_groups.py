@@ -125,7 +125,7 @@ def test_application_that_returns_when_idle_gets_a_warning(monkeypatch):
 
 def test_long_schedules_come_last_and_need_no_seed():
     names = [schedule.name for schedule in selection.candidates(["invoices", "receipts", "audit"])]
-    coverage = {"seeds": {name: seed for seed, name in enumerate(names, 1)}, "obstacles": {}}
+    coverage = {"seeds": {name: seed for seed, name in enumerate(names, 1)}, "obstacles": {}, "optional": []}
     assert not list(omission_warnings(coverage, len(names) - 2))
     assert f"seeds={len(names)}" in next(omission_warnings(coverage, len(names) - 3))
 

@@ -3,9 +3,11 @@
 import asyncio
 import re
 from ast import literal_eval
+from contextlib import suppress
 
 import pytest
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, ConsumerRebalanceListener
+from aiokafka.errors import KafkaError
 from tests.testing.reported_bugs import after
 from tests.testing.scheduled_bugs import CONFIG, GROUP, copier, counter, scheduled_test, transactional
 from tests.testing.test_aimed_kills import notes_of, warnings_of
@@ -14,6 +16,7 @@ from tests.testing.unguided_bugs import batches, bill
 from fencepost import CheckFailed, Inconclusive, PartialPass, simulated
 from fencepost.testing.random_faults.error_faults import leaderless_writes
 from fencepost.testing.random_faults.hits import summary_text
+from fencepost.testing.schedules.coverage import omission_warnings
 from fencepost.testing.schedules.selection import candidates
 
 pytestmark = [pytest.mark.thorough, pytest.mark.filterwarnings("ignore::fencepost.PartialPass")]
@@ -61,6 +64,46 @@ def test_broken_application_fails(name, bug, harm):
         scheduled_test(application, bug, guarantee=guarantee, **only(name))()
     assert harm in str(found.value).partition("\n")[0].lower()
     assert name in notes_of(found.value)
+
+
+def dead_letter_test(invalid_numbers, ignored_errors=(), **options):
+    async def main():
+        async with AIOKafkaConsumer("orders", **GROUP) as consumer, AIOKafkaProducer(acks="all") as producer:
+            async for orders in batches(consumer):
+                for order in orders:
+                    if int(order.key.removeprefix(b"order-")) in invalid_numbers:
+                        with suppress(*ignored_errors):
+                            await producer.send_and_wait("dead", order.value, order.key)
+                    else:
+                        await producer.send_and_wait("invoices", order.value, order.key)
+                await consumer.commit()
+
+    @simulated(1, {"orders": 1, "invoices": 1, "dead": 1}, config=CONFIG, **options)
+    async def test(sim):
+        await sim.feed("orders", [(f"order-{number}", "{}") for number in range(40)])
+        service = asyncio.create_task(sim.client("billing", main, restart=True))
+        await sim.verify(group="billing", input="orders", output="invoices", dead_letter="dead")
+        service.cancel()
+
+    return test
+
+
+def test_dead_letter_must_be_stored_before_its_input_is_committed():
+    assert not warnings_of(dead_letter_test([20], **only("write-errors-dead")))
+    with pytest.raises(CheckFailed, match="lost"):
+        dead_letter_test([20], [KafkaError], **only("write-errors-dead"))()
+
+
+def test_valid_input_needs_no_dead_letter_unless_that_schedule_is_listed():
+    test = dead_letter_test([], faults=["fail", "stop"])
+    test(fencepost_seed=1)
+    seeds = test.fencepost_setup.tallies[""].seeds
+    planned = seeds[1]["coverage"]["seeds"]
+    assert not list(omission_warnings(seeds[1]["coverage"], len(planned) - 1))
+    assert not warnings_of(lambda: test(fencepost_seed=planned["write-errors-dead"]))
+    assert "incomplete: write-errors-dead (the application wrote no dead letter" in summary_text(seeds.values())
+    with pytest.raises(Inconclusive, match="wrote no dead letter"):
+        dead_letter_test([], **only("write-errors-dead"))()
 
 
 def test_error_that_ends_aiokafkas_consumer_is_returned_only_on_request():

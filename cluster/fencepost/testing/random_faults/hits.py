@@ -107,7 +107,7 @@ def warn_of_limits(player: FaultPlayer, *, has_checks: bool) -> None:
         warn(text, PartialPass, stacklevel=1)
     if (playback := player.playback) and playback.stall:
         warn(playback.stall, PartialPass, stacklevel=1)
-    elif playback and playback.shortfall and not (playback.shared_identity and playback.is_unstated_scale_out):
+    elif playback and playback.shortfall and not playback.is_shortfall_expected:
         text = f"The schedule {playback.schedule.name} was incomplete: {playback.shortfall}."
         warn(text, PartialPass, stacklevel=1)
     if player.has_unverified_group and not has_checks:

@@ -97,8 +97,12 @@ class Application:
         stated = self._goal.output_topics if self._goal else []
         others = [topic for topic in self._topics if topic not in (*self._inputs, *self.feeds.topics)]
         expected = stated or (others if self.options("producer") else [])
-        dead_letters = self._goal.dead_letter if self._goal else ()
-        return [topic for topic in dict.fromkeys([*expected, *written]) if topic not in dead_letters]
+        return [topic for topic in dict.fromkeys([*expected, *written]) if topic not in self.dead_letters]
+
+    @property
+    def dead_letters(self) -> list[str]:
+        """The goal's dead-letter topics."""
+        return self._goal.dead_letter if self._goal else []
 
     @property
     def _topics(self) -> list[str]:
@@ -121,6 +125,7 @@ class Application:
             "input": self._inputs,
             "input-topic": self._inputs,
             "output": self.outputs,
+            "dead-letters": self.dead_letters,
             "group": self.member,
             "scale-out": self.member,
             "group-coordinator": commits,

@@ -19,6 +19,8 @@ class Coverage(TypedDict):
     """The seed of each schedule that was known to apply when this seed chose."""
     obstacles: dict[str, str]
     """Why each schedule cannot run, as known at the end. Empty for one that can."""
+    optional: list[str]
+    """The schedules that may have nothing to hit. Only the summary says if they are omitted."""
     unreturned: dict[str, tuple[str, ...]]
     """By API, the retriable errors that the seed's schedule did not return."""
     withholds_errors: bool
@@ -26,14 +28,15 @@ class Coverage(TypedDict):
 
 def omission_warnings(coverage: Coverage, seed_count: int) -> Iterator[str]:
     """Name the schedules that apply, and that none of the test's seeds plays."""
-    seeds = coverage["seeds"]
+    seeds, optional = coverage["seeds"], set(coverage["optional"])
     omitted = [name for name, seed in seeds.items() if seed > seed_count]
-    if set(omitted) - LONG_SCHEDULES:  # these take spare seeds, and the summary says if there were none
+    if set(omitted) - LONG_SCHEDULES - optional:  # these take spare seeds, and the summary says if there were none
         yield (
             f"With {count(seed_count, 'seed')}, these schedules were omitted: {listed(omitted)}. "
             f"They need seeds={max(seeds.values())}, and further seeds draw random faults."
         )
-    if late := [name for name, reason in coverage["obstacles"].items() if not reason and name not in seeds]:
+    applicable = (name for name, reason in coverage["obstacles"].items() if not reason)
+    if late := [name for name in applicable if name not in seeds and name not in optional]:
         yield (
             f"These schedules were omitted, because what they need appeared only after the application's first record: "
             f"{listed(late)}. Send the input with sim.feed, and call verify right after starting the application."

@@ -51,6 +51,7 @@ _UNTIL_HEALED = "1000h"
 """Without a duration, the end of a process would also end its call of `sim.client`."""
 
 _NO_INPUT = "the input ran out; pass more records to sim.feed"
+_NO_DEAD_LETTER = "the application wrote no dead letter meanwhile; pass invalid records to sim.feed"
 
 
 class Playback:
@@ -132,6 +133,12 @@ class Playback:
         """Whether it started a second instance, although the test does not say that the program can run twice."""
         return bool(self.second_instance) and not self._application.supervisor.scales_out(self.second_instance)
 
+    @property
+    def is_shortfall_expected(self) -> bool:
+        """Whether the schedule was incomplete only for lack of something that the test never promised."""
+        cannot_run_twice = bool(self.shared_identity) and self.is_unstated_scale_out
+        return cannot_run_twice or self.schedule.rejects_dead_letters
+
     async def play(self) -> None:
         """Perform the steps, record any `shortfall`, and release the remaining input.
 
@@ -196,7 +203,7 @@ class Playback:
     def _why_not(self, step: PlannedStep) -> str:
         """Return why a step did not fire. If the application left its input unfinished, also note a stall."""
         if awaits_traffic(step) and not self._application.is_busy:
-            return _NO_INPUT
+            return _NO_DEAD_LETTER if self.schedule.rejects_dead_letters else _NO_INPUT
         if awaits_service(step, "working"):
             self._note_stall()
         awaited = step.when.text if step.when else "a target that can be taken down"

@@ -105,12 +105,13 @@ class SeedSchedule:
     def coverage(self) -> Coverage:
         """Return what this seed played, which seed plays each other schedule, and why some cannot run."""
         application, playback = self.application, self.playback
-        schedules = selection.candidates(application.outputs, self._kinds, self._name)
+        schedules = selection.candidates(application.outputs, self._kinds, self._name, application.dead_letters)
         apis = [api for api in playback.retriable_apis if api in application.used_apis] if playback else []
         return Coverage(
             played={playback.schedule.name: playback.shortfall} if playback else {},
             seeds={schedule.name: seed for seed, schedule in sorted((self._by_seed or {}).items())},
             obstacles={schedule.name: selection.obstacle(schedule, application) for schedule in schedules},
+            optional=[schedule.name for schedule in schedules if schedule.rejects_dead_letters],
             unreturned=unreturned_errors(apis, application.failures),
             withholds_errors=not (playback and playback.schedule.returns_withheld_errors),
         )

@@ -111,7 +111,7 @@ def _for_each_role(schedule: FaultSchedule) -> Iterator[FaultSchedule]:
 
 
 def candidates(
-    outputs: Sequence[str], kinds: Collection[str] = (), requested: str | None = None
+    outputs: Sequence[str], kinds: Collection[str] = (), requested: str | None = None, dead_letters: Sequence[str] = ()
 ) -> list[FaultSchedule]:
     """Return the schedules for these output topics that have only these kinds of faults, in the order of play.
 
@@ -119,9 +119,11 @@ def candidates(
     """
 
     def rank(schedule: FaultSchedule) -> int:
+        if schedule.rejects_dead_letters:  # the test's input may need none
+            return len(_FIRST) + 1
         return next((index for index, start in enumerate(_FIRST) if schedule.name.startswith(start)), len(_FIRST))
 
-    schedules = [*catalogue(), *output_schedules(catalogue(), outputs)]
+    schedules = [*catalogue(), *output_schedules(catalogue(), outputs, dead_letters)]
     schedules = [schedule for schedule in schedules if not schedule.is_on_request or schedule.name == requested]
     return sorted((schedule for schedule in schedules if not kinds or _has_only(schedule, kinds)), key=rank)
 
@@ -136,7 +138,7 @@ def startup_seeds(kinds: Collection[str], requested: str | None = None) -> dict[
 def schedules_by_seed(application: Application, kinds: Collection[str]) -> dict[int, FaultSchedule]:
     """Give a seed to each schedule that can run."""
     by_seed, seed = startup_seeds(kinds), 1
-    for schedule in candidates(application.outputs, kinds):
+    for schedule in candidates(application.outputs, kinds, dead_letters=application.dead_letters):
         if not begins_at_startup(schedule) and not obstacle(schedule, application):
             while seed in by_seed:
                 seed += 1
