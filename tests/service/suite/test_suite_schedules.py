@@ -14,7 +14,7 @@ from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.language.programs.program import Verify
 from fencepost.scenario.run.launch import run_in
-from fencepost.service.result import Aggregates, Cause, Profile, RunningTotal, ServiceFinding, ServiceResult
+from fencepost.service.result import Aggregates, Cause, Profile, RunningTotal, ServiceFinding, ServiceResult, Span
 from fencepost.service.running.startup import foreign_address
 from fencepost.service.running.steps import StepProgress
 from fencepost.service.suite.catalogue import STANDARD_SUITE, schedule_text
@@ -366,11 +366,26 @@ def test_summary_names_the_setting_that_would_check_more(keys, has_dependencies,
 @pytest.mark.parametrize(("rejected", "is_named"), [((), True), (("out",), True), (("retry",), False)])
 def test_summary_names_written_topics_in_which_no_write_failed(writer, rejected, is_named):
     results = {"baseline": ServiceResult(), "db-and-writes": ServiceResult(rejected_topics=rejected)}
-    results[writer] = ServiceResult(profile=Profile(written_topics=("retry",)))
+    results[writer] = ServiceResult(profile=Profile(written_topics=("retry",), read_topics=("retry",)))
     outcomes = [ScheduleOutcome(name, "", result) for name, result in results.items()]
     report = SuiteReport("app", Verify(input="in", results=["ids"]), [], [], outcomes, 1)
     assert ("failed writes to retry." in report.blind_spot) == is_named
     assert report.blind_spot in report.to_junit()
+
+
+@pytest.mark.parametrize(
+    ("profile", "rejected", "text"),
+    [
+        (Profile(unused_outputs=("dead",)), (), "Not checked: dead, which got no write"),
+        (Profile(unused_outputs=("dead",)), ("dead",), ""),
+        (Profile(written_topics=("audit",)), ("audit",), "Not checked: failed writes to audit"),
+    ],
+)
+def test_summary_names_a_topic_that_was_never_reached_or_is_not_checked(profile, rejected, text):
+    result = ServiceResult(profile=profile, rejected_topics=rejected, faults=(Span("kill db", 1, 9),))
+    verify = Verify(input="in", results=["ids"], output=["dead"], contract={"dead-letter": "dead"})
+    report = SuiteReport("app", verify, [], [], [ScheduleOutcome("db-down", "", result)], 1, has_dependencies=True)
+    assert report.blind_spot.partition(".")[0] == text
 
 
 @pytest.mark.parametrize(("compare", "is_named"), [("auto", True), ("ids", False)])

@@ -172,7 +172,11 @@ def test_help_has_a_section_for_each_group(invoke, capsys):
 def test_each_dependency_and_the_registry_add_schedules(invoke):
     _, selected, _ = invoke("--registry --dependency cache=auto", MINIMAL + 'dependency: {db: "localhost:5432"}\n')
     faults = ("{}-down", "{}-slow", "{}-lost-responses")
-    own = [fault.format(name) for name in ("db", "cache") for fault in (*faults, "sigkill-{}")]
+    own = [
+        fault.format(name)
+        for name in ("db", "cache")
+        for fault in (*faults, "sigkill-{}", "{}-and-writes", "sigkill-{}-failing")
+    ]
     assert selected[2:] == [*own, *(fault.format("registry") for fault in faults)]
 
 
@@ -210,7 +214,8 @@ def test_topics_of_the_contract_are_outputs_and_dead_letters_come_last(invoke):
 @pytest.mark.thorough
 def test_sink_adds_the_schedules_of_a_dependency_and_one_with_errors(invoke):
     _, selected, _ = invoke("--input orders --sink mail -- app")
-    assert selected[2:] == ["mail-down", "mail-slow", "mail-lost-responses", "sigkill-mail", "mail-errors"]
+    single = ["mail-down", "mail-slow", "mail-lost-responses", "sigkill-mail"]
+    assert selected[2:] == [*single, "mail-and-writes", "sigkill-mail-failing", "mail-errors"]
 
 
 @pytest.mark.parametrize(

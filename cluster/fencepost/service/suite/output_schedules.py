@@ -20,7 +20,7 @@ from itertools import product
 
 from fencepost.scenario.language.document import Document
 from fencepost.service.recording.recording import OUTAGE
-from fencepost.service.suite.schedules import SERVICE, FaultSchedule
+from fencepost.service.suite.schedules import NEXT_COMMIT, SERVICE, FaultSchedule
 
 _KILL, _WRITE_ERRORS, _MALFORMED = "sigkill-writing", "write-errors", "malformed-input"
 _WITH_DEPENDENCY = ("dependency-and-writes", "sink-and-writes")
@@ -81,5 +81,5 @@ def _rejection_steps(*, is_optional: bool = False) -> list[Document]:
         {"id": "hit", "after": "reject", "when": f"hits({SERVICE}) > 0", "timeout": timeout},
         {"id": OUTAGE, "after": "hit + 8s", "heal": "reject", **optional},
         # The delay lets later inputs get their output, which shows that the restart did not cause a loss.
-        {"id": "repair", "after": f"{OUTAGE} + 5s", "restart": SERVICE, **optional},
+        {"id": NEXT_COMMIT, "after": f"{OUTAGE} + 5s", "restart": SERVICE, **optional},
     ]

@@ -214,8 +214,7 @@ class SuiteReport:
             gaps.append("records that the service drops before it sends them. Give it input with --feed.")
         elif self.verify.results is not None and not self.has_dependencies:
             gaps.append("a slow or failing data store. If it is a server, name it with --dependency.")
-        if untested_writes := self._untested_writes():
-            gaps.append(untested_writes)
+        gaps += filter(None, [self._untested_writes(), self._unreached_error_path()])
         is_proposed = self.verify.compare == "auto" and not self.verify.contract.is_complete
         if is_proposed and any(outcome.result.profile.has_unchecked_total for outcome in self.outcomes):
             gaps.append("a number that grows in the output. If it is a count or a sum, state it in `totals`.")
@@ -226,12 +225,25 @@ class SuiteReport:
         results = [outcome.result for outcome in self.outcomes]
         written = {topic for result in results for topic in result.profile.written_topics}
         untested = written.difference(*(result.rejected_topics for result in results))
+        baseline = results[0].profile
+        if "output" not in baseline.capabilities:  # a write to a topic that nothing checks may be lost unnoticed
+            untested |= set(baseline.written_topics).difference(self.verify.output, baseline.read_topics)
         if not untested:
             return ""
         text = f"failed writes to {', '.join(sorted(untested))}."
         if untested.difference(self.verify.output, self.verify.via):
             text += " Name a topic with --output, --dead-letter or, if the service reads it, --via."
         return text
+
+    def _unreached_error_path(self) -> str:
+        """Name the retry and dead-letter topics that a service with a dependency never tried to write."""
+        results = [outcome.result for outcome in self.outcomes if outcome.result.faults]
+        unreached = {*self.verify.via, *self.verify.contract.dead_letter}
+        for result in results:
+            unreached &= set(result.profile.unused_outputs).difference(result.rejected_topics)
+        if not (self.has_dependencies and results and unreached):
+            return ""
+        return f"{', '.join(sorted(unreached))}, which got no write. If the service retries first, raise --outage."
 
     def rerun(self, name: str) -> str:
         """Return the command that runs one schedule again."""

@@ -12,7 +12,7 @@ import sys
 import time
 import urllib.request
 
-from confluent_kafka import Consumer, Producer
+from confluent_kafka import Consumer, KafkaException, Producer
 
 
 def deliver(order):
@@ -31,7 +31,10 @@ def park(order, topic):
         waiting.append(order)
         return
     errors = []
-    producer.produce(topic, order, on_delivery=lambda error, _: errors.append(error))
+    try:
+        producer.produce(topic, order, on_delivery=lambda error, _: errors.append(error))
+    except KafkaException as error:  # librdkafka remembers that a topic was denied
+        errors.append(error)
     producer.flush()
     is_ignored = "unchecked" in mistakes and topic == topics[-1]
     if any(errors) and not is_ignored:

@@ -1,5 +1,6 @@
 # Finds services that commit an input although its write to a retry or dead-letter topic failed. Others may write
 # nothing. A correct service may stop working after this error, so it is restarted, as an operator would.
+# The restart waits for a commit on a timer, because it would replay the records that this commit loses.
 # Fetches are held first, so that a consumer has records to process even if the fault also stops their producer.
 lab: v2
 name: sink-and-writes
@@ -15,9 +16,9 @@ steps:
   - {id: backlog, after: started, hold: service -> brokers, apis: [Fetch], optional: true}
   - {id: reject, after: backlog + 1s, fail: brokers, clients: [service], apis: [Produce],
      error: TOPIC_AUTHORIZATION_FAILED, optional: true}
-  - {id: down, after: reject + 200ms, kill: sink-errors}
-  - {id: release, after: down, heal: backlog}
-  - {id: hit, after: release, when: hits(service) > 0, timeout: 90s}
+  - {id: down, after: reject, kill: sink-errors}
+  - {id: release, after: down + 200ms, heal: backlog}
+  - {id: hit, after: reject, when: hits(service) > 0, timeout: 90s}
   - {id: outage, after: hit + 8s, heal: down}
   - {id: allow, after: outage, heal: reject}
-  - {id: repair, after: allow + 2s, restart: service}
+  - {id: next-commit, after: allow + 2s, restart: service}
