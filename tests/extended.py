@@ -26,7 +26,8 @@ EXTENDED = (
     "tests/network/test_three_hosts_guide.py::test_secured_cluster_is_watched",
     "tests/scenario/explore/test_explore_on_workers.py::test_seeds_of_killed_worker",
     # Further runs of `fencepost test`. Stored recordings cover its verdicts without a cluster.
-    "tests/service/suite/test_error_paths.py::test_only_the_broken_error_path_fails",
+    "tests/service/suite/test_second_faults.py::test_only_the_broken_error_path_fails",
+    "tests/service/suite/test_second_faults.py::test_service_that_is_stopped_by_a_write",
     "tests/service/suite/test_every_schedule.py::test_correct_service_passes[copier]",
     "tests/service/suite/test_every_schedule.py::test_correct_service_passes[transactional_copier]",
     "tests/service/suite/test_every_schedule.py::test_service_that_waits_for_a_dead_broker_fails",

@@ -290,9 +290,18 @@ class Programs:
                     self._identified.add((name, event.client))
                     for alias in (name, *program.instance_names(name)):
                         self._target.emit(LAB, ClientIdentified(alias, event.client))
+        self._advance(traced)
+
+    def _advance(self, traced: Traced) -> None:
+        """Pass an event on. A fault reports only its first hit, so no step may clear one that another waits for."""
+        hits = {name: count for name, activity in self._activities.items() if (count := activity.recent["hits"])}
+        waiting = {name: self._steps.waiting_for(f"hits({name})") for name in hits}
         self._steps.on_event(traced)
         for activity in self._activities.values():
             activity.on_event(traced)
+        for name, count in hits.items():
+            if waiting[name] & self._steps.waiting_for(f"hits({name})"):
+                self._activities[name].recent.setdefault("hits", count)
 
     def _name_process(self, deployment: Deployment, connected: ClientConnected) -> None:
         """Record which of a program's several processes has a connection, while that is still open."""

@@ -61,12 +61,17 @@ class StepProgress:
 
     def is_waiting_for(self, value: str) -> bool:
         """Whether a step that is due waits for a condition on `value`, such as `working(billing)`."""
+        return bool(self.waiting_for(value))
+
+    def waiting_for(self, value: str) -> set[str]:
+        """Return the IDs of the steps that are due, and wait for a condition on `value`."""
+        waiting = set()
         for step in self._steps.values():
             if step.when is not None and step.id not in self._fired and step.id not in self._ended:
                 is_due = step.after is None or step.after.step in (self._ended if step.after.is_end else self._fired)
                 if is_due and any(text == value for text, _ in step.when.values):
-                    return True
-        return False
+                    waiting.add(step.id)
+        return waiting
 
     def faults(self) -> list[InjectedFault]:
         """Return the faults so far."""

@@ -3,6 +3,7 @@
 Usage: parker.py URL TOPICS [MISTAKE]. It also reads the topic `retry`, if that is named. With `retry,dead`, a second
 failure goes to `dead`. With the mistake `unchecked`, it ignores the result of a write to the last topic. With
 `in-memory`, it keeps failed orders in a list instead.
+With AUDIT in the environment, it first copies each order to that topic.
 """
 
 import http.client
@@ -55,6 +56,8 @@ while True:
         waiting.pop(0)
     message = consumer.poll(0.1)
     if message is not None and not message.error():
+        if audit := os.environ.get("AUDIT"):
+            park(message.value(), audit)
         if not deliver(message.value()):
             park(message.value(), topics[0] if message.topic() == "orders" else topics[-1])
         consumer.commit(message)

@@ -48,13 +48,25 @@ def test_only_the_broken_error_path_fails(tmp_path, store, *, schedule, kind, to
         "store": {"dependency": {"api": store}, "results": "cat rows"},
         "invalid-input": {"sink": "api", "template": ['{"id": {id}}', '{"id": {id}, "invalid": true}']},
     }[kind]
-    settings |= {"input": "orders", "only": schedule, "outage": "2s"}
+    result = run_parker(tmp_path, schedule, settings, topics, *([mistake] if is_broken else []))
+    # After a denied write, librdkafka fails further ones by itself. No broker sees those, so they may have no cause.
+    causes = {finding["cause"]["code"] for finding in result["findings"] if finding["severity"] == "fail"} - {"unknown"}
+    assert (result["status"], causes) == (("fail", {cause}) if is_broken else ("pass", set())), result["summary"]
+
+
+def test_service_that_is_stopped_by_a_write_before_it_calls_its_sink_passes(tmp_path):
+    settings = {"sink": "api", "output": "audit", "env": {"AUDIT": "audit"}}
+    result = run_parker(tmp_path, "api-and-writes", settings, "dead")
+    assert result["status"] == "pass", result["summary"]
+
+
+def run_parker(tmp_path, schedule, settings, topics, *mistakes):
+    settings = settings | {"input": "orders", "only": schedule, "outage": "2s"}
     settings |= {"via" if topic == "retry" else "dead-letter": topic for topic in topics.split(",")}
     (tmp_path / "fencepost-test.yaml").write_text(json.dumps(settings))
-    service = [sys.executable, PARKER, "http://{api}", topics, *([mistake] if is_broken else [])]
+    service = [sys.executable, PARKER, "http://{api}", topics, *mistakes]
     command = [sys.executable, "-m", "fencepost", "test", "--json", "--", *service]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     baseline, result = json.loads(done.stdout)["schedules"]
-    causes = {finding["cause"]["code"] for finding in result["findings"] if finding["severity"] == "fail"}
     assert baseline["status"] == "pass", done.stderr
-    assert (result["status"], causes) == (("fail", {cause}) if is_broken else ("pass", set())), done.stderr
+    return result
