@@ -33,6 +33,24 @@ def test_entries_become_topics(text, separator, configs):
     assert settings.warnings() == []
 
 
+@pytest.mark.parametrize(
+    ("names", "applies"),
+    [
+        ("KAFKA_PROCESS_ROLES", False),
+        ("KAFKA_CFG_ZOOKEEPER_CONNECT", False),
+        ("KAFKA_CFG_NUM_PARTITIONS", False),
+        ("KAFKA_ZOOKEEPER_CONNECT KAFKA_CFG_LISTENERS", False),
+        ("KAFKA_ZOOKEEPER_CONNECT", True),
+        ("KAFKA_ZOOKEEPER_CONNECT ALLOW_PLAINTEXT_LISTENER", True),
+        ("KAFKA_ZOOKEEPER_CONNECT KAFKA_CFG_NUM_PARTITIONS", True),
+    ],
+)
+def test_variable_applies_unless_the_others_show_an_image_that_ignores_it(names, applies):
+    settings = of_container({"KAFKA_CREATE_TOPICS": "a:1:1", **dict.fromkeys(names.split(), "1")})
+    assert take_topics(settings) == ([TopicSpec("a")] if applies else [])
+    assert any("in a job): KAFKA_CREATE_TOPICS" in warning for warning in settings.warnings()) != applies
+
+
 @pytest.mark.parametrize("entry", ["a", "a:1", "a:x:1", "a:1:0", "a:99999999999:1"])
 def test_malformed_entry_is_named_and_skipped(entry, capsys):
     assert take_topics(of_container({"KAFKA_CREATE_TOPICS": f"{entry},b:1:1"})) == [TopicSpec("b")]
@@ -55,7 +73,7 @@ def test_unexpected_error_ends_the_node(monkeypatch, failing_step):
 @pytest.mark.live
 def test_ready_broker_has_its_topics_and_creates_the_rest_when_brokers_join(project):
     quorum = {"CONTROLLER_QUORUM_VOTERS": f"0@{project.rpc(0)}"}
-    project.start(0, "broker,controller", CREATE_TOPICS="pair:1:2,bad:1:1:shred,single:3:1", **quorum)
+    project.start(0, CREATE_TOPICS="pair:1:2,bad:1:1:shred,single:3:1", **quorum)
     eventually(lambda: "Kafka Server started" in project.log(0))
     admin = project.wait_for_brokers(0)
 

@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 from fencepost.base.config.types import INT_MAX
-from fencepost.cli.servers.kafka_image.settings import Settings
+from fencepost.cli.servers.kafka_image.settings import ZOOKEEPER, Settings
 from fencepost.cli.show import say
-from fencepost.importer.images import TOPIC_SEPARATOR_VARIABLE, TOPICS_VARIABLE, listed_topics
+from fencepost.importer.images import NODE_KEYS, TOPIC_SEPARATOR_VARIABLE, TOPICS_VARIABLE, listed_topics
 from fencepost.lab.spec import TopicSpec
 
 
 def take_topics(settings: Settings) -> list[TopicSpec]:
     """Return the topics of KAFKA_CREATE_TOPICS. As in Kafka's images, a bad entry does not stop the broker."""
-    if settings.values.get("process.roles") == "controller":
+    if _is_for_other_image(settings):
+        settings.ignore_variable(TOPICS_VARIABLE, "images with KRaft or KAFKA_CFG_* ignore it; create topics in a job")
         return []
     text, separators = map(settings.take_variable, (TOPICS_VARIABLE, TOPIC_SEPARATOR_VARIABLE))
     topics: dict[str, TopicSpec] = {}
@@ -24,6 +25,16 @@ def take_topics(settings: Settings) -> list[TopicSpec]:
     if topics:
         say(f"{TOPICS_VARIABLE} creates {', '.join(topics)}. If a job also creates them, remove this variable.")
     return list(topics.values())
+
+
+def _is_for_other_image(settings: Settings) -> bool:
+    """Only wurstmeister's image reads the variable. Its users also copy stray variables from files for Bitnami's."""
+    if settings.values.get("process.roles"):
+        return True
+    prefixed = {name for name, source in settings.sources.items() if source.startswith("KAFKA_CFG_")}
+    if "KAFKA_ZOOKEEPER_CONNECT" in settings.environment:
+        prefixed &= {*NODE_KEYS, ZOOKEEPER}
+    return bool(prefixed)
 
 
 def _is_count(text: str) -> bool:
