@@ -389,6 +389,7 @@ class AppendEntriesReply(_message.Message):
     ROUND_FIELD_NUMBER: _builtins.int
     DIRECTORY_ID_FIELD_NUMBER: _builtins.int
     RECEIVED_FIELD_NUMBER: _builtins.int
+    IS_LEAVING_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     match_index: _builtins.int
     """on success: the last index known to match"""
@@ -400,6 +401,8 @@ class AppendEntriesReply(_message.Message):
     round: _builtins.int
     directory_id: _builtins.bytes
     """the follower's directory ID"""
+    is_leaving: _builtins.bool
+    """the follower is stopping, and waits until an auto-joining quorum can spare it"""
     @_builtins.property
     def received(self) -> Global___ChunkPosition:
         """while the leader sends a snapshot in chunks"""
@@ -415,10 +418,11 @@ class AppendEntriesReply(_message.Message):
         round: _builtins.int = ...,
         directory_id: _builtins.bytes = ...,
         received: Global___ChunkPosition | None = ...,
+        is_leaving: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["received", b"received"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["directory_id", b"directory_id", "hint_index", b"hint_index", "hint_term", b"hint_term", "match_index", b"match_index", "received", b"received", "reject_index", b"reject_index", "round", b"round", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["directory_id", b"directory_id", "hint_index", b"hint_index", "hint_term", b"hint_term", "is_leaving", b"is_leaving", "match_index", b"match_index", "received", b"received", "reject_index", b"reject_index", "round", b"round", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -35,7 +35,7 @@ BODIES: list[Body] = [
     AppendEntries(0, 0, 0, (), 0),
     AppendEntriesReply(False, 0, 7, 6, 5, 4, DISK),
     InstallSnapshotChunk(2**40, 3, (VoterDisk(NodeId(2), DISK),), Chunk(2**32 - 1, 9, 4, b"state"), 8),
-    AppendEntriesReply.accepted(3, contact_round=8, directory_id=DISK, received=ChunkPosition(0, 0)),
+    AppendEntriesReply.accepted(3, contact_round=8, directory_id=DISK, received=ChunkPosition(0, 0), is_leaving=True),
     InstallSnapshot(Snapshot(2**40, 3, b"state", (VoterDisk(NodeId(2), DISK),)), 8),
     TimeoutNow(),
 ]

@@ -15,6 +15,9 @@ class Candidate:
 
     The founder of a dynamic quorum needs the vote of every controller, which proves that no log exists anywhere. With
     a majority, controllers that lost their disks could found a second quorum.
+
+    An auto-joining quorum restarts in the same way once it has lost a majority of its disks. The votes then prove that
+    no controller has a newer log, and that none follows another leader.
     """
 
     leader_id = NO_NODE
@@ -26,7 +29,9 @@ class Candidate:
         self.deadline_ms = deadline_ms
         self._votes: dict[NodeId, bool] = {state.settings.node_id: True}
         self.is_founding = state.is_founder
-        self._electorate = state.settings.controllers if self.is_founding else state.voters
+        self._electorate = state.voters
+        if self.is_founding:  # the log can name a voter before its address is known
+            self._electorate = tuple(sorted({*state.settings.controllers, *state.voters}))
         self.directory_ids: dict[NodeId, UUID] = {state.settings.node_id: state.directory_id}
         """The directory IDs that the responses have reported."""
 
@@ -41,7 +46,7 @@ class Candidate:
                 last_log_index=log.last_index,
                 last_log_term=log.last_term,
                 leadership_transfer=leadership_transfer,
-                directory_id=state.known_directory_id(peer),
+                directory_id=None if self.is_founding else state.known_directory_id(peer),
             )
             state.send(peer, request, term=self.campaign_term)
 

@@ -89,6 +89,7 @@ def _write_append_reply(reply: AppendEntriesReply, sent: pb.AppendEntriesReply) 
     sent.hint_term = reply.hint_term
     sent.round = reply.round
     sent.directory_id = _id_bytes(reply.directory_id)
+    sent.is_leaving = reply.is_leaving
     if reply.received is not None:
         sent.received.CopyFrom(position_to_protobuf(reply.received))
 
@@ -201,6 +202,7 @@ def _body(received: pb.RaftMessage) -> Body:
                 round=reply.round,
                 directory_id=_read_id(reply.directory_id),
                 received=position_from_protobuf(reply.received) if reply.HasField("received") else None,
+                is_leaving=reply.is_leaving,
             )
         case "install_snapshot":
             return _read_install(received.install_snapshot)

@@ -19,7 +19,7 @@ addition without a CONTROLLER listener.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from uuid import UUID
 
 from msgspec import Struct
@@ -28,6 +28,7 @@ from fencepost.base.config.quorum import FAULT_TOLERANT_VOTERS
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import NO_NODE, NodeId, id_text
 from fencepost.server.raft.leader import Leader, VoterStatus
+from fencepost.server.raft.majority import majority
 from fencepost.server.raft.messages import AppendEntriesReply, EntryKind, TimeoutNow, VoterDisk
 from fencepost.server.raft.progress import PeerProgress
 from fencepost.server.raft.state import RaftState
@@ -48,6 +49,7 @@ class _Replica(Struct):
     leader_end: int
     round: int = 0
     has_caught_up: bool = False
+    is_leaving: bool = False
 
 
 class DynamicLeader(Leader):
@@ -105,8 +107,14 @@ class DynamicLeader(Leader):
             for node_id, replica in self._current.items()
             if replica.has_caught_up and now_ms - replica.progress.contact_ms < self._state.settings.fetch_timeout_ms
         }
-        live = {self.leader_id, *caught_up}
-        if len(voters) == 1 and not (len(live) >= FAULT_TOLERANT_VOTERS and live.issuperset(live_brokers)):
+        live = {self.leader_id: self._own.directory_id, **caught_up}
+        if len(voters) == 1 and not live.keys() >= {*live_brokers}:
+            return
+        if any(map(self._is_leaving, live)):
+            serving = [VoterDisk(node_id, disk) for node_id, disk in live.items() if node_id in live_brokers]
+            self._hand_over([replica for replica in serving if not self._is_leaving(replica.node_id)], now_ms)
+            return
+        if len(voters) == 1 and len(live) < FAULT_TOLERANT_VOTERS:
             return
         silent_ms = {
             status.node_id: now_ms - status.last_contact_ms for status in self.status(now_ms) if status.is_voter
@@ -122,6 +130,29 @@ class DynamicLeader(Leader):
             self.remove_voter(lost_disks[0])
         elif silent and len(voters) > FAULT_TOLERANT_VOTERS:
             self.remove_voter(silent[0])  # brokers that were retired must not add up to a majority
+
+    def _is_leaving(self, node_id: NodeId) -> bool:
+        if node_id == self.leader_id:
+            return self._state.is_leaving
+        return node_id in self._current and self._current[node_id].is_leaving
+
+    def _hand_over(self, staying: Sequence[VoterDisk], now_ms: int) -> None:
+        """Make the next change towards a voter set in which the replicas that stay are a majority."""
+        voters = self._voters
+        staying_voters = [replica for replica in staying if replica in voters]
+        if len(staying_voters) >= majority(len(voters)):
+            return
+        if self._own in staying_voters:
+            # The longest silent goes first, because the others are needed to commit the change.
+            contact_ms = {status.node_id: status.last_contact_ms for status in self.status(now_ms) if status.is_voter}
+            others = [voter for voter in voters if voter not in staying]
+            others.sort(key=lambda voter: (contact_ms[voter.node_id], self._is_leaving(voter.node_id)))
+            self.remove_voter(others[0])
+        elif staying_voters:
+            # One of two voters that crashes while it removes itself would leave neither able to lead.
+            self.transfer(staying_voters[0].node_id, now_ms)
+        elif staying and staying[0].node_id not in self._state.voters:
+            self.add_voter(staying[0])
 
     def append_voters(self, voters: Mapping[NodeId, UUID]) -> int:
         """Append a voter set, which applies at once, and return its index."""
@@ -166,6 +197,7 @@ class DynamicLeader(Leader):
             replica = _Replica(reply.directory_id, self.progress[source], last_index)
             self._current[source] = self._replicas[VoterDisk(source, reply.directory_id)] = replica
         super().on_reply(source, reply, now_ms)
+        replica.is_leaving = reply.is_leaving
         replica.has_caught_up |= replica.progress.match_index >= replica.leader_end
         replica.round, replica.leader_end = max(replica.round, reply.round), last_index
 

@@ -146,6 +146,7 @@ class Follower:
             contact_round=contact_round,
             directory_id=state.directory_id,
             received=state.incoming_snapshot.received if self._is_receiving_chunks else None,
+            is_leaving=state.is_leaving,
         )
         state.send(self.leader_id, reply)
 

@@ -105,7 +105,7 @@ class AppendEntriesReply(Struct, frozen=True):
 
     On rejection, `reject_index` is the rejected `prev_log_index`, and (`hint_index`, `hint_term`) is the follower's
     last entry that might match. `directory_id` identifies the follower's disk. `received` is set while
-    the leader sends a snapshot in chunks.
+    the leader sends a snapshot in chunks. `is_leaving` is that of `RaftState`.
     """
 
     success: bool
@@ -116,14 +116,26 @@ class AppendEntriesReply(Struct, frozen=True):
     round: int = 0
     directory_id: UUID | None = None
     received: ChunkPosition | None = None
+    is_leaving: bool = False
 
     @classmethod
     def accepted(
-        cls, match_index: int, *, contact_round: int, directory_id: UUID, received: ChunkPosition | None
+        cls,
+        match_index: int,
+        *,
+        contact_round: int,
+        directory_id: UUID,
+        received: ChunkPosition | None,
+        is_leaving: bool,
     ) -> Self:
         """The follower has synced the leader's entries up to `match_index`."""
         return cls(
-            success=True, match_index=match_index, round=contact_round, directory_id=directory_id, received=received
+            success=True,
+            match_index=match_index,
+            round=contact_round,
+            directory_id=directory_id,
+            received=received,
+            is_leaving=is_leaving,
         )
 
     @classmethod

@@ -52,6 +52,7 @@ from fencepost.server.raft.roles import RaftRole, check_transition
 from fencepost.server.raft.rules import RAFT_RULES, RaftRules
 from fencepost.server.raft.settings import RaftSettings, Restored
 from fencepost.server.raft.state import RaftState, Ready
+from fencepost.server.raft.storage import TERMS_SKIPPED
 
 
 class RaftNode:
@@ -195,6 +196,8 @@ class RaftNode:
                 self._become_follower(NO_NODE)
         elif not self._state.may_lead:
             self._become_follower(NO_NODE)  # until its directory ID is among the voters
+            if self.settings.auto_join:
+                self._ask_for_disks()
         elif isinstance(role_state, Candidate) and role_state.pre_vote and role_state.outcome is Tally.WON:
             self._become_candidate(leadership_transfer=False)  # the remaining voters did not respond
         elif self.settings.has_pre_vote or self.last_index == 0:  # an empty voter must learn whether a log exists
@@ -218,6 +221,9 @@ class RaftNode:
         own_id, controllers = state.settings.node_id, state.settings.controllers
         if message.target != own_id or message.source == own_id or message.source not in controllers:
             return
+        body = message.body
+        if state.settings.auto_join and isinstance(body, RequestVoteReply) and body.voter_directory_id is not None:
+            state.record_current_disk(message.source, body.voter_directory_id)  # an empty disk has a stale term
         if message.term < state.term:
             self._reject_stale(message)
         elif message.term == state.term or self._on_higher_term(message):
@@ -229,6 +235,10 @@ class RaftNode:
         self._state.settings = replace(self.settings, controllers=controllers)
         if isinstance(self._role_state, DynamicLeader):
             self._role_state.track_new_peers(now_ms)
+
+    def leave(self) -> None:
+        """Ask the leader of an auto-joining quorum for a voter set that has a majority without this controller."""
+        self._state.is_leaving = True
 
     def propose(self, data: bytes) -> int | None:
         """Append data and return its index. Return None if not the leader, or during a leadership transfer."""
@@ -411,7 +421,8 @@ class RaftNode:
         self._check_election_result(campaign)
 
     def _check_election_result(self, campaign: Candidate) -> None:
-        if self._state.is_replaced:
+        has_regained_majority = campaign.is_founding and not self._state.is_founder
+        if self._state.is_replaced or has_regained_majority:
             self._become_follower(NO_NODE)
             return
         match campaign.outcome, campaign.pre_vote:
@@ -437,12 +448,19 @@ class RaftNode:
         self._transition(RaftRole.FOLLOWER, follower)
         return follower
 
+    def _ask_for_disks(self) -> None:
+        """Send pre-votes that are never counted. The responses tell an observer whether the voters have new disks."""
+        Candidate(self._state, pre_vote=True, deadline_ms=self._now_ms).request_votes(leadership_transfer=False)
+
     def _become_pre_candidate(self) -> None:
         self._campaign(RaftRole.PRE_CANDIDATE, leadership_transfer=False)
 
     def _become_candidate(self, leadership_transfer: bool) -> None:
         state = self._state
-        state.enter_term(state.term + 1)
+        term = state.term + 1
+        if state.has_lost_majority:  # a lost disk may be restored, and its entries must not pass for this leader's
+            term = max(term, state.log.last_term + TERMS_SKIPPED)
+        state.enter_term(term)
         state.vote_for(self.settings.node_id)
         state.events.append(RaftVoted(state.term, self.settings.node_id))
         self._campaign(RaftRole.CANDIDATE, leadership_transfer)

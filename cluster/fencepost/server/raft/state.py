@@ -12,6 +12,7 @@ from fencepost.base.ports import Rng
 from fencepost.base.trace.events import RaftCommitted, RaftVotersChanged, TraceEvent
 from fencepost.server.raft.chunks import ChunkBuffer
 from fencepost.server.raft.log import RaftLog
+from fencepost.server.raft.majority import majority
 from fencepost.server.raft.messages import Body, Entry, Message, Snapshot
 from fencepost.server.raft.rules import RaftRules
 from fencepost.server.raft.settings import HardState, RaftSettings, Restored
@@ -48,6 +49,9 @@ class RaftState:
         self.voted_for = restored.hard_state.voted_for
         self.snapshot = restored.snapshot
         self.incoming_snapshot = ChunkBuffer()
+        self.is_leaving = False
+        """Whether this controller is stopping, and waits until an auto-joining quorum can spare it."""
+        self._lost_disks: set[UUID] = set()
         self._reported_directory_id: UUID | None = None
         start_index = restored.snapshot.last_index if restored.snapshot else 0
         disks = restored.snapshot.voters if restored.snapshot else ()
@@ -58,6 +62,8 @@ class RaftState:
         recovered = None if self.is_dynamic else self.known_directory_id(settings.node_id)
         known = restored.hard_state.directory_id or recovered
         self.directory_id = known or UUID(int=rng.getrandbits(128), version=4)
+        if settings.auto_join and settings.peers:
+            self.record_current_disk(settings.node_id, self.directory_id)
         self.commit_index = start_index
         self.applied_index = start_index
         self.events: list[TraceEvent] = []
@@ -84,10 +90,26 @@ class RaftState:
 
     @property
     def is_founder(self) -> bool:
-        """Whether this controller would write the first voter set of a dynamic quorum."""
+        """Whether this controller would write the first voter set of a dynamic quorum, or restart that quorum."""
+        if self.has_lost_majority:
+            return True
         if self.settings.auto_join:  # its log may be that of a static quorum of one
             return not self.settings.peers and self.known_directory_id(self.settings.node_id) != self.directory_id
         return self.is_dynamic and self.log.last_index == 0 and self.settings.node_id == self.settings.first_candidate
+
+    @property
+    def has_lost_majority(self) -> bool:
+        """Whether so many voters of an auto-joining quorum have new disks that the rest can never elect a leader."""
+        disks = self.log.voter_disks.latest.values()
+        if self._lost_disks.isdisjoint(disks):
+            return False
+        return len({*disks} - self._lost_disks) < majority(len(disks))
+
+    def record_current_disk(self, controller: NodeId, directory_id: UUID) -> None:
+        """Note the disk that a controller of an auto-joining quorum has now. It may be one that was restored."""
+        if (known := self.known_directory_id(controller)) is not None:
+            self._lost_disks.add(known)
+        self._lost_disks.discard(directory_id)
 
     @property
     def may_lead(self) -> bool:

@@ -34,7 +34,7 @@ _RETRY_MS = 50
 
 _logger = logging.getLogger(__name__)
 
-_UPGRADE_VOTE_MS = 5_000
+_BRIEF_VOTE_WAIT_MS = 5_000
 _VOTE_POLL_S = 0.05
 
 
@@ -171,13 +171,16 @@ class BrokerLifecycle:
         """Stay fenced until this node votes, because an operator takes a full ISR as the sign that another may fail.
 
         A broker with data waits only briefly. In a rolling upgrade from 0.8.0, it cannot vote before the last one.
+        So does an empty one while too few others serve, because they may start only once it is healthy.
         """
-        timeout_ms = self._registration_timeout_ms // 2 if self._started_empty else _UPGRADE_VOTE_MS
-        deadline_ms = self._runtime.clock.monotonic_ms() + timeout_ms
+        start_ms = self._runtime.clock.monotonic_ms()
         while len(self._follower.image.brokers) >= FAULT_TOLERANT_VOTERS:
             if has_joined_quorum() or self._may_stop.is_set():
                 return
-            if self._runtime.clock.monotonic_ms() >= deadline_ms:
+            others = sum(broker.is_active for broker in self._follower.image.brokers.values())
+            expects_vote = self._started_empty and others + 1 >= FAULT_TOLERANT_VOTERS
+            timeout_ms = self._registration_timeout_ms // 2 if expects_vote else _BRIEF_VOTE_WAIT_MS
+            if self._runtime.clock.monotonic_ms() - start_ms >= timeout_ms:
                 _logger.warning("this broker does not vote yet: that needs three connected brokers, and none of 0.8.0")
                 return
             await asyncio.sleep(_VOTE_POLL_S)

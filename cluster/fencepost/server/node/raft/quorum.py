@@ -261,6 +261,11 @@ class Quorum:
         self._node.set_controllers(tuple(voter.node_id for voter in controllers), self._runtime.clock.monotonic_ms())
         self._schedule_processing()
 
+    def leave(self) -> None:
+        """Ask the leader of an auto-joining quorum for a voter set that has a majority without this controller."""
+        self._node.leave()
+        self._schedule_processing()
+
     def expire_election_timer(self) -> bool:
         """Time out now. Return False if this voter has no election timer running."""
         if not self._is_running or not self._node.has_election_timer:
