@@ -25,6 +25,8 @@ EXTENDED = (
     "tests/network/test_kernel_faults.py::test_voters_with_new_addresses_reconnect",
     "tests/network/test_three_hosts_guide.py::test_secured_cluster_is_watched",
     "tests/scenario/explore/test_explore_on_workers.py::test_seeds_of_killed_worker",
+    # A further failure of brokers configured for ZooKeeper. Simulated tests cover their quorum.
+    "tests/cli/servers/kafka_image/test_running_nodes.py::test_last_broker_serves_alone",
     # Further runs of `fencepost test`. Stored recordings cover its verdicts without a cluster.
     "tests/service/suite/test_second_faults.py::test_only_the_broken_error_path_fails",
     "tests/service/suite/test_second_faults.py::test_service_that_is_stopped_by_a_write",

@@ -9,11 +9,12 @@ import asyncio
 import logging
 import os
 import socket
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from fencepost.cli.show import say
 from fencepost.lab.errors import LabError
 from fencepost.runtime.live.processes.health_port import HEALTHY, HOST, serving_health, write_ready_file
 
@@ -81,6 +82,20 @@ async def report_health(node: RunningNode, awaits_others: Callable[[], bool] = l
         is_starting = False
         _logger.info(_STARTED, "Ready", node.config.node_id)
         await asyncio.Future()
+
+
+@asynccontextmanager
+async def healthy_while_waiting(node_id: int) -> AsyncIterator[None]:
+    """Pass health checks before the node exists, because the brokers that it waits for may start only then."""
+
+    async def status() -> str:
+        return HEALTHY
+
+    async with serving_health(status) as port:
+        write_ready_file(ready_file(), port)
+        say(_STARTED % ("Waiting for other brokers", node_id))
+        yield
+        ready_file().unlink(missing_ok=True)
 
 
 def check_health() -> None:

@@ -25,6 +25,7 @@ from fencepost.server.node.metadata.follower import MetadataFollower
 from fencepost.server.node.peers.peer_client import PeerClient
 from fencepost.server.node.peers.sharing_service import SharingService
 from fencepost.server.node.peers.transaction_service import TransactionService
+from fencepost.server.node.raft.quorum import Quorum
 from fencepost.server.node.replication.shell import ReplicationShell
 from fencepost.server.node.restart_delays import RestartDelays
 from fencepost.server.node.runtime import Runtime
@@ -89,7 +90,8 @@ class BrokerRole:
             ShareStatesStub, self._sharing, ("ReadState", "WriteState", "BeginState", "DeleteState", "LatestOffset")
         )
         self._listener = KafkaListener(self._context)
-        self.interim_listener: InterimListener | None = None
+        self.interim_listener = InterimListener(config, runtime, self._context)
+        self.auto_joining_quorum: Quorum | None = None
         self.follower.listen(self._on_delta, self._replication.prepare)
         self._controlled_shutdown_enabled = configs.flag("controlled.shutdown.enable")
         self._run_task: asyncio.Task[None] | None = None
@@ -114,8 +116,8 @@ class BrokerRole:
         async with asyncio.TaskGroup() as tasks:
             metadata_task = self._metadata_task = tasks.create_task(self.follower.run(), name="metadata-follower")
             replication_task = tasks.create_task(self._replication.run(), name="replication")
-            if self.interim_listener is not None:
-                await self.interim_listener.wait_for_majority(self.follower, self._context)
+            if self.auto_joining_quorum is not None:
+                await self.interim_listener.wait_for_majority(self.follower, self.auto_joining_quorum)
             await self.lifecycle.run(self._start_listeners, self._recover if self.delays.needs_recovery else None)
             metadata_task.cancel()
             replication_task.cancel()
@@ -132,8 +134,7 @@ class BrokerRole:
 
     async def _start_listeners(self) -> None:
         check_upgraded_topics(self.follower.image, self._context.configs)
-        if self.interim_listener is not None:
-            await self.interim_listener.stop()
+        await self.interim_listener.stop()
         await self._listener.start(self._config.host, self._config.kafka_listeners)
         for configured in self._config.kafka_listeners:
             _logger.info("%s listens on port %d (%s)", self._config.name, configured.port, configured.name)
@@ -172,8 +173,7 @@ class BrokerRole:
         if self._run_task is not None:
             self._run_task.cancel()
             await asyncio.wait([self._run_task])
-        if self.interim_listener is not None:
-            await self.interim_listener.stop()
+        await self.interim_listener.stop()
 
     def coordinator_events(self) -> Iterator[TraceEvent]:
         """Yield trace events for the current state of the groups and transactions that this broker coordinates."""

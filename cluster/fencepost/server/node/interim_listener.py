@@ -1,4 +1,4 @@
-"""Passes the health checks of a restarted broker that waits for the majority of an auto-joining quorum.
+"""Passes the health checks of a broker that waits for the majority of an auto-joining quorum.
 
 With ZooKeeper, a Kafka broker starts without the others, so a set-up may start each once the previous one is healthy.
 This listener only describes the stored metadata, under its logins and ACLs. That may be stale or uncommitted, so the
@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import logging
 from dataclasses import replace
+from uuid import UUID
 
 from msgspec import structs
 
@@ -18,7 +19,7 @@ from fencepost.base.ports import SilentTracer
 from fencepost.protocol.wire import ApiKey
 from fencepost.rpc import metadata_pb2 as pb
 from fencepost.server.broker import BrokerContext, KafkaListener
-from fencepost.server.metadata import Endpoint, MetadataImage, read_snapshot, replay_batch
+from fencepost.server.metadata import BrokerRegistration, Endpoint, MetadataImage, read_snapshot, replay_batch
 from fencepost.server.node.config import NodeConfig
 from fencepost.server.node.metadata.follower import MetadataFollower
 from fencepost.server.node.raft.quorum import Quorum
@@ -40,35 +41,33 @@ _APIS = (
 )
 _WAITING = (
     "%s reaches no majority of the brokers that have the metadata. It passes health checks and lists its stored "
-    "topics, but serves nothing else. Start the other brokers: %s. If they wait for a health check that needs more, "
-    "use `condition: service_started` between brokers in Compose"
+    "topics, but serves nothing else. Start the other brokers: %s. If one is gone for good, start an empty broker "
+    "with its ID. If they wait for a health check that needs more, use `condition: service_started` between brokers "
+    "in Compose"
 )
 
 
 class InterimListener:
     """Holds the broker's ports until its own listeners start."""
 
-    def __init__(self, config: NodeConfig, runtime: Runtime, quorum: Quorum) -> None:
+    def __init__(self, config: NodeConfig, runtime: Runtime, context: BrokerContext) -> None:
         self.has_opened = False
         self._config = config
         self._runtime = runtime
-        self._quorum = quorum
+        self._broker_context = context
         self._listener: KafkaListener | None = None
         self._allowed_apis: set[int] = set(_APIS)
 
-    async def wait_for_majority(self, follower: MetadataFollower, context: BrokerContext) -> None:
+    async def wait_for_majority(self, follower: MetadataFollower, quorum: Quorum) -> None:
         """Listen if no leader appears, and then wait without a limit. Raises OSError if a port is in use."""
 
         def has_metadata(image: MetadataImage) -> bool:
             return image.offset > 0
 
-        config, quorum = self._config, self._quorum
-        if quorum.last_index == 0 or await follower.when(has_metadata, _ELECTION_MS) or quorum.leader_id != NO_NODE:
+        config = self._config
+        if await follower.when(has_metadata, _ELECTION_MS) or quorum.leader_id != NO_NODE:
             return
-        stored = self._stored_image()
-        if config.node_id not in stored.brokers:
-            return
-        await self._start(_without_leaders(stored, config), context)
+        await self.start(self._stored_image(quorum))
         while not has_metadata(follower.image):
             others = ", ".join(str(voter) for voter in quorum.controllers if voter.node_id != config.node_id)
             _logger.warning(_WAITING, config.name, others)
@@ -81,7 +80,9 @@ class InterimListener:
             await self._listener.stop()
             self._listener = None
 
-    async def _start(self, image: MetadataImage, broker_context: BrokerContext) -> None:
+    async def start(self, stored: MetadataImage) -> None:
+        """Listen, and describe this metadata. Raises OSError if a port is in use."""
+        image, broker_context = _without_leaders(stored, self._config), self._broker_context
         configs = Configs({**broker_context.configs.values, "auto.create.topics.enable": "false"})
         context = replace(
             broker_context,
@@ -96,11 +97,11 @@ class InterimListener:
         await self._listener.start(self._config.host, self._config.kafka_listeners)
         self.has_opened = True
 
-    def _stored_image(self) -> MetadataImage:
+    def _stored_image(self, quorum: Quorum) -> MetadataImage:
         image = MetadataImage.empty(self._config.cluster_id)
-        if (snapshot := self._quorum.snapshot()) is not None:
+        if (snapshot := quorum.snapshot()) is not None:
             image = read_snapshot(snapshot.data, snapshot.last_index, snapshot.last_term)
-        for entry in self._quorum.last_entries(self._quorum.last_index):
+        for entry in quorum.last_entries(quorum.last_index):
             if entry.index > image.offset:
                 records = pb.MetadataBatch.FromString(entry.data).records if entry.kind is EntryKind.DATA else ()
                 image, _ = replay_batch(image, records, entry.index, entry.term)
@@ -114,7 +115,16 @@ def _without_leaders(image: MetadataImage, config: NodeConfig) -> MetadataImage:
     """
     endpoints = {listener.name: Endpoint(*listener.advertised(config.host)) for listener in config.kafka_listeners}
     main = endpoints.pop(config.kafka_listeners[0].name)
-    own = structs.replace(image.brokers[config.node_id], kafka=main, listeners=endpoints, fenced=False)
+    own = BrokerRegistration(
+        broker_id=config.node_id,
+        incarnation_id=UUID(int=0),
+        broker_epoch=NO_EPOCH,
+        kafka=main,
+        rpc=Endpoint(config.host, config.rpc_port),
+        rack=config.rack or None,
+        fenced=False,
+        listeners=endpoints,
+    )
     topics = {}
     for name, topic in image.topics.items():
         partitions = tuple(structs.replace(state, leader=NO_NODE, leader_epoch=NO_EPOCH) for state in topic.partitions)

@@ -20,7 +20,6 @@ from fencepost.server.node.config import NodeConfig, Voter
 from fencepost.server.node.controller.role import ControllerRole
 from fencepost.server.node.inspection.inspect_service import InspectService
 from fencepost.server.node.inspection.state_trace import trace_state
-from fencepost.server.node.interim_listener import InterimListener
 from fencepost.server.node.peers.recipient import Recipient, RecipientCheckingServer
 from fencepost.server.node.runtime import Runtime
 from fencepost.server.replication import Replicas
@@ -53,7 +52,7 @@ class Node:
             if config.auto_join:  # such a leader may learn of this node only from its registration
                 quorum = self.controller_role.quorum
                 self.broker_role.lifecycle.has_joined_quorum = lambda: quorum.is_redundant_voter
-                self.broker_role.interim_listener = InterimListener(config, runtime, quorum)
+                self.broker_role.auto_joining_quorum = quorum
             else:
                 self.broker_role.lifecycle.wait_for_own_voter = self.controller_role.wait_for_log
         self._stop_requested = asyncio.Event()

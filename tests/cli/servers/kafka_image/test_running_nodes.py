@@ -13,6 +13,7 @@ from tests.cli.command_line import COMMAND, ROOT, SOON_S, eventually
 from tests.cli.servers.kafka_image.zookeeper_server import zookeeper
 
 from fencepost.cli.servers.container_health import READY_VARIABLE, check_health
+from fencepost.cli.servers.kafka_image.zookeeper import _CONNECT_S
 from fencepost.lab.security.certificates import make_authority, make_keystore
 from fencepost.lab.spec import numbered_cluster
 from reserved_ports import reserved_addresses
@@ -200,7 +201,7 @@ def test_brokers_that_name_zookeeper_restart_each_after_the_previous_is_healthy(
         assert producer.flush(SOON_S) == 0
         for node in nodes:
             project.processes[node].terminate()
-            assert project.processes[node].wait(SOON_S) == 0, "the last one stops without a majority"
+            assert project.processes[node].wait(SOON_S) == 0
 
         start_until_healthy(0)
         admin = project.wait_for_brokers(0)
@@ -219,6 +220,47 @@ def test_brokers_that_name_zookeeper_restart_each_after_the_previous_is_healthy(
     assert received == [b"before", b"meanwhile"]
 
 
+def test_last_broker_serves_alone_and_the_others_survive_the_loss_of_its_disk(project, monkeypatch):
+    nodes = range(3)
+    variables = {"SASL_ENABLED_MECHANISMS": "SCRAM-SHA-256", "CLIENT_USERS": "ann", "CLIENT_PASSWORDS": "hush"}
+    variables |= {"ZOOKEEPER_CONNECT": project.kafka(3), "BROKER_SESSION_TIMEOUT_MS": 4000}
+    ann = login("ann", "hush", "SCRAM-SHA-256")
+
+    def start_until_healthy(*started):
+        for node in started:
+            project.start(node, protocol="SASL_PLAINTEXT", **variables)
+        eventually(lambda: all("Kafka Server started" in project.log(node) for node in started))
+
+    with zookeeper(project.addresses[3].kafka_port):
+        start_until_healthy(*nodes)
+        admin = project.wait_for_brokers(*nodes, login=ann)
+        admin.create_topics([NewTopic("orders", 1, 3)])["orders"].result(SOON_S)
+        producer = Producer(project.client(*nodes) | ann | {"enable.idempotence": True})
+        producer.produce("orders", b"before")
+        assert producer.flush(SOON_S) == 0
+        for node in (2, 1):
+            project.processes[node].terminate()
+            assert project.processes[node].wait(SOON_S) == 0
+        admin.create_topics([NewTopic("alone", 1, 1)])["alone"].result(SOON_S)
+
+        project.kill(0)
+        shutil.rmtree(project.folder / "data0")
+        start_until_healthy(0)
+        monkeypatch.setenv(READY_VARIABLE, str(project.folder / "ready0"))
+        check_health()
+        admin = project.wait_for_brokers(0, login=ann)
+        assert admin.list_topics("orders", SOON_S).topics["orders"].error.code() == KafkaError.LEADER_NOT_AVAILABLE
+        producer.produce("orders", b"meanwhile")
+        start_until_healthy(1, 2)
+        project.wait_for_brokers(*nodes, login=ann)
+    assert producer.flush(SOON_S) == 0
+    consumer = Consumer(project.client(*nodes) | ann | {"group.id": "audit", "enable.auto.commit": False})
+    consumer.assign([TopicPartition("orders", 0, 0)])
+    received = [message.value() for message in consumer.consume(2, SOON_S)]
+    consumer.close()
+    assert received == [b"before", b"meanwhile"]
+
+
 def test_empty_broker_starts_no_cluster_beside_a_survivor_while_zookeeper_is_down(project):
     with zookeeper(project.addresses[3].kafka_port):
         for node in (0, 1):
@@ -227,25 +269,19 @@ def test_empty_broker_starts_no_cluster_beside_a_survivor_while_zookeeper_is_dow
     project.kill(0)
     shutil.rmtree(project.folder / "data0")
     project.start(0, ZOOKEEPER_CONNECT=project.kafka(3))
-    assert project.processes[0].wait(SOON_S) == 4
+    assert project.processes[0].wait(_CONNECT_S + SOON_S) == 4
     assert "cannot rejoin its running cluster" in project.log(0)
 
 
 def test_one_of_two_separate_controllers_exits_when_zookeeper_appears(project):
     for node in (0, 1):
-        project.start(node, ZOOKEEPER_CONNECT=project.kafka(3))
+        project.start(node, ZOOKEEPER_CONNECT=project.kafka(3), OFFSETS_TOPIC_REPLICATION_FACTOR=1)
         project.wait_for_brokers(node)
         assert "Warning: ZooKeeper does not respond" in project.log(node)
         assert "KAFKA_CONTROLLER_QUORUM_VOTERS" in project.log(node)
     with zookeeper(project.addresses[3].kafka_port):
         eventually(lambda: {process.poll() for process in project.processes.values()} == {None, 4})
     assert "the controller of a separate cluster" in project.log(0) + project.log(1)
-
-
-def test_broker_that_needs_others_exits_without_zookeeper(project):
-    project.start(0, ZOOKEEPER_CONNECT=project.kafka(3), OFFSETS_TOPIC_REPLICATION_FACTOR=3)
-    assert project.processes[0].wait(SOON_S) == 2
-    assert "KAFKA_CONTROLLER_QUORUM_VOTERS" in project.log(0)
 
 
 def test_listener_has_tls_and_only_the_current_jaas_password(project, tmp_path):

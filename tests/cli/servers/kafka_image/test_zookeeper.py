@@ -4,15 +4,24 @@ from __future__ import annotations
 
 import socket
 from contextlib import ExitStack
+from unittest.mock import Mock
 
 import pytest
 from tests.cli.servers.kafka_image.zookeeper_server import zookeeper as zookeeper_server
 
 from fencepost.cli.servers.kafka_image import settings, survivors, zookeeper
 from fencepost.cli.servers.kafka_image.storage import Membership
-from fencepost.cli.servers.kafka_image.zookeeper_registry import Registration
+from fencepost.cli.servers.kafka_image.zookeeper_registry import Registration, Roster
 from fencepost.lab.errors import LabError
 from fencepost.server.node.config import Voter
+
+
+class Waits(Exception):
+    """The broker would now pass health checks, and wait without a limit."""
+
+
+def stop_waiting(_membership):
+    raise Waits
 
 
 class Brokers:
@@ -35,7 +44,7 @@ class Brokers:
 
     def start_empty(self, node_id, advertised=""):
         return self.zookeeper.join(
-            Registration(self.address(node_id), f"new{node_id}", advertised=advertised), None, ""
+            Registration(self.address(node_id), f"new{node_id}", advertised=advertised), None, "", stop_waiting
         )
 
 
@@ -45,7 +54,7 @@ def brokers(monkeypatch):
         return False
 
     monkeypatch.setattr(survivors, "is_called_by_nodes", is_called_by_nodes)
-    for wait in ("_SETTLE_S", "_JOIN_S"):
+    for wait in ("_SETTLE_S", "_UNHEALTHY_S"):
         monkeypatch.setattr(zookeeper, wait, -1)
     with ExitStack() as stack:
         yield Brokers(stack)
@@ -56,21 +65,49 @@ def test_empty_broker_joins_a_running_majority(brokers):
     assert brokers.start_empty(1) == Membership("old-id", 1, tuple(map(brokers.address, (1, 2, 3))), "old")
 
 
-def test_new_cluster_starts_only_when_every_broker_has_returned_empty(brokers):
+def test_new_cluster_starts_only_when_every_broker_has_returned_empty(brokers, capsys):
     brokers.form_cluster(running=())
     for node_id in (1, 2):
-        with pytest.raises(LabError, match=f"cannot rejoin its cluster without {node_id + 1}@") as failure:
+        with pytest.raises(Waits):
             brokers.start_empty(node_id)
-        assert "service_started" in failure.value.remedy
-        assert "delete ZooKeeper's data" in failure.value.remedy
+        message = capsys.readouterr().err
+        assert f"the cluster's metadata: {node_id + 1}@" in message
+        assert "service_started" in message
+        assert "delete ZooKeeper's data" in message
     assert brokers.start_empty(3) == Membership("new3", 3, (brokers.address(3),), "new3")
 
 
-def test_empty_majority_does_not_join_the_survivor(brokers):
+def test_empty_brokers_join_a_minority_only_when_no_other_may_have_data(brokers):
     brokers.form_cluster(running=(3,))
-    for node_id, cause in ((1, "without 2@"), (2, "too few of the running brokers")):
-        with pytest.raises(LabError, match=cause):
-            brokers.start_empty(node_id)
+    with pytest.raises(Waits):
+        brokers.start_empty(1)
+    assert brokers.start_empty(2).origin == "old"
+
+
+def test_empty_broker_does_not_join_members_without_metadata(brokers):
+    brokers.zookeeper.refresh(Registration(brokers.address(3), "old"))
+    brokers.sockets[3].listen()
+    with pytest.raises(LabError, match="no broker in ZooKeeper has the cluster's metadata"):
+        brokers.start_empty(1)
+
+
+@pytest.mark.parametrize(("replicas", "waits"), [("", True), ("3", True), ("1", False)])
+def test_only_a_single_broker_does_not_wait_for_zookeeper_on_loopback(monkeypatch, replicas, waits):
+    monkeypatch.setattr(zookeeper, "_POLL_S", 0)
+    monkeypatch.setattr(zookeeper.ZooKeeper, "_request", Mock(side_effect=[None, Roster({}, "", 0), 1002]))
+    variables = {"KAFKA_ZOOKEEPER_CONNECT": "127.0.0.1", "KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR": replicas}
+    assert zookeeper.ZooKeeper(settings.of_container(variables)).generate_id("a:1") == (1002 if waits else 1001)
+
+
+def test_broker_that_needs_others_exits_without_zookeeper(brokers, monkeypatch):
+    monkeypatch.setattr(zookeeper, "_CONNECT_S", -1)
+    closed = f"127.0.0.1:{brokers.address(2).rpc_port}"
+    variables = {"KAFKA_ZOOKEEPER_CONNECT": closed, "KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR": "3"}
+    brokers.zookeeper = zookeeper.ZooKeeper(settings.of_container(variables))
+    with pytest.raises(LabError) as failure:
+        brokers.start_empty(1)
+    assert failure.value.exit_code == 2
+    assert "KAFKA_CONTROLLER_QUORUM_VOTERS" in failure.value.remedy
 
 
 def test_broker_with_data_of_another_cluster_does_not_start(brokers):
@@ -82,7 +119,7 @@ def test_broker_with_data_of_another_cluster_does_not_start(brokers):
 def test_id_of_a_running_broker_is_rejected(brokers):
     brokers.form_cluster(running=(2, 3))
     with pytest.raises(LabError, match="has the same ID"):
-        brokers.zookeeper.join(Registration(Voter(2, *brokers.sockets[1].getsockname()), "new"), None, "")
+        brokers.zookeeper.join(Registration(Voter(2, *brokers.sockets[1].getsockname()), "new"), None, "", stop_waiting)
 
 
 def test_brokers_can_swap_their_addresses(brokers):
@@ -106,7 +143,7 @@ def test_broker_without_an_id_is_recreated_with_its_earlier_listeners(brokers):
     for number, advertised in enumerate(["a:1", "b:1", "a:1", "a:1", "b:1"]):
         address = Voter(brokers.zookeeper.generate_id(advertised), *brokers.sockets[1].getsockname())
         own = Registration(address, f"new{number}", advertised=advertised)
-        assert brokers.zookeeper.join(own, None, "").origin == own.origin
+        assert brokers.zookeeper.join(own, None, "", stop_waiting).origin == own.origin
 
 
 def test_brokers_join_the_controller_of_release_0_8(brokers):

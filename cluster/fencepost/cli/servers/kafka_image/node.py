@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import signal
 from collections.abc import Mapping
+from contextlib import AbstractContextManager
 from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
@@ -12,6 +13,7 @@ from typing import TYPE_CHECKING, NoReturn
 from fencepost.base.config.configs import DEFINITIONS, SAFEGUARDS
 from fencepost.base.config.presets import REPLICATION_FACTORS, preset_configs
 from fencepost.base.features import VERSION_CONFIG
+from fencepost.base.ids import NodeId
 from fencepost.base.kafka_releases import ZOOKEEPER_COMPATIBILITY
 from fencepost.base.security.listeners import PLAINTEXT, Listener
 from fencepost.base.security.rpc_login import NO_LOGIN
@@ -116,14 +118,48 @@ def plan(
             listeners.clients, configs | security.configs, security.inter_broker_logins, added_users or {}
         )
 
+    def launch_spec(membership: Membership) -> LaunchSpec:
+        node_id = NodeId(membership.node_id)
+        ports = {voter.node_id: voter.rpc_port for voter in membership.voters}
+        config = NodeConfig(
+            cluster_id=membership.cluster_id,
+            node_id=node_id,
+            name=f"n{node_id}",
+            is_broker=stated.is_broker,
+            is_controller=node_id in ports,
+            host=rpc.host,
+            rpc_port=ports[node_id] if stated.uses_zookeeper else rpc.port,
+            voters=membership.voters,
+            auto_join=bool(membership.origin),
+            kafka_port=listeners.clients[0].port if stated.is_broker else 0,
+            rack=settings.take("broker.rack"),
+            properties={SAFEGUARDS: "true", **preset_configs(configs), **configs, **log_dirs, **security.configs},
+            listeners=tuple(security.listeners),
+            protocol=listeners.clients[0].protocol if stated.is_broker else PLAINTEXT,
+        )
+        return LaunchSpec(
+            config,
+            str(directory),
+            is_watched=True,
+            bind_host=rpc.bind_host,
+            keeps_listener_hosts=True,
+            identity=key,
+            login=login,
+        )
+
+    def while_waiting(provisional: Membership) -> AbstractContextManager[None]:
+        from fencepost.cli.servers.kafka_image.waiting_broker import passing_health_checks  # it imports gRPC
+
+        return passing_health_checks(launch_spec(provisional), {**security.scram_users, **(added_users or {})})
+
     previous = load_membership(directory)
     cluster_id = settings.take_variable(*CLUSTER_ID_VARIABLES).strip() or settings.take("cluster.id")
     cluster_id = cluster_id or (previous.cluster_id if previous else "")
     if stated.uses_zookeeper:
-        membership = find_in_zookeeper(settings, stated, listeners, directory, cluster_id=cluster_id, key=key)
+        membership = find_in_zookeeper(
+            settings, stated, listeners, directory, cluster_id=cluster_id, key=key, while_waiting=while_waiting
+        )
         membership = replace(membership, cluster_id=membership.cluster_id or new_cluster_id)
-        own = next(voter for voter in membership.voters if voter.node_id == membership.node_id)
-        stated, rpc = replace(stated, node_id=own.node_id), replace(rpc, port=own.rpc_port)
     else:
         voters = find_quorum(settings, stated, rpc, previous.voters if previous else (), key, token=login.token)
         origin = previous.origin if previous and len(previous.voters) == 1 else ""  # a single broker may drop ZooKeeper
@@ -131,32 +167,7 @@ def plan(
         if previous is not None:
             require_same_membership(settings, directory, previous, membership)
     save_membership(directory, membership)
-
-    config = NodeConfig(
-        cluster_id=membership.cluster_id,
-        node_id=stated.node_id,
-        name=f"n{stated.node_id}",
-        is_broker=stated.is_broker,
-        is_controller=any(voter.node_id == stated.node_id for voter in membership.voters),
-        host=rpc.host,
-        rpc_port=rpc.port,
-        voters=membership.voters,
-        auto_join=bool(membership.origin),
-        kafka_port=listeners.clients[0].port if stated.is_broker else 0,
-        rack=settings.take("broker.rack"),
-        properties={SAFEGUARDS: "true", **preset_configs(configs), **configs, **log_dirs, **security.configs},
-        listeners=tuple(security.listeners),
-        protocol=listeners.clients[0].protocol if stated.is_broker else PLAINTEXT,
-    )
-    spec = LaunchSpec(
-        config,
-        str(directory),
-        is_watched=True,
-        bind_host=rpc.bind_host,
-        keeps_listener_hosts=True,
-        identity=key,
-        login=login,
-    )
+    spec = launch_spec(membership)
     _log_plan(settings, spec)
     return spec, security.scram_users
 

@@ -14,7 +14,7 @@ from fencepost.base.ids import NodeId, id_text
 from fencepost.cli.servers.kafka_image.listeners import Listeners, RpcAddress, rpc_address
 from fencepost.cli.servers.kafka_image.settings import ZOOKEEPER, Settings, comma_separated
 from fencepost.cli.servers.kafka_image.storage import START_EMPTY, Membership, load_membership
-from fencepost.cli.servers.kafka_image.zookeeper import FIRST_GENERATED_ID, ZooKeeper
+from fencepost.cli.servers.kafka_image.zookeeper import FIRST_GENERATED_ID, WhileWaiting, ZooKeeper
 from fencepost.cli.servers.kafka_image.zookeeper_registry import Registration
 from fencepost.cli.show import say
 from fencepost.lab.errors import USAGE, LabError
@@ -106,7 +106,14 @@ def find_quorum(
 
 
 def find_in_zookeeper(
-    settings: Settings, stated: StatedQuorum, listeners: Listeners, directory: Path, *, cluster_id: str, key: str
+    settings: Settings,
+    stated: StatedQuorum,
+    listeners: Listeners,
+    directory: Path,
+    *,
+    cluster_id: str,
+    key: str,
+    while_waiting: WhileWaiting,
 ) -> Membership:
     """Return the cluster of a broker that names ZooKeeper. `cluster_id` may be empty. Raises LabError."""
     zookeeper, previous = ZooKeeper(settings), load_membership(directory)
@@ -118,11 +125,11 @@ def find_in_zookeeper(
     rpc = rpc_address(settings, listeners, node_id, None)
     own = Registration(Voter(node_id, rpc.host, rpc.port), id_text(uuid4()), cluster_id, advertised=advertised)
     if previous is None:
-        return zookeeper.join(own, rpc, key)
+        return zookeeper.join(own, rpc, key, while_waiting)
     voters = previous.voters if previous.origin else previous.voters[:1]  # only a static quorum of one can continue
     require_same_membership(settings, directory, previous, Membership(cluster_id, node_id, voters, previous.origin))
     has_lost_metadata = previous.origin and not any(directory.glob(f"{METADATA_DIRECTORY}/*"))
-    return zookeeper.join(own, rpc, key) if has_lost_metadata else zookeeper.resume(own, previous)
+    return zookeeper.join(own, rpc, key, while_waiting) if has_lost_metadata else zookeeper.resume(own, previous)
 
 
 def require_same_membership(settings: Settings, directory: Path, previous: Membership, current: Membership) -> None:

@@ -12,7 +12,7 @@ import itertools
 import socket
 import time
 from collections.abc import Callable, Sequence
-from contextlib import suppress
+from contextlib import AbstractContextManager, ExitStack, suppress
 from dataclasses import replace
 from functools import cached_property
 from typing import TypeVar
@@ -43,11 +43,13 @@ _LEGACY_LISTEN_S = 12.0
 """If calls are the only evidence, wait for a connection attempt to an outdated IP address to fail."""
 _SETTLE_S = 20.0
 """How long brokers that start together may take to register."""
-_JOIN_S = 60.0
-_ABSENT_REMEDY = (
-    "An empty broker is not healthy before it joins, so no other may wait for that: in Compose, use "
-    "`condition: service_started` between brokers. If those brokers or their data are gone for good, start a cluster "
-    "without topics: delete ZooKeeper's data, or end the ZooKeeper address of all brokers with a new path such as /new."
+_UNHEALTHY_S = 8.0
+"""Brokers that start together have found each other by then, and so are healthy only once they serve."""
+_WAITING = (
+    "Waiting for the brokers that have the cluster's metadata: {}. This one is empty. It passes health checks, but "
+    "serves nothing. If the others wait for a check that needs more, use `condition: service_started` between brokers "
+    "in Compose. If one is gone for good, start an empty broker with its ID. To start a cluster without topics, delete "
+    "ZooKeeper's data, or end the ZooKeeper address of all brokers with a new path such as /new."
 )
 _REPLICA_COUNTS = (
     "default.replication.factor",
@@ -57,6 +59,8 @@ _REPLICA_COUNTS = (
 )
 
 _Result = TypeVar("_Result")
+WhileWaiting = Callable[[Membership], AbstractContextManager[None]]
+"""Passes the health checks of a broker with this provisional membership."""
 
 
 class ZooKeeper:
@@ -68,7 +72,6 @@ class ZooKeeper:
         self._servers = [_address(server) for server in comma_separated(servers)]
         counts = {name: settings.values.get(name, "") for name in _REPLICA_COUNTS}
         self._replica_counts = {name: int(count) for name, count in counts.items() if count.isdecimal()}
-        self._most_replicas = max(self._replica_counts.values(), default=0)
 
     def generate_id(self, advertised: str) -> NodeId:
         """Return the ID that a broker with these listeners has had, or else reserve the next one."""
@@ -107,43 +110,51 @@ class ZooKeeper:
                 return None
         return roster
 
-    def join(self, own: Registration, rpc: RpcAddress, key: str) -> Membership:
+    def join(self, own: Registration, rpc: RpcAddress, key: str, while_waiting: WhileWaiting) -> Membership:
         """Let an empty broker join the cluster, or found one. Its cluster ID is empty if nothing determines it."""
         from fencepost.cli.servers.kafka_image.survivors import is_called_by_nodes
 
         founded = replace(own, cluster_id=own.cluster_id or own.origin)
         if not self._responds:
             self._require_single_broker()
-            is_embedded = self._most_replicas == 1 and self._is_local()  # as with Testcontainers
-            if not is_embedded and asyncio.run(is_called_by_nodes(rpc, key, _LISTEN_S)):
+            if not self._is_embedded() and asyncio.run(is_called_by_nodes(rpc, key, _LISTEN_S)):
                 cause = "This broker is empty, and cannot rejoin its running cluster without ZooKeeper."
                 raise LabError(cause, "Start ZooKeeper, and then this broker.")
             return _membership(founded, ())
-        start_s, is_uncalled, reported = time.monotonic(), False, ""
-        while True:
-            has_settled = time.monotonic() - start_s > _SETTLE_S
-            roster = self._register(founded)
-            members = roster.members if roster else []
-            running = [member for member in members if _is_running(member)]
-            if roster and roster.origin == own.origin:
-                return _membership(founded, ())
-            if roster and _has_majority(running):
-                own = replace(own, origin=roster.origin, cluster_id=own.cluster_id or running[0].cluster_id)
-                self._register(own)
-                return _membership(own, [member.address for member in members])
-            if roster and not running and _may_found(own, roster, has_settled=has_settled):
-                if is_uncalled and self._claim(roster, own):
+        start_s = last_absence_s = time.monotonic()
+        is_uncalled, reported = False, ""
+        with ExitStack() as waiting:
+            while True:
+                waited_s = time.monotonic() - start_s
+                roster = self._register(founded)
+                members = roster.members if roster else []
+                running = [member for member in members if _is_running(member)]
+                if roster and roster.origin == own.origin:
                     return _membership(founded, ())
-                listen_s = _LEGACY_LISTEN_S if roster.is_legacy else _LISTEN_S
-                if not is_uncalled and (is_uncalled := not asyncio.run(is_called_by_nodes(rpc, key, listen_s))):
-                    continue  # a survivor may have registered meanwhile
-            absent = ", ".join(str(member.address) for member in members if member not in running)
-            if time.monotonic() - start_s > (_JOIN_S if absent else _SETTLE_S):
-                raise _cannot_rejoin(absent if roster else "ZooKeeper")
-            if absent and has_settled and absent != reported:  # a short wait is part of every first start
-                say(f"Waiting for the brokers that have the cluster's metadata: {absent}. {_ABSENT_REMEDY}")
-                reported = absent
-            time.sleep(_POLL_S)
+                if roster and _can_elect(running, members):
+                    if self._register(founded) != roster:
+                        continue  # an open port may be that of a member that has just returned empty
+                    own = replace(own, origin=roster.origin, cluster_id=own.cluster_id or running[0].cluster_id)
+                    self._register(own)
+                    return _membership(own, [member.address for member in members])
+                is_replaced = roster is not None and not running and _have_returned_empty(own, roster)
+                if roster and is_replaced and (not members or waited_s > _SETTLE_S):
+                    if is_uncalled and self._claim(roster, own):
+                        return _membership(founded, ())
+                    listen_s = _LEGACY_LISTEN_S if roster.is_legacy else _LISTEN_S
+                    if not is_uncalled and (is_uncalled := not asyncio.run(is_called_by_nodes(rpc, key, listen_s))):
+                        continue  # a survivor may have registered meanwhile
+                if absent := ", ".join(str(member.address) for member in members if member not in running):
+                    last_absence_s = time.monotonic()
+                elif time.monotonic() - last_absence_s > _SETTLE_S:
+                    raise _cannot_rejoin(has_zookeeper=roster is not None)
+                if absent and absent != reported and not is_replaced and time.monotonic() - start_s > _UNHEALTHY_S:
+                    say(_WAITING.format(absent))
+                    if not reported:
+                        cluster_id = own.cluster_id or members[0].cluster_id or own.origin
+                        waiting.enter_context(while_waiting(_membership(replace(own, cluster_id=cluster_id), ())))
+                    reported = absent
+                time.sleep(_POLL_S)
 
     @cached_property
     def _responds(self) -> bool:
@@ -155,13 +166,15 @@ class ZooKeeper:
             addresses = [address for host, _ in self._servers for address in addresses_of(host)]
             if addresses and self._request(Registry.read) is not None:
                 return True
-            if (addresses and self._is_local()) or waited_s > (_CONNECT_S if addresses else _RESOLVE_S):
+            if (addresses and self._is_embedded()) or waited_s > (_CONNECT_S if addresses else _RESOLVE_S):
                 say("Warning: ZooKeeper does not respond, so this broker cannot look for others there.")
                 return False
             time.sleep(_POLL_S)
 
-    def _is_local(self) -> bool:
-        return all(is_loopback(host) for host, _ in self._servers)
+    def _is_embedded(self) -> bool:
+        """Whether this is a single broker whose own container was meant to run ZooKeeper, as with Testcontainers."""
+        states_one_replica = max(self._replica_counts.values(), default=0) == 1
+        return states_one_replica and all(is_loopback(host) for host, _ in self._servers)
 
     def _require_single_broker(self) -> None:
         remedy = (
@@ -204,7 +217,7 @@ class ZooKeeper:
         return None
 
 
-def _may_found(own: Registration, roster: Roster, *, has_settled: bool) -> bool:
+def _have_returned_empty(own: Registration, roster: Roster) -> bool:
     """Whether every member of the last cluster has returned empty."""
     if not roster.members:
         return not roster.is_legacy or roster.origin == legacy_origin(own.address)
@@ -212,10 +225,13 @@ def _may_found(own: Registration, roster: Roster, *, has_settled: bool) -> bool:
     last_id = max(member.address.node_id for member in roster.members)
     successors = [broker for node_id, broker in roster.brokers.items() if node_id > last_id and broker.advertised]
     has_generated_ids = all(member.advertised for member in roster.members)
-    return has_settled and has_generated_ids and len(successors) >= len(roster.members)
+    return has_generated_ids and len(successors) >= len(roster.members)
 
 
-def _has_majority(running: Sequence[Registration]) -> bool:
+def _can_elect(running: Sequence[Registration], members: Sequence[Registration]) -> bool:
+    """Whether a majority runs, or else all that have data. They restart the quorum once the empty ones have joined."""
+    if running == members:
+        return any(member.voters for member in running)
     ids = {member.address.node_id for member in running}
     return any(2 * len(ids.intersection(member.voters)) > len(member.voters) for member in running)
 
@@ -233,13 +249,13 @@ def _membership(own: Registration, others: Sequence[Voter]) -> Membership:
     return Membership(own.cluster_id, own.address.node_id, voters, own.origin, own.advertised)
 
 
-def _cannot_rejoin(absent: str) -> LabError:
-    start_over = f"start all brokers and ZooKeeper empty: {START_EMPTY}"
-    if absent:
-        cause = f"This broker is empty, and cannot rejoin its cluster without {absent}."
-        return LabError(cause, f"Start what is missing, and then this broker. {_ABSENT_REMEDY} Or {start_over}.")
-    cause = "This broker is empty, and too few of the running brokers have the cluster's metadata for it to rejoin."
-    return LabError(cause, f"Restore its volume, or {start_over}.")
+def _cannot_rejoin(*, has_zookeeper: bool) -> LabError:
+    if not has_zookeeper:
+        cause = "This broker is empty, and cannot rejoin its cluster without ZooKeeper."
+        return LabError(cause, "Start ZooKeeper, and then this broker.")
+    cause = "This broker is empty, and no broker in ZooKeeper has the cluster's metadata."
+    remedy = "Restore its volume, or start a broker that has kept its own. If there is none, start all brokers empty"
+    return LabError(cause, f"{remedy}: {START_EMPTY}.")
 
 
 def _address(server: str) -> tuple[str, int]:

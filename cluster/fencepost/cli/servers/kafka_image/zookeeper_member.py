@@ -32,7 +32,7 @@ async def run_member(settings: Settings, directory: Path, node: RunningNode) -> 
     member = _Member(ZooKeeper(settings), node, directory)
     async with asyncio.TaskGroup() as tasks:
         tasks.create_task(member.run())
-        await report_health(node, awaits_others=lambda: interim is not None and interim.has_opened)
+        await report_health(node, awaits_others=lambda: interim.has_opened)
 
 
 class _Member:

@@ -73,6 +73,10 @@ def handle(context: BrokerContext, version: int, message: Message) -> tuple[Fiel
     if error is not ErrorCode.NONE:
         return _error_response(version, message, error), []
     topics, missing = _requested_topics(image, version, message)
+    if context.allowed_apis is not None and image.offset == 0:
+        # An empty broker that waits for its cluster cannot tell. Clients drop their records for an unknown topic.
+        for topic in topics:
+            topic["error_code"] = ErrorCode.LEADER_NOT_AVAILABLE
     may_create = getattr(message, "allow_auto_topic_creation", True)
     if may_create and context.configs.flag("auto.create.topics.enable"):
         _begin_creation(context, missing)
