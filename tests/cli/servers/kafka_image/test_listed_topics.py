@@ -45,10 +45,10 @@ def test_entries_become_topics(text, separator, configs):
         ("KAFKA_ZOOKEEPER_CONNECT KAFKA_CFG_NUM_PARTITIONS", True),
     ],
 )
-def test_variable_applies_unless_the_others_show_an_image_that_ignores_it(names, applies):
+def test_variable_applies_unless_the_others_show_an_image_that_ignores_it(names, applies, capsys):
     settings = of_container({"KAFKA_CREATE_TOPICS": "a:1:1", **dict.fromkeys(names.split(), "1")})
     assert take_topics(settings) == ([TopicSpec("a")] if applies else [])
-    assert any("in a job): KAFKA_CREATE_TOPICS" in warning for warning in settings.warnings()) != applies
+    assert ("Warning: no effect" in capsys.readouterr().err) != applies
 
 
 @pytest.mark.parametrize("entry", ["a", "a:1", "a:x:1", "a:1:0", "a:99999999999:1"])

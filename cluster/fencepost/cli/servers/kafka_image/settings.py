@@ -83,11 +83,6 @@ class Settings:
         if name in self.sources:
             self._reasons[self.sources[name]] = reason
 
-    def ignore_variable(self, name: str, reason: str) -> None:
-        """Like `ignore`, for a variable of an image's own scripts."""
-        if name in self.environment:
-            self._reasons[name] = reason
-
     def source(self, name: str) -> str:
         """Return where a property was set, or else the variable that would set it."""
         spelled = name.upper().replace("_", "__").replace("-", "___").replace(".", "_")

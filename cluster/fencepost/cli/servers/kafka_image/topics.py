@@ -11,10 +11,10 @@ from fencepost.lab.spec import TopicSpec
 
 def take_topics(settings: Settings) -> list[TopicSpec]:
     """Return the topics of KAFKA_CREATE_TOPICS. As in Kafka's images, a bad entry does not stop the broker."""
-    if _is_for_other_image(settings):
-        settings.ignore_variable(TOPICS_VARIABLE, "images with KRaft or KAFKA_CFG_* ignore it; create topics in a job")
-        return []
     text, separators = map(settings.take_variable, (TOPICS_VARIABLE, TOPIC_SEPARATOR_VARIABLE))
+    if text and _is_for_other_image(settings):
+        say(f"Warning: no effect (Bitnami's image and those with KRaft ignore it, so use a job): {TOPICS_VARIABLE}")
+        return []
     topics: dict[str, TopicSpec] = {}
     for topic in listed_topics(text, separators):
         if _is_count(topic.partitions) and _is_count(topic.replicas):
