@@ -107,8 +107,10 @@ class Delay:
     """For a built-in producer with a rate: the records that were due, and that it never sent."""
     is_short_of_rate: bool = False
     """Whether those are enough to be mentioned."""
+    last_end_s: float = 0.0
+    """When the last wait ended."""
     is_lower_bound: bool = False
-    """Whether it had an outage or a late record when the final healing began, so that a longer run may show more."""
+    """Whether the final healing cut a wait short, and no second run showed that wait to end without an error."""
 
     @property
     def certainly_failed(self) -> int:

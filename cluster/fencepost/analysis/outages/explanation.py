@@ -77,7 +77,7 @@ class Explanation:
         for reader in self.tracker.reads.readers():
             stalls = self.tracker.stalls(reader, self.now_us)
             outages += (self._of_reader(reader, waits) for waits in simultaneous(stalls))
-        return tuple(sorted(outages, key=_rank))
+        return tuple(sorted(outages, key=outage_rank))
 
     def downtimes(self, outages: Sequence[Outage]) -> Iterator[SubjectDowntime]:
         """Yield the total of each problem of each partition, the controllers and each failing broker."""
@@ -88,6 +88,7 @@ class Explanation:
         for (kind, subject, problem), periods in by_problem.items():
             yield SubjectDowntime(
                 kind,
+                name=str(subject),
                 is_internal=isinstance(subject, TopicPartition) and subject.topic in COORDINATOR_TOPICS,
                 total_s=round(sum(period.length_us for period in periods) / US_PER_SECOND, 3),
                 periods=sum(period.length_us >= HANDOVER_US for period in periods),
@@ -478,7 +479,7 @@ def _length_text(outage: Outage) -> str:
     return f"{'at least ' if outage.is_lower_bound else ''}{duration_text(outage.duration_s)}"
 
 
-def _rank(outage: Outage) -> tuple[int, float]:
+def outage_rank(outage: Outage) -> tuple[int, float]:
     """Return a sort key: clients, then topics and controllers, internal topics, and brokers. The longest is first."""
     if outage.kind in CLIENT_KINDS:
         category = 0

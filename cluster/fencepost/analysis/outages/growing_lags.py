@@ -21,10 +21,10 @@ def growing_lags(tracker: OutageTracker, now_us: int) -> Iterator[UnfinishedWait
     A follower's lag grows if it is out of sync. A group's grows if it has not committed since a second after the latest
     fault, although it had read beyond its committed offset more than a commit interval ago.
     """
-    state = tracker.state
-    if not state.active_steps:
+    state, fault_us = tracker.state, tracker.last_fault_us()
+    if fault_us is None:
         return
-    period = Period(max(fired_us for fired_us, _ in tracker.last_faults()), now_us)
+    period = Period(fault_us, now_us)
     for key in filter(state.replica_lag, state.partitions):
         in_sync = set(state.isr(key)) - unnoticed.in_isr(state, key)
         for name in state.replicas(key):

@@ -108,6 +108,7 @@ class SubjectDowntime:
     longest: Outage | None
     """None if no period was long enough to be reported as an outage."""
     is_lower_bound: bool = False
+    name: str = ""
 
 
 @dataclass(frozen=True, slots=True)

@@ -439,6 +439,7 @@ class ProducerOutages:
     def __init__(self, state: ClusterView, clients: Clients) -> None:
         """Begin without any producer. A `Client` is one instance, and its successor may continue its waits."""
         self._state, self._clients = state, clients
+        self._is_load_over = False
         self.is_run_ending = False
         """Whether the faults are over, and the run is healing the cluster before it ends."""
         self.producers: dict[str, ProducerWaits] = {}
@@ -461,8 +462,8 @@ class ProducerOutages:
         self._clients.on.interrupted.append(self._on_interrupted)
 
     def end_load(self, now_us: int) -> None:
-        """Record that the final healing has begun, in which no record is due."""
-        self.is_run_ending = True
+        """Record that the run's duration is over, so that no more records are due."""
+        self._is_load_over = True
         for producer in self.producers.values():
             producer.unsent.stop(now_us)
 
@@ -505,7 +506,7 @@ class ProducerOutages:
         if send.producer.name in OWN_CLIENTS:
             return
         producer = self._waits_of(send.producer)
-        if not self.is_run_ending:
+        if not self._is_load_over:
             producer.unsent.called(send, is_failing=producer.has_failed_last)
 
     def _on_ended(self, send: Send) -> None:

@@ -64,15 +64,13 @@ class OutageTracker:
         """By topic: how long workloads are configured to keep a transaction open."""
         self._linger_us_by_topic: dict[str, int] = {}
         """By topic: how long workloads are configured to hold a record back."""
-        self._exited_workloads: set[str] = set()
         self._last_exit_us = 0
         """When a workload last exited."""
         self.paused_at_healing: set[str] = set()
         self.last_commit_us: dict[str, int] = {}
         """By group."""
         self._fired_us: dict[str, int] = {}
-        self._faults_at_healing: list[tuple[int, StepFired]] | None = None
-        self._stopped_owners_at_healing: dict[Reader, str] | None = None
+        self._steps_at_healing: list[str] = []
         self._long_transactions: dict[str, Period] = {}
         """By topic: the planned time of a workload's first transaction, if that exceeds TRANSACTION_US_MAX."""
         self._was_healthy_at_healing = False
@@ -100,7 +98,7 @@ class OutageTracker:
         self.phases.setdefault(event.phase, traced.time_us)
         if event.phase == "heal":  # it undoes the faults at the end of the run
             self._on_healing(traced.time_us)
-            self.reads.is_run_ending = True
+            self.reads.is_run_ending = self.sends.is_run_ending = True
             self.sends.end_load(traced.time_us)
 
     def _on_step(self, traced: Traced, event: StepFired) -> None:
@@ -119,7 +117,6 @@ class OutageTracker:
     def _on_workload(self, traced: Traced, event: WorkloadStarted) -> None:
         """Record the delays that a workload's own settings cause in its topic, because those are no outage."""
         self._has_workloads = True
-        self._exited_workloads.discard(traced.node)
         if event.transaction_us > TRANSACTION_US_MAX:
             self._long_transactions[event.writes] = Period(traced.time_us, traced.time_us + event.transaction_us)
         longest_us = max(event.transaction_us, self._transaction_us_by_topic.get(event.writes, 0))
@@ -128,7 +125,6 @@ class OutageTracker:
 
     def _on_workload_ended(self, traced: Traced, event: WorkloadEnded) -> None:
         self._last_exit_us = traced.time_us
-        self._exited_workloads.add(traced.node)
 
     # --- outages ------------------------------------------------------------------------------------
 
@@ -161,33 +157,10 @@ class OutageTracker:
             first.ended_us <= wait.ended_us and wait.length_us < first.length_us + OUTAGE_US for first in firsts
         )
 
-    def last_faults(self) -> list[tuple[int, StepFired]]:
-        """Return the faults that the final healing undid, or else the active ones, each after the time of its start."""
-        if self._faults_at_healing is not None:
-            return self._faults_at_healing
-        return [(self._fired_us.get(fault.step, 0), fault) for fault in self.state.active_steps.values()]
-
-    def stopped_owners(self) -> dict[Reader, str]:
-        """Return, by reader, a member that a step has stopped although more records are due for it.
-
-        Like `last_faults`, it describes the time just before the final healing, or else the present.
-        """
-        if self._stopped_owners_at_healing is not None:
-            return self._stopped_owners_at_healing
-        stopped = (self._exited_workloads & self.faulted_clients) | self._paused()
-        fed_topics = {
-            producer.topic
-            for producer in self.sends.producers.values()
-            if producer.unsent.has_more and producer.name not in self._exited_workloads
-        }
-        owners = {}
-        for reader in self.reads.readers():
-            needed = {position.owner for key, position in reader.positions.items() if key.topic in fed_topics}
-            if needed and reader.members and stopped.issuperset(reader.members):
-                owners[reader] = min(reader.members)
-            elif needed & stopped and not reader.is_share_group:  # its other members read the same partitions
-                owners[reader] = min(needed & stopped)
-        return owners
+    def last_fault_us(self) -> int | None:
+        """Return the latest start among the faults that the final healing undid, or else among the active ones."""
+        steps = self._steps_at_healing if "heal" in self.phases else self.state.active_steps
+        return max((self._fired_us.get(step, 0) for step in steps), default=None)
 
     def _paused(self) -> set[str]:
         pauses = (step for step in self.state.active_steps.values() if step.action == "pause")
@@ -197,11 +170,10 @@ class OutageTracker:
         """Note what the healing cannot have ended. A simulated test may end at the same instant as its last wait."""
         state, cluster = self.state, self.cluster
         are_all_running = all(state.node(name).is_running for name in (*state.brokers, *state.controllers))
-        self._faults_at_healing = self.last_faults()
+        self._steps_at_healing = list(state.active_steps)
         self._was_healthy_at_healing = are_all_running and not state.active_steps
         self._is_healing_idle = self._was_healthy_at_healing and not self._has_workloads
         self.paused_at_healing = self._paused()
-        self._stopped_owners_at_healing = self.stopped_owners()
         periods = chain(
             cluster.controllers.periods(now_us),
             *(track.periods(now_us) for track in (*cluster.brokers.values(), *cluster.unreadable.values())),

@@ -1,6 +1,7 @@
 """The waits that were going on when the final healing began, or that go on now in a running cluster.
 
-The healing undoes the faults and stops the load, so the length of such a wait is only a lower bound.
+The healing undoes the faults and stops the load, so the length of such a wait is only a lower bound. Nothing here
+predicts how it would end: `scenario.run.overtime` lets it run on.
 """
 
 from __future__ import annotations
@@ -8,18 +9,15 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
-from fencepost.analysis.cluster.faults import sides_of
 from fencepost.analysis.outages.deletions import until_deletion
-from fencepost.analysis.outages.outage import CLIENT_KINDS, SubjectKind
+from fencepost.analysis.outages.outage import CLIENT_KINDS, COORDINATOR_TOPICS, SubjectKind
 from fencepost.analysis.outages.periods import Period, union
 from fencepost.analysis.outages.producers import ProducerWaits
 from fencepost.analysis.outages.reader import Reader
 from fencepost.analysis.outages.thresholds import HANDOVER_US, OUTAGE_US, TRANSACTION_US_MAX
 from fencepost.analysis.outages.tracker import OutageTracker
 from fencepost.analysis.outages.wait_times import Waiting, WaitTimes
-from fencepost.base.fault_catalogue import kind_of
 from fencepost.base.plain_text import shown
-from fencepost.base.trace.events import StepFired
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,10 +34,15 @@ class UnfinishedWait:
     """Describes the saturated broker that the subject uses, if that is the only sign of its wait."""
     lagging_in: str = ""
     """The partition in which a follower or a group's commits fall behind, if nothing but that lag grows."""
-    needs: str = ""
-    """The partition or consumer without service that a client's next record would wait for, if none waits yet."""
     is_first_transaction: bool = False
     """Whether a producer's records waited only for the planned end of its first transaction."""
+
+    @property
+    def is_of_application(self) -> bool:
+        """Whether a client or a user's partition waits. A node or an internal partition may be out without harm."""
+        if self.kind == "partition":
+            return not any(topic in COORDINATOR_TOPICS for topic in self.aliases)
+        return self.kind in CLIENT_KINDS
 
     @property
     def clause(self) -> str:
@@ -48,10 +51,6 @@ class UnfinishedWait:
             return self.overload
         if self.is_first_transaction:
             return f"producer {shown(self.name)} was still in its first transaction"
-        if self.needs == self.name:
-            return f"{self.kind} {shown(self.name)} was still out of service"
-        if self.needs:
-            return f"{shown(self.needs)}, which {self.kind} {shown(self.name)} needs, was still out of service"
         if self.lagging_in:
             return f"{self.kind} {shown(self.name)} was still behind in {shown(self.lagging_in)}"
         if self.kind == "controllers":
@@ -62,16 +61,26 @@ class UnfinishedWait:
 
 def unfinished_waits(tracker: OutageTracker, now_us: int) -> list[UnfinishedWait]:
     """Return the unfinished waits of the producers, then of the readers, and then of the cluster."""
-    of_cluster = list(_of_cluster(tracker, now_us))
-    clients = _ClientWaits(tracker, now_us, {topic for wait in of_cluster for topic in wait.aliases})
+    clients = _ClientWaits(tracker, now_us)
     of_producers = {
-        producer: clients.of_producer(producer) or clients.of_next_send(producer) or clients.of_transaction(producer)
+        producer: clients.of_producer(producer) or clients.of_transaction(producer)
         for producer in tracker.sends.producers.values()
     }
-    of_readers = [
-        clients.of_reader(reader, of_producers) or clients.of_next_read(reader) for reader in tracker.reads.readers()
-    ]
-    return [*filter(None, [*of_producers.values(), *of_readers]), *of_cluster]
+    of_readers = [clients.of_reader(reader, of_producers) for reader in tracker.reads.readers()]
+    return [*filter(None, [*of_producers.values(), *of_readers]), *_of_cluster(tracker, now_us)]
+
+
+def waiting_now(tracker: OutageTracker, now_us: int) -> Iterator[UnfinishedWait]:
+    """Yield each client with a record that is not served yet, however young, and what is out of service."""
+    now = Period(now_us, now_us)
+    for producer in tracker.sends.producers.values():
+        is_failing = bool(producer.topic and producer.current(now_us)) and producer.unsent.has_more
+        if producer.client.pending or is_failing:
+            yield UnfinishedWait("producer", producer.name, now, producer.names)
+    for reader in tracker.reads.readers():
+        if tracker.waiting_for(reader, now_us).count:
+            yield UnfinishedWait(reader.kind, reader.name, now, reader.names)
+    yield from _of_cluster(tracker, now_us)
 
 
 def _of_cluster(tracker: OutageTracker, now_us: int) -> Iterator[UnfinishedWait]:
@@ -88,8 +97,8 @@ def _of_cluster(tracker: OutageTracker, now_us: int) -> Iterator[UnfinishedWait]
 
 
 class _ClientWaits:
-    def __init__(self, tracker: OutageTracker, now_us: int, interrupted_topics: set[str]) -> None:
-        self._tracker, self._now_us, self._interrupted_topics = tracker, now_us, interrupted_topics
+    def __init__(self, tracker: OutageTracker, now_us: int) -> None:
+        self._tracker, self._now_us = tracker, now_us
         self._end_us = tracker.phases.get("heal", now_us)
 
     def of_producer(self, producer: ProducerWaits) -> UnfinishedWait | None:
@@ -116,21 +125,6 @@ class _ClientWaits:
             "producer", producer, self._records(producer, [producer.delays], waiting), producer.expected_delay_us
         )
 
-    def of_next_send(self, producer: ProducerWaits) -> UnfinishedWait | None:
-        """Return the wait ahead of a workload that has not sent to one of its partitions since that lost service."""
-        tracker, cluster = self._tracker, self._tracker.cluster
-        if not producer.topic or not producer.unsent.has_more or producer.names & tracker.faulted_clients:
-            return None
-        needs_isr = tracker.state.setting.client(producer.name).acks == "all"
-        for key in sorted(producer.partitions.keys() & cluster.unreadable.keys()):
-            outages = (
-                cluster.unwritable(key, self._now_us) if needs_isr else cluster.unreadable[key].periods(self._now_us)
-            )
-            outage = self._outage(until_deletion(outages))
-            if outage and not Period(outage.began_us, self._end_us).contains_any(producer.partitions[key].served_us):
-                return UnfinishedWait("producer", producer.name, outage, producer.names, needs=str(key))
-        return None
-
     def of_transaction(self, producer: ProducerWaits) -> UnfinishedWait | None:
         """Return the wait of a workload's records in its first long transaction, which the healing ends early."""
         is_long = producer.transaction_us == TRANSACTION_US_MAX
@@ -142,13 +136,6 @@ class _ClientWaits:
         return UnfinishedWait(
             "producer", producer.name, waits[0], producer.names, is_backlog=True, is_first_transaction=True
         )
-
-    def of_next_read(self, reader: Reader) -> UnfinishedWait | None:
-        """Return the wait ahead of a reader whose next record would go to a stopped consumer."""
-        if member := self._tracker.stopped_owners().get(reader):
-            period = Period(self._end_us, self._end_us)
-            return UnfinishedWait(reader.kind, reader.name, period, reader.names, needs=member)
-        return None
 
     def of_reader(
         self, reader: Reader, of_producers: Mapping[ProducerWaits, UnfinishedWait | None]
@@ -165,7 +152,7 @@ class _ClientWaits:
             ]
             blocked = [wait for wait in of_topic if wait is not None and not wait.is_backlog]
             if blocked and len(blocked) == len(of_topic):
-                return UnfinishedWait(reader.kind, reader.name, blocked[0].period, reader.names, needs=blocked[0].needs)
+                return UnfinishedWait(reader.kind, reader.name, blocked[0].period, reader.names)
         waits = self._records(reader, reader.tables, tracker.waiting_for(reader, self._now_us))
         if reader.reads_committed:
             waits = [wait for wait in waits if not tracker.is_usual_transaction(wait, reader.topics)]
@@ -188,28 +175,28 @@ class _ClientWaits:
     ) -> UnfinishedWait | None:
         """Return the oldest wait of a client without an outage, unless that record was merely on its way.
 
-        A record that was `overdue_us` old at the end shows a backlog. It shows the start of an outage instead if its
-        topic was out of service, or if it is younger and a new fault may have hit it. For that, it need only be
-        HANDOVER_US older than the client's settings explain.
+        A record that was `overdue_us` old at the end shows a backlog. If a partition has not served the client since
+        the last fault, a record need only be HANDOVER_US older than the client's settings explain.
         """
         if not waits:
             return None
         oldest = min(waits, key=lambda wait: wait.began_us)
         age_us, configured_us = self._end_us - oldest.began_us, overdue_us - OUTAGE_US
-        is_topic_interrupted = not self._interrupted_topics.isdisjoint(client.topics)
-        has_new_fault = age_us < overdue_us and any(
-            oldest.began_us < fired_us + OUTAGE_US and self._can_hit(fault, client)
-            for fired_us, fault in self._tracker.last_faults()
-        )
-        is_young_outage = (is_topic_interrupted or has_new_fault) and age_us >= configured_us + HANDOVER_US
-        if not is_young_outage and age_us < overdue_us:
+        if age_us < configured_us + HANDOVER_US:
             return None
-        return UnfinishedWait(kind, client.name, oldest, client.names, is_backlog=not is_young_outage)
+        is_served = self._was_served_under_faults(client)
+        if is_served and age_us < overdue_us:
+            return None
+        return UnfinishedWait(kind, client.name, oldest, client.names, is_backlog=is_served)
 
-    def _can_hit(self, fault: StepFired, client: ProducerWaits | Reader) -> bool:
-        """Whether a fault names a client, or acts on the requests to a broker that has one of its topics."""
-        state = self._tracker.state
-        if kind_of(fault.action).group == "requests":
-            brokers = {name for key in state.partitions if key.topic in client.topics for name in state.replicas(key)}
-            return not brokers.isdisjoint(fault.targets)
-        return any(not client.names.isdisjoint(names) for names in (fault.targets, *sides_of(fault)))
+    def _was_served_under_faults(self, client: ProducerWaits | Reader) -> bool:
+        """Whether each of a client's partitions has served a record that was sent after the last active fault began."""
+        fault_us = self._tracker.last_fault_us()
+        if fault_us is None:
+            return True
+        tables = client.tables if isinstance(client, Reader) else client.partitions.values()
+        return all(
+            any(fault_us <= began_us and ended_us < self._end_us for began_us, ended_us in table.rows(fault_us))
+            for table in tables
+            if table.ends_us
+        )

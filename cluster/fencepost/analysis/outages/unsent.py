@@ -15,7 +15,7 @@ from fencepost.base.units import US_PER_SECOND
 
 
 class UnsentRecords:
-    """Records are due from a process's first call until it is paused or exits, or the final healing begins."""
+    """Records are due from a process's first call until it is paused or exits, or the load stops."""
 
     def __init__(self) -> None:
         self.sent = self.missed = 0

@@ -10,7 +10,6 @@ from collections.abc import Iterator, Sequence
 from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.outages.delay import Delay
 from fencepost.analysis.outages.outage import CLUSTER_HARMS, Outage
-from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.analysis.plurals import noun_for
 from fencepost.analysis.report.figures.definitions import LOST, Figure, wait_text
 from fencepost.analysis.report.figures.measurement import (
@@ -23,12 +22,10 @@ from fencepost.analysis.report.figures.measurement import (
 )
 from fencepost.analysis.report.result import Anomaly, RunResult
 from fencepost.base.plain_text import shown
-from fencepost.base.units import US_PER_SECOND
 
 LOSSES = ("vanished", "unseen")
 
 _NAMES_MAX = 4
-_LONGER_RUN = "A duration of {}s would outlast the timeouts."
 _DOWNTIME = Figure("downtime")
 _CONSEQUENCES = (
     "lost-write",
@@ -62,6 +59,7 @@ def harms(result: RunResult) -> list[str]:
         _longest_waits,
         _downtime,
         _reader_outage,
+        _overtime,
         _shortfalls,
         _repeats,
         _unsent,
@@ -81,7 +79,7 @@ def summary(result: RunResult) -> list[str]:
 
 def _harms_and_loss(result: RunResult) -> list[str]:
     sentences = harms(result)
-    if result.lost:
+    if result.lost or (result.overtime and result.overtime.lost):
         return sentences
     without_acks = [delay for delay in result.delays if delay.arrived is not None]
     if without_acks:
@@ -175,10 +173,8 @@ def _unresumed(result: RunResult, _figures: Figures) -> Iterator[str]:
     of_cluster = [
         outage for outage in outages if outage.kind in ("partition", "controllers") and not outage.is_internal
     ]
-    if stopped := [outage for outage in of_clients if not _is_intermittent(outage, result)]:
-        yield _unresumed_clients(stopped)
-    elif of_clients:
-        yield f"{_actions(of_clients)} were still intermittent when the run ended."
+    if of_clients:
+        yield _unresumed_clients(of_clients)
     elif of_cluster:
         yield of_cluster[0].sentence
         if not result.has_outlasted_timeouts:
@@ -187,17 +183,23 @@ def _unresumed(result: RunResult, _figures: Figures) -> Iterator[str]:
         return
     if result.has_outlasted_timeouts:
         yield f"{'Service' if of_clients else 'It'} did not recover by itself."
-    elif result.suggested_duration_s:
-        yield _LONGER_RUN.format(result.suggested_duration_s)
 
 
-def _is_intermittent(last: Outage, result: RunResult) -> bool:
-    """Whether a client's last outage directly follows one of about its length, as behind a slow link."""
-    margin_s = OUTAGE_US / US_PER_SECOND
-    return any(
-        0 <= last.start_s - earlier.end_s < margin_s and last.duration_s < earlier.duration_s + margin_s
-        for earlier in client_outages(result)[last.kind, last.name]
-    )
+def _overtime(result: RunResult, _figures: Figures) -> Iterator[str]:
+    """Say what happened after the duration, in the run that kept the faults."""
+    if (overtime := result.overtime) is None:
+        return
+    if overtime.backlog_s >= NOTABLE_WAIT_S and any(delay.unusual_s for delay in result.delays):
+        yield f"After the load had stopped, the backlog took {wait_text(overtime.backlog_s)} to clear."
+    consequences = []
+    if overtime.lost:
+        consequences.append(f"lost {_counted(overtime.lost, 'acknowledged record')}")
+    if overtime.unacknowledged:
+        consequences.append(f"ended {_counted(overtime.unacknowledged, 'send')} with an error")
+    if overtime.duplicates:
+        consequences.append(f"added {_counted(overtime.duplicates, 'duplicate')}")
+    if consequences:
+        yield f"Keeping the faults until {overtime.until_s:,.0f} s also {listed(consequences)}."
 
 
 def _actions(outages: Sequence[Outage]) -> str:
@@ -235,8 +237,6 @@ def _longest_waits(result: RunResult, figures: Figures) -> Iterator[str]:
         yield _wait_sentence(reader, unusual[reader], figures)
     if producer:
         yield _wait_sentence(producer, unusual[producer], figures)
-    if result.suggested_duration_s and any(unusual[wait].is_lower_bound for wait in waits):
-        yield _LONGER_RUN.format(result.suggested_duration_s)  # a backlog has no outage that would suggest it
 
 
 def wait_clause(wait: Figure, seconds: float, is_lower_bound: bool = False) -> str:

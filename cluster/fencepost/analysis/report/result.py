@@ -203,6 +203,20 @@ class TopicResult:
 
 
 @dataclass(frozen=True, slots=True)
+class Overtime:
+    """A second run of the same seed, which stopped the load at `duration` and kept the faults until `until_s`.
+
+    Its counts are in addition to the result's. `backlog_s` is how long the clients that caught up needed for that.
+    """
+
+    until_s: float
+    backlog_s: float
+    unacknowledged: int
+    lost: int
+    duplicates: int
+
+
+@dataclass(frozen=True, slots=True)
 class RunResult:
     """The result of one run of one variant. Times are in seconds."""
 
@@ -267,9 +281,10 @@ class RunResult:
     healing_s: float | None = None
     """When the final healing began. A running cluster has none."""
     suggested_duration_s: int | None = None
-    """If the run cut a wait short, and ended before the timeouts did: a `duration` that outlasts them."""
+    """No run sets it. It remains because the JSON of released versions has it."""
     has_outlasted_timeouts: bool = False
-    """Whether it cut a wait short, and was that long already."""
+    """Whether something still waited after the faults had stayed for the longest timeout."""
+    overtime: Overtime | None = None
     incident: IncidentStory | None = None
 
     @property
@@ -353,7 +368,8 @@ RESULT_FIELDS = JsonFields(
             scenario variant target seed verdict checks sent acked failed unknown consumed lost duplicates leaderless_s
             story replay trace_hash virtual_s wall_s anomalies changes unfired given_up slowest_start_s history topics
             warnings records groups obstacles outages clients delays healing_s suggested_duration_s
-            has_outlasted_timeouts remarks""",
+            has_outlasted_timeouts overtime remarks""",
+        Overtime: "until_s backlog_s unacknowledged lost duplicates",
         Remark: "kind text subject limits_the_pass",
         CheckResult: """
             id kind statement outcome expected detail violations violation_count sightings unseen evidence

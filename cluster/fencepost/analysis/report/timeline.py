@@ -75,11 +75,12 @@ def timeline_of(explanation: Explanation, outages: Sequence[Outage], delays: Seq
     length_s = max([_SHORTEST_AXIS_S, heal_s, *ends_s])
     states = [*_partitions(explanation, outages, length_s), *_nodes(explanation, outages, length_s)]
     cut_short = {outage.name for outage in outages if outage.is_lower_bound and outage.kind not in CLIENT_KINDS}
-    states = sorted((lane._replace(is_lower_bound=lane.name in cut_short) for lane in states), key=_rank)
+    states = sorted((lane._replace(is_lower_bound=lane.name in cut_short) for lane in states), key=lane_rank)
     return Timeline(length_s, tuple(_steps(explanation, heal_s)), tuple(states))
 
 
-def _rank(lane: StateLane) -> tuple[bool, bool, bool, float]:
+def lane_rank(lane: StateLane) -> tuple[bool, bool, bool, float]:
+    """Return the sort key of `Timeline.states`."""
     is_broker = any(period.problem == "unavailable" for period in lane.interruptions)
     return not lane.interruptions, is_broker, lane.topic in COORDINATOR_TOPICS, -lane.longest_s
 

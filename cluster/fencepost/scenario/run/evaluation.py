@@ -20,7 +20,7 @@ from fencepost.analysis.outages.delays import delays_of
 from fencepost.analysis.outages.explanation import Explanation
 from fencepost.analysis.outages.growing_lags import growing_lags
 from fencepost.analysis.outages.limits import latency_caveat
-from fencepost.analysis.outages.outage import CLIENT_KINDS, Outage
+from fencepost.analysis.outages.outage import CLIENT_KINDS
 from fencepost.analysis.outages.saturation import overloads_at_healing
 from fencepost.analysis.outages.topics import downtimes
 from fencepost.analysis.outages.tracker import OutageTracker
@@ -40,7 +40,6 @@ from fencepost.base.trace.events import (
     RecordAcknowledged,
     StepFired,
     Traced,
-    base_step,
 )
 from fencepost.base.trace.selection import select
 from fencepost.base.units import US_PER_SECOND
@@ -53,15 +52,9 @@ from fencepost.scenario.language.planning.plan import PlannedCheck, PlannedStep
 from fencepost.scenario.run.built_in_checks import anomalies_of, check_contract, check_invariants, story_of
 from fencepost.scenario.run.guarantees import cluster_setting
 from fencepost.scenario.run.kafka_notes import kafka_notes
-from fencepost.scenario.run.lower_bounds import (
-    LongerWaits,
-    has_stuck_reader,
-    sufficient_duration_s,
-    timeout_caveat,
-    wait_in_test,
-)
+from fencepost.scenario.run.lower_bounds import LongerWaits, untried_fault_caveat, wait_in_test
 from fencepost.scenario.run.observer import Observer
-from fencepost.scenario.run.recovery_watch import watch_for
+from fencepost.scenario.run.recovery_watch import RecoveryWatch, watch_for
 from fencepost.scenario.run.releases import release_warnings, traced_versions
 from fencepost.scenario.run.skipped_time import with_skipped_time, with_skipped_waits
 from fencepost.scenario.run.start_up import with_start_up_advice
@@ -73,7 +66,8 @@ from fencepost.scenario.run.verdicts import (
     require_one_observable,
     unfired_steps,
 )
-from fencepost.scenario.run.watches import Watch, checked_counts
+from fencepost.scenario.run.watches import Watch, checked_counts, scope_of
+from fencepost.scenario.run.without_load import is_watched_without_load
 
 SAMPLE_US = 100_000
 """How often conditions that change with time alone, such as rates, are evaluated."""
@@ -171,12 +165,15 @@ class Evaluation:
         self._join_delay_us = 1000 * configs.integer("group.initial.rebalance.delay.ms")
         self.warm_up_us = 0
         """How much of the run its scenario declares to be start-up."""
-        self.timeout_s: float | None = None
-        """The longest timeout of the clients and brokers, if a `duration` ends the run."""
-        self.reader_timeout_s = 0.0
-        """The same for a reader that is stuck although its partitions are served."""
-        self.has_healing_failed = False
-        """Whether the cluster did not recover even after the final healing, so that no duration is suggested."""
+        self.has_duration = False
+        """Whether a `duration` ends the run, and not a test."""
+        self.load_ended_us: int | None = None
+        """When the load stopped, if that was before the final healing."""
+        self.has_outlasted_timeouts = False
+        """Whether the faults then stayed until the timeouts had passed."""
+        self.unfinished: list[UnfinishedWait] = []
+        self.open_checks: set[str] = set()
+        """The checks that more time under the faults could change. `result` completes this and `unfinished`."""
         self._lags_at_healing: list[UnfinishedWait] = []
         self._counts_at_healing: dict[str, Value] = {}
         self._presets = spec.presets
@@ -230,6 +227,37 @@ class Evaluation:
             self.watches[check.id] = watch_for(check, now_us)
             self.observer.watch(self.watches[check.id])
 
+    def stop_load(self, now_us: int) -> None:
+        """Note that the duration is over, although the faults stay."""
+        self.observer.catch_up()
+        self.load_ended_us = self.observer.scope.now_us = now_us
+        self.outages.sends.end_load(now_us)
+        for watch in self.watches.values():
+            watch.before_step(self.observer.scope)
+            watch.is_load_over = True
+            if not is_watched_without_load(watch, self.observer.scope):
+                watch.ended_us = now_us
+
+    def awaits_failure_detection(self) -> set[str]:
+        """Return the watched checks whose condition rests on a failure that the cluster has not noticed yet."""
+        scope, checks = self.observer.scope, set()
+        for name, watch in self.watches.items():
+            _, end_us = scope_of(watch.check, self.observer.moments)
+            is_in_window = end_us is None or end_us >= scope.now_us
+            is_followed = is_in_window or (isinstance(watch, RecoveryWatch) and watch.is_undisturbed)
+            is_open = is_followed and watch.ended_us is None and not watch.is_decided
+            if is_open and watch.expression.unnoticed_failures(scope):
+                checks.add(name)
+        return checks
+
+    def longest_limit_s(self, waits: Sequence[UnfinishedWait]) -> float:
+        """Return the greatest length with which a check compares one of these waits, or 0 if none does."""
+        scope, limits_ms = self.observer.scope, [0.0]
+        for condition in (check.expression for check in self.checks if check.expression and check.expression.outages):
+            if any(side.term.depends_on(wait, scope.view) for side in condition.sensitivities for wait in waits):
+                limits_ms += (ms for read in condition.constants if isinstance(ms := read(scope), int | float))
+        return max(limits_ms) / 1000
+
     def result(
         self, evidence: Evidence, further: Sequence[CheckResult] = (), explain_stall: StallCause = lambda _, __: ""
     ) -> RunResult:
@@ -248,19 +276,14 @@ class Evaluation:
         checks = [*self._stated_and_built_in_checks(evaluator, evidence, start_us), *further]
         explanation = Explanation(self.outages, observer.trace, evidence.since_us, evidence.time_us)
         outages, topics = explanation.outages(), self._topics(evidence, explanation, end_us)
-        unfinished = unfinished_waits(self.outages, evidence.time_us)
+        self.unfinished = unfinished = unfinished_waits(self.outages, evidence.time_us)
         overloads = self._overloads(unfinished, end_us)
         lags = self._lags_at_healing if "heal" in observer.phases else growing_lags(self.outages, evidence.time_us)
         undecided = self._undecided(checks, [*unfinished, *lags], overloads)
-        is_cut_short = bool(undecided) or any(wait.kind != "broker" for wait in unfinished)
-        has_duration = is_cut_short and self.timeout_s is not None
-        longer_s = self._longer_duration_s(outages) if has_duration else None
-        checks = [
-            self._withdrawn(check, undecided[check.id], longer_s) if check.id in undecided else check
-            for check in checks
-        ]
-        if longer_s is not None:
-            checks = self._with_timeout_caveats(checks, unfinished, evidence.setting)
+        self.open_checks.update(undecided)
+        if any(wait.overload for wait in overloads):  # catching up without load would show nothing about these
+            self.open_checks -= {check.id for check in self.checks if _is_about_recovery(check)}
+        checks = [self._withdrawn(check, undecided[check.id]) if check.id in undecided else check for check in checks]
         stall_causes = self._stall_causes(evidence, topics, explain_stall)
         if not all(stall_causes.values()):
             checks.append(self._evaluate(evaluator, named_check(_CLIENTS_RECOVER)))
@@ -302,8 +325,7 @@ class Evaluation:
             run_remarks=tuple(self._remarks(evidence, overloads, stall_causes)),
             kafka_versions=traced_versions(observer.trace),
             healing_s=_seconds(end_us - start_us) if "heal" in observer.phases else None,
-            suggested_duration_s=None if self.has_healing_failed else longer_s,
-            has_outlasted_timeouts=has_duration and longer_s is None,
+            has_outlasted_timeouts=self.has_outlasted_timeouts,
         )
 
     def _stated_and_built_in_checks(
@@ -313,8 +335,11 @@ class Evaluation:
         scope = replace(self.observer.scope, now_us=evidence.time_us)
         stated = []
         for check in self.checks:
-            result = evaluator.with_scope_caveat(check, self._evaluate(evaluator, check))
+            own = self._evaluator_for(check, evaluator)
+            result = own.with_scope_caveat(check, self._evaluate(own, check))
             result = with_skipped_time(result, check, self.watches.get(check.id), self.observer.moments, scope)
+            if self.has_duration and result.outcome == "holds" and not (result.caveat or check.moments):
+                result = replace(result, caveat=untried_fault_caveat(check, self.outages))
             stated.append(replace(result, may_limit_outage=_may_limit_outage(check)))
         return [
             *require_one_observable(stated),
@@ -322,22 +347,20 @@ class Evaluation:
             check_contract(self.invariants.summaries, evidence.read_back or evidence.is_running),
         ]
 
+    def _evaluator_for(self, check: PlannedCheck, evaluator: CheckEvaluator) -> CheckEvaluator:
+        """Time without load does not fill a check's window, unless the check awaits something that needs no load."""
+        watch = self.watches.get(check.id)
+        awaits_without_load = check.kind in ("eventually", "sometimes") and watch and watch.ended_us is None
+        if self.load_ended_us is None or awaits_without_load:
+            return evaluator
+        return CheckEvaluator(evaluator.moments, evaluator.start_us, self.load_ended_us, evaluator.evidence)
+
     def _overloads(self, unfinished: Sequence[UnfinishedWait], heal_us: int) -> list[UnfinishedWait]:
         """Return the waits that may have ended only because the final healing lifted the cluster's capacity."""
         if not self._has_capacity:
             return []
         of_clients = (wait for wait in unfinished if wait.kind in CLIENT_KINDS and not wait.is_first_transaction)
         return [*overloads_at_healing(self.outages, self.observer.trace, heal_us), *of_clients]
-
-    def _with_timeout_caveats(
-        self, results: Sequence[CheckResult], unfinished: Sequence[UnfinishedWait], setting: Setting
-    ) -> list[CheckResult]:
-        """Add a caveat to each pass that a later timeout could change, unless it already has one."""
-        caveats = {check.id: timeout_caveat(check.invariant, unfinished, setting) for check in self.checks}
-        return [
-            replace(result, caveat=result.caveat or caveats.get(result.id, "")) if result.outcome == "holds" else result
-            for result in results
-        ]
 
     def _stall_causes(
         self, evidence: Evidence, topics: Sequence[TopicResult], explain_stall: StallCause
@@ -378,6 +401,7 @@ class Evaluation:
 
     def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
         if event.phase == "heal":
+            self.open_checks = self.awaits_failure_detection()
             self._lags_at_healing = list(growing_lags(self.outages, traced.time_us))
             sides = (side for check in self.checks if check.expression for side in check.expression.sensitivities)
             scope = self.observer.scope
@@ -402,30 +426,20 @@ class Evaluation:
                 undecided[check.id] = wait
         return undecided
 
-    def _longer_duration_s(self, outages: Sequence[Outage]) -> int | None:
-        """Return a round duration that outlasts the timeouts, or None if the run has done so."""
-        assert self.timeout_s is not None
-        phases, executions = self.observer.phases, self.observer.moments.executions
-        firsts = [execution for step, execution in executions.items() if step == base_step(step)]
-        times_us = [time_us for step in firsts for time_us in (step.fired_us, step.ended_us) if time_us is not None]
-        last_us = max((time_us for time_us in times_us if time_us < phases["heal"]), default=phases["faults"])
-        is_reader_stuck = has_stuck_reader(outages, self.outages.faulted_clients - set(self.observer.view.nodes))
-        timeout_s = max(self.timeout_s, self.reader_timeout_s if is_reader_stuck else 0)
-        sufficient_s = sufficient_duration_s(outages, _seconds(last_us - phases["faults"]), timeout_s)
-        return None if _seconds(phases["heal"] - phases["faults"]) >= sufficient_s else int(sufficient_s // 10 + 1) * 10
-
-    def _withdrawn(self, result: CheckResult, wait: UnfinishedWait, longer_s: int | None) -> CheckResult:
-        """Make a result unknown because of an unfinished wait. `longer_s` is the duration to suggest, if any."""
+    def _withdrawn(self, result: CheckResult, wait: UnfinishedWait) -> CheckResult:
+        """Make a result unknown because of an unfinished wait, or violated if only the healing reached its count."""
+        condition = next(check.expression for check in self.checks if check.id == result.id)
+        sides = condition.sensitivities if condition else ()
+        if self.has_outlasted_timeouts and sides and all(side.term.is_progress for side in sides):
+            counts = "; ".join(f"{side.text} was {self._counts_at_healing[side.text]}" for side in sides)
+            return replace(result, outcome="violated", detail=f"{counts}, and {wait.clause}")
         is_running = "heal" not in self.observer.phases
         if self._has_capacity and (wait.overload or wait.is_backlog) and not wait.is_first_transaction:
-            detail = f"{wait.clause} {_CAPACITY_LIFTED}. Lower the load, or raise `duration`"
-        elif self.timeout_s is None:
+            detail = f"{wait.clause} {_CAPACITY_LIFTED}. Lower the load"
+        elif not self.has_duration:
             detail = wait_in_test(wait)
-        elif self.has_healing_failed:
-            detail = f"{wait.clause} when the run ended, and the cluster did not recover after the final healing"
         else:
-            remedy = f"Set `duration` to {longer_s}s" if longer_s else "End its cause earlier, or raise `duration`"
-            detail = f"{wait.clause} when the run ended, and a longer wait could change this. {remedy}"
+            detail = f"{wait.clause} when the run ended, and a longer wait could change this. End its cause earlier"
         return replace(result, outcome="unknown", detail=detail, pending=is_running, observed="")
 
     def _short_repeats(self) -> Iterator[Remark]:

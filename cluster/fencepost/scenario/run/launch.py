@@ -38,7 +38,9 @@ from fencepost.scenario.language.planning.target_support import (
 )
 from fencepost.scenario.run.external_programs import launcher_of
 from fencepost.scenario.run.lab import Lab
+from fencepost.scenario.run.overtime import SIMULATED_S_MAX
 from fencepost.scenario.run.runner import ModelListener, Recorder, Run, Tap, record_plan, run_plan
+from fencepost.scenario.run.second_run import needs_second_run, with_second_run
 from fencepost.scenario.workloads.libraries import library_of
 from fencepost.server.restart_times import RECOVERY_RATE, SHUTDOWN_TIME, STARTUP_TIME
 
@@ -153,10 +155,14 @@ def run_in_simulation(
     tap: Tap | None = None,
     is_hashing: bool = True,
     on_simulation: Callable[[Simulation], None] | None = None,
+    measures_waits: bool = True,
 ) -> Run:
     """Run in virtual time. `on_event` receives each trace event, and `on_message` each network message.
 
     `on_model` receives the model of the checks before the first event, and `on_simulation` the simulation.
+
+    If something waits at the end, a `second_run` shows how that ends. The listeners do not see it. Without
+    `measures_waits`, it is made only for a check that is undecided.
 
     The trace hash, which is used to compare runs, costs about 5 % of the time; `is_hashing=False` skips it. Raises the
     simulation's errors: a node crashed by a bug, a deadlock or a livelock.
@@ -172,16 +178,24 @@ def run_in_simulation(
             on_simulation(simulation)
         return await run_plan(plan, SimTarget(simulation, plan.cluster), seed, replay, tap, on_model=on_model)
 
+    async def with_overtime(simulation: Simulation) -> Run:
+        simulation.unsubscribe(simulation.trace.events.append)
+        return await run_plan(plan, SimTarget(simulation, plan.cluster), seed, replay, has_overtime=True)
+
     _import_simulated_code(plan)  # import time is not part of the run
     began_s = time.perf_counter()
     simulated = _simulate(main, plan, seed, is_hashing=is_hashing)
+    run = simulated.value
+    if needs_second_run(plan, run, measures_waits=measures_waits):
+        second = _simulate(with_overtime, plan, seed, is_hashing=False, overtime_s=SIMULATED_S_MAX)
+        run = with_second_run(plan, run, second.value)
     result = replace(
-        simulated.value.result,
+        run.result,
         trace_hash=simulated.trace_hash or None,
         virtual_s=round(simulated.virtual_s, 3),
         wall_s=round(time.perf_counter() - began_s, 3),
     )
-    return replace(simulated.value, result=result)
+    return replace(run, result=result)
 
 
 def record_in_simulation(
@@ -208,9 +222,9 @@ def _import_simulated_code(plan: Plan) -> None:
 
 
 def _simulate(
-    main: Callable[[Simulation], Awaitable[_Value]], plan: Plan, seed: int, *, is_hashing: bool
+    main: Callable[[Simulation], Awaitable[_Value]], plan: Plan, seed: int, *, is_hashing: bool, overtime_s: float = 0.0
 ) -> SimulationResult[_Value]:
-    faults_s_max = (plan.scenario.duration + plan.scenario.step_jitter) / US_PER_SECOND
+    faults_s_max = (plan.scenario.duration + plan.scenario.step_jitter) / US_PER_SECOND + overtime_s
     with collection_postponed():
         return run_simulation(
             main,

@@ -62,6 +62,8 @@ class RecoveryWatch(Watch):
         Before the check's time window, it matters only whether a fault made the condition false. After the deadline,
         only a condition that was never false is followed, because the fault may have yet to show.
         """
+        if self.ended_us is not None:
+            return
         if not moments.executions and self.check.moments and self.check.moments[0].step:
             return  # neither its scope nor a fault has begun
         start_us, end_us = scope_of(self.check, moments)
@@ -81,7 +83,7 @@ class RecoveryWatch(Watch):
 
     def before_step(self, scope: Scope) -> None:
         """Update the unnoticed failures, which can appear without an event that affects the condition's value."""
-        if self.is_undisturbed:
+        if self.is_undisturbed and self.ended_us is None:
             self._note_unnoticed(scope)
 
     def _on_fault(self, step: StepExecution, start_us: int | None, end_us: int | None) -> None:
@@ -124,7 +126,9 @@ class RecoveryWatch(Watch):
         if self.first_true_us is None:
             self.first_true_us = scope.now_us
         self._note_unnoticed(scope)
-        if self.first_false_us is None:
+        measures = (side.term.measure for side in self.expression.sensitivities)
+        is_catching_up = self.is_load_over and any(measure in ("lag", "latency") for measure in measures)
+        if self.first_false_us is None or is_catching_up:
             return
         if self.unnoticed:  # for example, the controller has elected a broker that is cut off too
             self.doubtful_us = scope.now_us

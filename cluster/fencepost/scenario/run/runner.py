@@ -1,7 +1,7 @@
 """Run a plan on any backend, through the phases start, faults, heal, recover, read-back and end.
 
-Safety is checked under faults. Then everything is healed, the cluster and the workloads must make progress, and a new
-consumer reads every record back.
+Safety is checked under faults, which may last into `overtime`. Then everything is healed, the cluster and the workloads
+must make progress, and a new consumer reads every record back.
 """
 
 from __future__ import annotations
@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any
 from fencepost.analysis.clients.trace_model import TraceModel
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.outages.periods import Period
+from fencepost.analysis.outages.unfinished import unfinished_waits
 from fencepost.analysis.outcomes.checker import HistoryOperation
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.analysis.report import RunResult
@@ -45,7 +46,7 @@ from fencepost.scenario.run.fault_durations import FaultDurations, unreached_set
 from fencepost.scenario.run.guarantees import setting_of
 from fencepost.scenario.run.incidents import with_incident
 from fencepost.scenario.run.lab import Lab
-from fencepost.scenario.run.lower_bounds import longest_timeout_s, reader_timeout_s
+from fencepost.scenario.run.overtime import REAL_S_MAX, SIMULATED_S_MAX, let_waits_end, may_delay_healing
 from fencepost.scenario.run.read_back import RECOVERY_US_MAX, ReadBack
 from fencepost.scenario.run.replay import Replay, feed_trace
 from fencepost.scenario.run.rolling_restarts import rejoin_warnings
@@ -86,6 +87,12 @@ class Run:
     """See `OutageTracker.all_waits`."""
     unread_outcomes: Mapping[tuple[TopicPartition, object], str] = field(default_factory=dict, repr=False)
     """See `Evidence.unread_outcomes`."""
+    open_checks: Collection[str] = ()
+    """The checks that more time under the faults could change."""
+    was_waiting: bool = False
+    """Whether a client or a user's partition was waiting when the final healing began."""
+    second_trace: Sequence[Traced] | None = field(default=None, repr=False)
+    """The trace of a second run that measured the clients' waits to their ends. Latencies are taken from it."""
 
 
 async def run_plan(
@@ -97,15 +104,18 @@ async def run_plan(
     *,
     on_model: ModelListener | None = None,
     recorder: Recorder | None = None,
+    has_overtime: bool = False,
 ) -> Run:
     """Run a plan on a target that has not been started, and always close the target.
 
     With a `recorder`, the checks are evaluated afterwards, because events may arrive late or never.
+    With `has_overtime`, a simulation lets its waits end before it heals.
     Raises LabError if the cluster cannot be started or a fault cannot be injected.
     """
     async with AsyncExitStack() as stack:
         stack.push_async_callback(target.close)
         runner = _Runner(plan, target, seed, replay, tap)
+        runner.has_overtime |= has_overtime
         stack.push_async_callback(runner.close)
         if on_model is not None:
             on_model(runner.model)
@@ -149,6 +159,7 @@ class _Runner:
         self._programs = programs_of(plan, target, self._faults, self._evaluation.ledger, seed)
         self._observer.scope.program_value = self._programs.value
         self.stalls: list[RunnerStall] = []
+        self.has_overtime = target.kind != "sim" and may_delay_healing(plan)
         self._attached_us = 0
         self._locked_out: Collection[str] = ()
         self._fired: Mapping[str, PlannedStep] = {}
@@ -296,6 +307,8 @@ class _Runner:
             self._evaluation.history,
             waits=waits,
             unread_outcomes=evidence.unread_outcomes,
+            open_checks=evaluation.open_checks,
+            was_waiting=any(wait.is_of_application for wait in evaluation.unfinished),
         )
 
     def _pass_through(self, tap: Tap, traced: Traced) -> None:
@@ -313,7 +326,8 @@ class _Runner:
         self._workloads.start()
         sampling = asyncio.create_task(self._sample())
         try:
-            play = self._plan.script or Schedule(self._plan.steps, self._seed).play
+            overtime = self._overtime if self.has_overtime else None
+            play = self._plan.script or Schedule(self._plan.steps, self._seed, overtime).play
             # A script may read the view at any time, and a condition on a real program reads its current state.
             may_batch = self._target.kind == "sim" and self._plan.script is None
             with self._observer.batching() if may_batch else nullcontext():
@@ -324,6 +338,18 @@ class _Runner:
         self._evaluation.optional_steps.update(lab.optional_ids)
         self._locked_out, self._fired = lab.locked_out, lab.fired
         self._read_back.interrupted_steps = lab.interrupted_operations
+
+    async def _overtime(self) -> None:
+        """Stop the load, and let the open waits end under the faults."""
+        evaluation, now_us = self._evaluation, self._target.now_us
+        limit_s = SIMULATED_S_MAX
+        if self._target.kind != "sim":
+            limit_s = REAL_S_MAX
+            if not any(wait.is_of_application for wait in unfinished_waits(evaluation.outages, now_us())):
+                return
+        self._workloads.stop_load()
+        evaluation.stop_load(now_us())
+        evaluation.has_outlasted_timeouts = await let_waits_end(self._plan, evaluation, now_us, limit_s)
 
     async def _sample(self) -> None:
         """Periodically evaluate the conditions that change with time alone, such as rates."""
@@ -375,6 +401,11 @@ class _Runner:
     def _explain_stall(self, name: str, lost_from: Collection[str]) -> str:
         return intended_cause(self._stall_of(name), self._plan.clients[name], self._locked_out, lost_from)
 
+    def _load_us(self) -> int:
+        """Return for how long the clients offered their load."""
+        phases = self._observer.phases
+        return (self._evaluation.load_ended_us or phases["heal"]) - phases["faults"]
+
     def _load(self) -> OfferedLoad:
         """Return the load that producers were set to offer, and the window to measure, from the start of the faults."""
         scenario, phases = self._plan.scenario, self._observer.phases
@@ -384,7 +415,7 @@ class _Runner:
         return OfferedLoad(
             origin_us,
             from_us=window.from_,
-            until_us=min(window.until or scenario.duration, phases["heal"] - origin_us),
+            until_us=min(window.until or scenario.duration, self._load_us()),
             first_fault_us=None if fault_us is None else fault_us - origin_us,
             rates={name: self._workloads.fixed_rate(name) for name in writers},
             counts={name: client.count for name, client in writers.items() if client.count},
@@ -408,9 +439,7 @@ class _Runner:
         """Evaluate the checks, and add the run's identity, its throughput, and how it differed from the plan."""
         checks = [*self._programs.checks(), check_recovery(failure, evidence.read_back)]
         self._evaluation.warm_up_us = (self._plan.scenario.measure or Measure()).from_ or 0
-        self._evaluation.timeout_s = longest_timeout_s(self._plan) if self._plan.script is None else None
-        self._evaluation.reader_timeout_s = reader_timeout_s(self._plan)
-        self._evaluation.has_healing_failed = bool(failure)
+        self._evaluation.has_duration = self._plan.script is None
         result = self._evaluation.result(evidence, checks, self._explain_stall)
         result = with_start_up_advice(result, self._evaluation, partial(self._evaluate_again, evidence))
         drawn_us = movable_steps(self._plan) if self._plan.scenario.step_jitter else {}
@@ -420,7 +449,7 @@ class _Runner:
         faults = FaultDurations(moments, trace, phases["heal"], self._observer.view.skips)
         untried = [
             *faults.unfinished_loops(self._fired),
-            *unreached_starts(self._plan.clients, phases["heal"] - phases["faults"]),
+            *unreached_starts(self._plan.clients, self._load_us()),
             *unreached_settings(self._plan.steps, moments),
         ]
         stated = {check.id: check for check in self._evaluation.checks}

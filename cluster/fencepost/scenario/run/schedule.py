@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from random import Random
 
 from fencepost.scenario.language.planning.plan import HealAction, PlannedStep, Repetition, StepTime
@@ -12,9 +12,12 @@ from fencepost.server.node.waiting.shared_future import result_of
 
 
 class Schedule:
-    """Runs the steps of a plan through a `Lab`."""
+    """Runs the steps of a plan through a `Lab`. During `overtime`, only the steps that have begun go on."""
 
-    def __init__(self, steps: Sequence[PlannedStep], seed: int) -> None:
+    def __init__(
+        self, steps: Sequence[PlannedStep], seed: int, overtime: Callable[[], Awaitable[None]] | None = None
+    ) -> None:
+        self._overtime = overtime
         self._steps = steps
         self._seed = seed
         self._fired: dict[str, asyncio.Future[None]] = {}
@@ -27,7 +30,7 @@ class Schedule:
         self._ended = {step.id: loop.create_future() for step in self._steps}
         lab.when_healed(lambda _fault_id: self._note_ends(lab))
         tasks = [asyncio.create_task(self._run(lab, step), name=f"step {step.id}") for step in self._steps]
-        end = asyncio.create_task(self._until_end(lab))
+        end = asyncio.create_task(self._until_end(lab, tasks))
         try:
             waiting = [*tasks, end]
             while not end.done():
@@ -42,12 +45,21 @@ class Schedule:
         for outcome in outcomes:
             if isinstance(outcome, Exception):
                 raise outcome
+        end.result()
 
-    async def _until_end(self, lab: Lab) -> None:
+    async def _until_end(self, lab: Lab, tasks: Sequence[asyncio.Task[None]]) -> None:
         await lab.pass_us(lab.duration_us - lab.now_us())
         while rolling := [step for step in self._steps if step.prolongs_run and lab.active(step.id)]:
             await result_of(self._ended[rolling[0].id])
             await lab.sleep("1s")  # a roll that follows this one begins meanwhile
+        if self._overtime is not None:
+            await lab.pass_us(1)  # a step that is due at this very moment still fires
+            begun = {step.id for step in lab.fired.values()}
+            for step, task in zip(self._steps, tasks, strict=True):
+                is_load = step.verb == "produce" and step.every is not None
+                if is_load or step.id not in begun:
+                    task.cancel()
+            await self._overtime()
 
     async def _run(self, lab: Lab, step: PlannedStep) -> None:
         await self._trigger(lab, step)

@@ -130,6 +130,10 @@ class Watch:
         self.longest_recent_ms = 0.0
         """The highest value since a skip of a latency with its own window. The final state does not show it."""
 
+        self.ended_us: int | None = None
+        """When the load stopped, if the condition says nothing without load and so was not watched any further."""
+        self.is_load_over = False
+
         self._recent_latencies = [side.read for side in self.expression.sensitivities if side.is_recent_latency]
         self._count_terms = _count_terms(self.expression)
         self._began_us: int | None = None
@@ -141,6 +145,8 @@ class Watch:
 
     def evaluate(self, scope: Scope, moments: MomentTimes) -> None:
         """Evaluate the condition if the check's time window is open."""
+        if self.is_load_over and (self.ended_us is not None or self._lacks_number(scope)):
+            return  # a latency has no value without recent records
         if self.expression.waits and self.check.moments:
             scope = self._in_window(scope, moments)
             if not scope.window.since_us <= scope.now_us <= scope.window.until_us or self.expression.lacks_waits(scope):

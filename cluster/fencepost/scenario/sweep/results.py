@@ -121,8 +121,6 @@ class SweepResults:
     def remarks(self) -> list[str]:
         """Return the warnings and the notes, each with its prefix."""
         notes = self.notes()
-        if longer_s := self.suggested_duration_s:
-            notes.append(f"to outlast the clients' timeouts, add --set duration={longer_s}s")
         return [*(f"warning: {warning}" for warning in self.warnings()), *(f"note: {note}" for note in notes)]
 
     def notes(self, figures: Sequence[Figure] | None = None) -> list[str]:
@@ -152,13 +150,6 @@ class SweepResults:
         if self.plan.repeats_moments and self.verdict is PASS:
             return f"All seeds tried the same moments. To vary them, add {setting}"
         return ""
-
-    @property
-    def suggested_duration_s(self) -> int | None:
-        """A duration that outlasts the clients' timeouts, if a run ended too early to show whether it recovers."""
-        if any("duration" in combination.paths for combination in self._runs):
-            return None
-        return max((run.suggested_duration_s for run in self.runs() if run.suggested_duration_s), default=None)
 
     @property
     def detail(self) -> str:

@@ -42,7 +42,6 @@ class MeasuredRun:
     qualified_label: str = ""
     is_untried: bool = False
     """Whether a step did not fire, a fault hit nothing, or a varied value never applied."""
-    suggested_duration_s: int | None = None
     has_outlasted_timeouts: bool = False
 
     @classmethod
@@ -57,7 +56,7 @@ class MeasuredRun:
             result, problems = replace(result, verdict="inconclusive"), untried
         has_missed = any(check.id in _CHECKS_OF_MISSES and check.outcome == "unknown" for check in result.checks)
         errors = dict.fromkeys(sends.error for delay in result.delays for sends in delay.errors)
-        figures = figures_of(result, run.trace)
+        figures = figures_of(result, run.second_trace or run.trace)
         counts = {Figure("checked", title): count for check in result.checks for title, count in check.counts}
         return cls(
             combination,
@@ -69,7 +68,6 @@ class MeasuredRun:
             remarks=result.remarks,
             qualified_label=verdict_label(result),
             is_untried=has_missed or bool(untried),
-            suggested_duration_s=result.suggested_duration_s,
             has_outlasted_timeouts=result.has_outlasted_timeouts,
         )
 

@@ -54,6 +54,8 @@ class Workload(CoroutineClient, ABC):
         self._is_reported_running = False
         self.has_run = False
         self.was_killed = False
+        self.is_load_over = False
+        """Whether the duration is over. A producer then sends only after a failure, to see when service returns."""
         self.is_run_ending = False
         self._is_stop_requested = False
         self._delay_us = client.starts
@@ -231,6 +233,8 @@ class Workload(CoroutineClient, ABC):
         delay_us, self._delay_us = self._delay_us, 0
         if delay_us:
             await self.idle(delay_us / US_PER_SECOND)
+            while self.is_load_over and self.should_run and not self.is_run_ending:  # its start came too late
+                await self.idle(RETRY_S)
             if self.is_run_ending:
                 self.problem = ""  # it never started, so it has nothing to recover from
         self.has_run |= self.should_run

@@ -63,6 +63,11 @@ class Workloads:
         is_fixed = client.produce is not None and not client.has_max_rate and name not in self._with_changed_rate
         return client.rate if is_fixed else None
 
+    def stop_load(self) -> None:
+        """Let every client run on, but without new records."""
+        for workload in self.controls.values():
+            workload.is_load_over = True
+
     def stop_sending(self) -> None:
         """Let every client finish its outstanding work and begin nothing new."""
         for workload in self.controls.values():

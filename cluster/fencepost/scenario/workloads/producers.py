@@ -41,6 +41,7 @@ class ProducerWorkload(Workload):
         self._records = RecordSource(name, client, seed)
         self._pending: dict[str, RecordSent] = {}
         self._errors: dict[int, BaseException] = {}  # by partition, until a later record is delivered
+        self._unserved: set[int] = set()  # the same, and also after a rejection
         self._partitions = next((topic.partitions for topic in target.spec.topics if topic.name == client.topic), 1)
         self._unpaced_count = 0
         self.uses_current_acks = asyncio.Event()
@@ -114,11 +115,14 @@ class ProducerWorkload(Workload):
         await self.wait_for_first_tick()
         due_s = loop.time()
         while self._may_send() and self.client.acks == acks:
+            if self.is_load_over:
+                await self._try_unserved(producer)
+                continue
             client = self.client
             is_unpaced = client.has_max_rate
             per_tick = _BURST_RECORDS if is_unpaced else max(1, int(client.rate * _TICK_S))
             for index in range(per_tick):
-                if index and (self.client is not client or not self._may_send()):
+                if index and (self.client is not client or self.is_load_over or not self._may_send()):
                     break
                 is_queued = await self._send_next(producer)
                 self._unpaced_count += is_unpaced
@@ -132,6 +136,16 @@ class ProducerWorkload(Workload):
             await self.idle(due_s - now_s)
             if self.client is not client:
                 due_s = loop.time()
+
+    async def _try_unserved(self, producer: Any) -> None:
+        """Send one record to each partition whose last one failed. Only a success can end that outage."""
+        busy = {sent.partition for sent in self._pending.values()}
+        partitions = sorted(self._unserved - busy)
+        for partition in partitions:
+            if self._may_send():
+                self._unserved.discard(partition)
+                await self._send_next(producer, partition)
+        await self.idle(max(RETRY_S, len(partitions) / self.client.rate))
 
     def _may_send(self) -> bool:
         has_records = self._records.remaining > 0 and self._unpaced_count < UNPACED_RECORDS_MAX
@@ -201,6 +215,10 @@ class ProducerWorkload(Workload):
         if self._pending.pop(outcome.value, None) is None:
             return
         self.emit(outcome)
+        if error is None:
+            self._unserved.discard(outcome.partition)
+        else:
+            self._unserved.add(outcome.partition)
         if error is None or self.library.code_of(error) in REJECTIONS:  # a rejection shows that the client works
             self._errors.pop(outcome.partition, None)
         else:

@@ -76,7 +76,8 @@ class TransactionalProducer(Workload):
         is_usable = await (self.calls.watch(TRANSACTIONS, connecting) if has_work else connecting)
         await self.wait_for_first_tick()
         while is_usable and self.should_run:
-            if self._has_given_up or self._records.remaining <= 0:
+            is_done = self._records.remaining <= 0 or (self.is_load_over and not self.problem)
+            if self._has_given_up or is_done:
                 self.problem = ""
                 await asyncio.sleep(RETRY_S)  # stay connected, like an application that waits for an operator
             else:
@@ -109,7 +110,8 @@ class TransactionalProducer(Workload):
             partitions = len(await self.calls.watch(METADATA, producer.partitions_for(self.client.topic)))
             if partitions <= (self.client.partition or 0):
                 raise self.library.error_for(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
-            if self._records.remaining > 0:
+            needs_record = not (self.is_load_over and self._log.deliveries)
+            if self._records.remaining > 0 and needs_record:
                 record = self._records.next(partitions, self._log.suffix, sticky=self.sticky_partition(producer))
                 await self._log.send(producer, record)
             await self.idle(1.0 / self.client.rate)

@@ -130,9 +130,13 @@ class Plan:
         if self.scenario.timer_phases is not None:
             return self.scenario.timer_phases == "varied"
         is_own_seed = seed == self.scenario.seed
-        expects_violation = any(check.expected == "violated" for check in self.checks)
-        may_need_exact_race = expects_violation and not self.scenario.step_jitter
+        may_need_exact_race = self.expects_violation and not self.scenario.step_jitter
         return not (is_own_seed or may_need_exact_race)
+
+    @property
+    def expects_violation(self) -> bool:
+        """Whether a check is meant to be violated."""
+        return any(check.expected == "violated" for check in self.checks)
 
     @property
     def programs(self) -> Mapping[str, Program]:

@@ -241,18 +241,6 @@ export const outdatedNotice = (session) =>
     button("Back to the experiment", () => session.showResult(), "link"),
   );
 
-/** Repeats an experiment that ended before its clients' timeouts. @param {Session} session @param {Findings | null | undefined} findings */
-export function longerRunButton(session, findings) {
-  const seconds = findings?.suggested_duration_s;
-  const draft = seconds && canSimulate && !session.origin.answer ? draftOf(session) : null;
-  if (!draft?.ran || draft.ran.has_programs) return null;
-  const run = () => {
-    draft.edit({ path: "duration", index: 0, typed: `${seconds}s` });
-    draft.run();
-  };
-  return button(`Run for ${seconds} s to see whether it recovers`, run, "primary", { id: "run-longer" });
-}
-
 /** Puts the column beside a result, which is greyed out while they differ. @param {Session} session @param {Child} result */
 export function withExperiment(session, result) {
   if (!canSimulate) return { main: result, guide: recordedVariants(session) };

@@ -2,7 +2,7 @@
 
 import { header, noticeOf, runLinks } from "../app/run-screen.js";
 import { h } from "../draw/dom.js";
-import { longerRunButton, withExperiment } from "../experiment/column.js";
+import { withExperiment } from "../experiment/column.js";
 import { checkLine, FIRST_OBSTACLES, incidentStory, momentPicture, runButtons, runDetails } from "./run.js";
 import { comparisonTable, rowName, sweepPlots } from "./table.js";
 import { whatIfComparison } from "./what-if.js";
@@ -49,7 +49,7 @@ function singleRun(session, width) {
   if (!summary) return heading(pendingHeadline(session));
   return [
     headingOf(summary),
-    h("div", { id: "recovery" }, summary.recovery, !summary.incident && longerRunButton(session, summary)),
+    h("div", { id: "recovery" }, summary.recovery),
     incidentStory(session, player),
     verdict(summary),
     h("div", {}, runFindings(session, player, width)),
@@ -101,7 +101,6 @@ function selectedRun(session, comparison, width) {
 /** @param {Session} session @param {Comparison} comparison @param {number} width */
 function severalRuns(session, comparison, width) {
   const { summary } = session.resultPlayer;
-  const edited = comparison.experiment ? comparison : (session.other ?? session.player).summary;
   /** @type {import("./table.js").OpenRow} */
   const open = (row, seed) => {
     session.openRow(row, seed);
@@ -109,7 +108,6 @@ function severalRuns(session, comparison, width) {
   };
   return [
     headingOf(comparison),
-    h("div", { id: "recovery" }, !session.isSweeping && longerRunButton(session, edited)),
     h("div", {}, session.isSweeping ? h("p.soft", {}, "These are the runs so far.") : verdict(comparison)),
     comparisonTable(comparison, session.row, open, session.update),
     h(

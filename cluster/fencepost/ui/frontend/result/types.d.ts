@@ -49,7 +49,6 @@ type Findings = {
   tone: string;
   problems?: string[];
   warnings: string[];
-  suggested_duration_s?: number | null;
 };
 type RunSummary = Findings & {
   title: string;
