@@ -117,15 +117,10 @@ def test_question_what_one_slow_broker_does(user: Experimenter, folder: Path) ->
 
 
 @pytest.mark.parametrize("options", ["", "&vary=p1/linger.ms=0,5"], ids=["run", "sweep"])
-def test_one_button_repeats_a_run_that_was_too_short(page: Page, home: str, folder: Path, options: str) -> None:
+def test_short_run_shows_its_whole_wait(page: Page, home: str, folder: Path, options: str) -> None:
     (folder / "short.yaml").write_text(PAUSED_LEADER)
     opened(page, f"{home}&scenario=short.yaml{options}")
-    expect(page.locator("#result")).to_contain_text("≥")
-    expect(page.locator("#run-longer")).to_be_in_viewport()
-    page.locator("#run-longer").click()
     expect(page.get_by_text("recovered by itself")).to_be_in_viewport()
-    expect(page.locator("#command")).to_contain_text("--set duration=")
-    expect(page.locator("#run-longer")).to_have_count(0)
 
 
 def test_result_is_outdated_from_the_first_key_until_run(page: Page, home: str, folder: Path) -> None:

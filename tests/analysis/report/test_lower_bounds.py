@@ -41,8 +41,8 @@ def at_least(wait_s):
     return Figures({WAIT: wait_s}, frozenset([WAIT]), lower_bounds=frozenset([WAIT]))
 
 
-def result_of(document, *overrides):
-    return run_in_simulation(make_plan(document, None, overrides), 1, "", is_hashing=False).result
+def result_of(document, *overrides, **options):
+    return run_in_simulation(make_plan(document, None, overrides), 1, "", is_hashing=False, **options).result
 
 
 @pytest.mark.parametrize(
@@ -77,7 +77,9 @@ def test_why_never_takes_a_lower_bound_for_the_shorter_wait(as_written, changed,
 
 @pytest.mark.thorough
 def test_only_the_short_run_is_marked_and_only_the_long_one_recovered():
-    short, long = (result_of(read_document(PAUSED_LEADER), f"duration={seconds}s") for seconds in (3, 30))
+    short, long = (
+        result_of(read_document(PAUSED_LEADER), f"duration={seconds}s", measures_waits=False) for seconds in (3, 30)
+    )
     assert_outputs_agree(short)
     marked = [{line.split()[0] for line in lane_lines(result) if "≥" in line} for result in (short, long)]
     assert marked[0] - marked[1] >= {"orders-0", "p1"}
@@ -93,8 +95,8 @@ def test_sweep_names_and_marks_the_setting_that_stops_writes(tmp_path):
     vary = {"min.insync.replicas": [2, 3]}
     sweep = fencepost.sweep(read_document(PAUSED_LEADER), vary, settings={"duration": "30s"}, jobs=1)
     assert ["wait_s(p1)" in row["lower_bounds"].split("; ") for row in sweep] == [False, True]
-    assert "min.insync.replicas=3 had not recovered" in repr(sweep)
-    assert "--set duration=" in repr(sweep)
+    assert "min.insync.replicas=3 did not recover by itself" in repr(sweep)
+    assert "to outlast" not in repr(sweep)
     sweep.save(tmp_path)
     assert (tmp_path / "wait_s-p1.svg").read_text().count(">≥</text>") == 1
 

@@ -1,14 +1,15 @@
-"""A wait that the final healing ended is a lower bound: in checks, in the headline and in a simulated test."""
+"""How the waits at the end of a run end, in overtime. One that does not is a lower bound, as in a simulated test."""
 
 import asyncio
 
 import pytest
 from aiokafka import AIOKafkaProducer
+from tests.pinned.agreement import assert_outputs_agree
 
 import fencepost
 from fencepost.analysis.report import harm
 from fencepost.scenario import make_plan, read_document, run_in_simulation
-from fencepost.scenario.run.lower_bounds import longest_timeout_s
+from fencepost.scenario.run.overtime import longest_timeout_s
 
 SCENARIO = """
 lab: v2
@@ -38,6 +39,7 @@ def plan(clients, steps, checks=(), duration_s=8):
 def run(clients, steps, outcomes, duration_s=8):
     result = run_in_simulation(plan(clients, steps, outcomes, duration_s), 1, "").result
     assert {text: check.outcome for text, check in zip(outcomes, result.checks, strict=False)} == outcomes
+    assert_outputs_agree(result)
     return result
 
 
@@ -46,23 +48,29 @@ def members(config=""):
     return f"{LOGGER}, w1: {member}, w2: {member}"
 
 
-def test_only_checks_that_a_longer_wait_could_change_are_inconclusive():
+def test_outage_that_never_ends_decides_the_checks_that_depend_on_it():
     outcomes = {
-        "finally: outage(shop) < 1m": "unknown",
-        "finally: 1m > delay(shop)": "unknown",
-        "finally: outage(shop) > 1m": "unknown",
-        "never: outage(orders) > 1m": "unknown",
-        "finally: outage(b2) < 1m": "unknown",
-        "finally: delay(reader) < 1m": "unknown",
-        "finally: 'latency(shop, p99) < 1m'": "unknown",
-        "always: delay(shop) < 1m, within: 3s, of: crash": "unknown",
+        "finally: outage(shop) < 1m": "violated",
+        "finally: 1m > delay(shop)": "violated",
+        "finally: outage(shop) > 1m": "holds",
+        "never: outage(orders) > 1m": "violated",
+        "finally: outage(b2) < 1m": "violated",
+        "finally: outage(b2) < 150s": "violated",
+        "finally: outage(shop) < 1h": "unknown",
+        "finally: delay(reader) < 1m": "violated",
+        "finally: 'latency(shop, p99) < 1m'": "violated",
+        "always: delay(shop) < 1m, within: 3s, of: crash": "violated",
         "always: lag(orders-0) < 100": "unknown",
-        "always: unknown(shop) == 0, between: [crash, crash.end]": "unknown",
-        "sometimes: unknown(shop) > 0": "unknown",
-        "finally: acked == sent": "unknown",
-        "never: metric(TotalTimeMs) > 20s": "unknown",
-        "finally: 'metric(ErrorsPerSec, Produce) < 100'": "unknown",
-        "finally: 'metric(FailedProduceRequestsPerSec, orders) < 100'": "unknown",
+        "always: unknown(shop) == 0, between: [crash, crash.end]": "violated",
+        "sometimes: unknown(shop) > 0": "holds",
+        "finally: acked == sent": "violated",
+        "never: metric(TotalTimeMs) > 20s": "violated",
+        "finally: 'metric(ErrorsPerSec, Produce) < 50'": "violated",
+        "finally: 'metric(FailedProduceRequestsPerSec, orders) < 50'": "violated",
+        "always: rate(acked(logger)) > 1": "holds",
+        "always: 'latency(logger, p99, 2s) < 1s'": "holds",
+        "always: failed(logger) == 0, within: 1m, of: crash": "unknown",
+        "eventually: acked(logger) > 100, within: 1m, of: crash": "unknown",
         "finally: 'metric(FailedProduceRequestsPerSec, logs) < 100'": "holds",
         "finally: outage(shop) < 3s": "violated",
         "finally: failed(shop) == sent(shop)": "violated",
@@ -78,7 +86,7 @@ def test_only_checks_that_a_longer_wait_could_change_are_inconclusive():
     result = run(f"{SHOP}, {LOGGER}, reader: {{consume: orders}}", CRASH, outcomes)
     assert harm.summary(result)[:2] == [
         "Writes and reads had not resumed when the run ended, and were waiting for b2 in orders-0.",
-        "A duration of 140s would outlast the timeouts.",
+        "Service did not recover by itself.",
     ]
     document = result.to_json()
     assert {delay["name"] for delay in document["delays"] if delay["is_lower_bound"]} == {"shop", "reader"}
@@ -90,31 +98,62 @@ def test_wait_that_a_step_ended_is_exact():
     outcomes = dict.fromkeys(("finally: outage(shop) < 1m", "finally: acked == sent"), "holds")
     result = run(SHOP, "{id: stall, at: 2s, pause: b2, for: 3s}", outcomes)
     assert [outage.is_lower_bound for outage in result.outages] == [False, False]
-    assert (result.suggested_duration_s, result.has_outlasted_timeouts) == (None, False)
+    assert (result.overtime, result.has_outlasted_timeouts) == (None, False)
 
 
 @pytest.mark.thorough
 def test_records_that_were_read_only_after_the_healing_prove_nothing():
-    outcomes = {"finally: consumed(reader) > 4": "unknown", "finally: consumed(reader) > 1": "holds"}
+    outcomes = {"finally: consumed(reader) > 4": "violated", "finally: consumed(reader) > 1": "holds"}
     run(f"{SHOP}, reader: {{consume: orders}}", "{id: stall, at: 2s, pause: reader}", outcomes)
 
 
 @pytest.mark.thorough
-def test_invariant_that_a_rebalance_could_break_has_a_caveat():
+def test_invariants_are_checked_through_the_rebalance():
     outcomes = dict.fromkeys(("finally: worked-at-least-once", "finally: no-lost-acks"), "holds")
     result = run(members(), "{id: stall, at: 5s, pause: w2}", outcomes)
-    assert list(result.caveats) == ["c0"]
+    assert (result.caveats, result.overtime.until_s > 45) == ({}, True)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("lasts", "outcome"), [("", "violated"), (", for: 3s", "holds")])
+def test_loss_that_only_the_healing_prevented_is_reported(lasts, outcome):
+    cut = f"{{at: 6s, partition: {{one: [b1], other: [b2, b3, c1]}}{lasts}}}"
+    outcomes = dict.fromkeys(("finally: no-lost-acks", "finally: lost == 0", "always: isr-full"), outcome)
+    result = run("shop: {produce: orders, rate: 2/s, acks: 1}", cut, outcomes)
+    assert ("also lost" in " ".join(harm.summary(result))) == (outcome == "violated")
+
+
+@pytest.mark.thorough
+def test_slow_broker_is_not_stalled_and_a_late_step_does_not_fire():
+    outcomes = dict.fromkeys(("finally: failed(shop) == 0", "finally: delay(shop) < 9s"), "holds")
+    result = run(SHOP, "{at: 1s, slow: b1, latency: 700ms}, {at: 8200ms, kill: b1, optional: true}", outcomes)
+    assert result.overtime.backlog_s > 0
+    assert not any(wait.is_lower_bound for wait in (*result.delays, *result.outages))
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("config", ["", "request.timeout.ms: 1000, delivery.timeout.ms: 2000"])
+def test_failover_after_the_duration_is_measured_to_its_end(config):
+    outcomes = {
+        "finally: outage(shop) < 15s": "holds",
+        "finally: outage(shop) < 5s": "violated",
+        "eventually: all-partitions-led, within: 15s, of: crash": "holds",
+        "eventually: all-partitions-led, within: 5s, of: crash": "violated",
+    }
+    shop = f"shop: {{produce: orders, rate: 2/s, acks: 1, config: {{{config}}}}}"
+    result = run(shop, "{id: crash, at: 6s, kill: b1}", outcomes)
+    assert (result.sent, result.healing_s) == (pytest.approx(16, abs=1), 8)
 
 
 @pytest.mark.thorough
 def test_send_of_a_paused_producer_waits_until_the_healing():
     steps = "{at: 1s, slow: b1 -> shop, latency: 600ms}, {at: 3s, pause: shop}"
-    run(SHOP, steps, {"finally: delay(shop) < 1m": "unknown"})
+    run(SHOP, steps, {"finally: delay(shop) < 1m": "violated"})
 
 
 @pytest.mark.thorough
-def test_wait_too_young_to_be_an_outage_is_a_lower_bound():
-    outcomes = dict.fromkeys(("finally: outage(shop) < 1m", "finally: outage(orders) < 1m"), "unknown")
+def test_wait_too_young_to_be_an_outage_is_followed():
+    outcomes = dict.fromkeys(("finally: outage(shop) < 1m", "finally: outage(orders) < 1m"), "violated")
     run(SHOP, "{id: stall, at: 7200ms, pause: b1}", outcomes)
 
 
@@ -122,8 +161,8 @@ def test_wait_too_young_to_be_an_outage_is_a_lower_bound():
 @pytest.mark.parametrize(
     "fault", ["isolate: shop", "drop: b1 -> shop", "fail: b1, apis: [Produce], error: NOT_ENOUGH_REPLICAS"]
 )
-def test_fault_on_a_client_just_before_the_end_leaves_its_limits_open(fault):
-    outcomes = {"finally: outage(shop) < 1m": "unknown", "finally: outage(logger) < 1m": "holds"}
+def test_fault_on_a_client_just_before_the_end_breaks_only_its_limits(fault):
+    outcomes = {"finally: outage(shop) < 1m": "violated", "finally: outage(logger) < 1m": "holds"}
     run(f"{SHOP}, {LOGGER}", f"{{at: 7300ms, {fault}}}", outcomes)
 
 
@@ -148,35 +187,37 @@ def test_lag_of_a_group_that_cannot_commit_is_a_lower_bound(fault, outcome):
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize(("duration_s", "outcome"), [(9, "unknown"), (19, "holds")])
-def test_long_transactions_are_exact_once_the_run_has_seen_a_whole_one(duration_s, outcome):
+@pytest.mark.parametrize("duration_s", [9, 19])
+def test_reader_waits_for_a_whole_long_transaction(duration_s):
     shop = "shop: {produce: orders, rate: 2/s, transactional-id: job, transaction: 10s}"
     reader = "reader: {consume: orders, config: {isolation.level: read_committed}}"
-    result = run(f"{shop}, {reader}", "", {"finally: delay(reader) < 1m": outcome}, duration_s)
-    assert (result.suggested_duration_s is None) == (outcome == "holds")
+    outcomes = {"finally: delay(reader) < 1m": "holds", "finally: delay(reader) < 9800ms": "violated"}
+    result = run(f"{shop}, {reader}", "", outcomes, duration_s)
+    assert (result.overtime is None) == (duration_s == 19)
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    ("fault", "headline", "duration_s"),
+    ("fault", "headline", "until_s"),
     [
-        ("slow: b1 -> reader, latency: 1500ms", "Reads were still intermittent", 320),
-        ("isolate: reader", "Reads had not resumed", 320),
-        ("pause: reader", "waiting for reader", 140),
-        ("pause: shop", "waiting for shop", 140),
+        ("slow: b1 -> reader, latency: 1500ms", "Records waited up to", 11),
+        ("isolate: reader", "Reads had not resumed", 318),
+        ("pause: reader", "waiting for reader", 48),
+        ("pause: shop", "waiting for shop", 138),
     ],
 )
-def test_headline_and_duration_for_a_waiting_reader(fault, headline, duration_s):
+def test_headline_and_overtime_for_a_waiting_reader(fault, headline, until_s):
     clients = "shop: {produce: orders, rate: 20/s, config: {linger.ms: 300}}, reader: {consume: orders}"
     result = run(clients, f"{{at: 2s, {fault}}}", {})
     assert headline in harm.summary(result)[0]
-    assert result.suggested_duration_s == duration_s
+    assert result.overtime.until_s == pytest.approx(until_s, abs=2)
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize(("keys", "outcome"), [("acks: all", "unknown"), ("acks: 1", "holds"), ("count: 1", "holds")])
-def test_producer_between_two_sends_still_needs_its_partition(keys, outcome):
-    run(f"shop: {{produce: orders, rate: 6/m, {keys}}}", CRASH, {"finally: outage(shop) < 1m": outcome})
+@pytest.mark.parametrize("keys", ["acks: all", "acks: 1", "count: 1"])
+def test_limit_on_a_producer_that_sent_nothing_under_the_fault_says_so(keys):
+    result = run(f"shop: {{produce: orders, rate: 6/m, {keys}}}", CRASH, {"finally: outage(shop) < 1m": "holds"})
+    assert "does not cover that fault" in result.caveats["c0"]
 
 
 @pytest.mark.thorough
@@ -189,38 +230,39 @@ def test_final_lag_of_a_waiting_group_is_a_lower_bound(fault, outcome):
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize(("duration_s", "outcome"), [(4, "unknown"), (9, "unknown"), (19, "holds")])
-def test_delay_of_a_producer_in_its_first_long_transaction_is_a_lower_bound(duration_s, outcome):
+@pytest.mark.parametrize("duration_s", [4, 9, 19])
+def test_producer_finishes_its_long_transaction(duration_s):
     shop = "shop: {produce: orders, rate: 2/s, transactional-id: job, transaction: 10s}"
     outcomes = dict.fromkeys(("finally: outage(shop) < 1m", "finally: acked(shop) == sent(shop)"), "holds")
-    outcomes["finally: delay(shop) < 1m"] = outcome
+    outcomes |= {"finally: delay(shop) < 1m": "holds", "finally: delay(shop) < 9800ms": "violated"}
     run(f"{shop}, {LOGGER}", "{at: 2s, kill: logger}", outcomes, duration_s)
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    ("group", "count", "steps", "outcome"),
+    ("group", "count", "steps", "is_untried"),
     [
-        ("", 9, "{at: 11s, kill: reader}", "unknown"),
-        ("group: g", 9, "{at: 11s, kill: reader}", "unknown"),
-        ("group: g", 9, "{at: 11s, pause: reader}", "unknown"),
-        ("", 2, "{at: 11s, kill: reader}", "holds"),
-        ("", 9, "{at: 11s, kill: reader, for: 1s}", "holds"),
-        ("", 9, "{at: 11s, kill: reader}, {at: 12s, stop: shop}", "holds"),
+        ("", 9, "{at: 11s, kill: reader}", True),
+        ("group: g", 9, "{at: 11s, kill: reader}", True),
+        ("group: g", 9, "{at: 11s, pause: reader}", True),
+        ("", 2, "{at: 11s, kill: reader}", True),
+        ("", 9, "{at: 11s, kill: reader, for: 1s}", False),
+        ("", 9, "{at: 11s, kill: reader}, {at: 12s, stop: shop}", True),
     ],
 )
-def test_consumer_that_is_stopped_between_two_records_is_still_needed(group, count, steps, outcome):
+def test_limit_on_a_consumer_that_is_stopped_after_its_last_record_says_so(group, count, steps, is_untried):
     shop = f"shop: {{produce: orders, rate: 6/m, count: {count}}}"
-    outcomes = dict.fromkeys(("finally: delay(reader) < 1m", "finally: outage(reader) < 1m"), outcome)
-    outcomes |= dict.fromkeys(("finally: delay(shop) < 1m", "finally: delay(other) < 1m"), "holds")
-    run(f"{shop}, other: {{consume: orders}}, reader: {{consume: orders, {group}}}", steps, outcomes, duration_s=14)
+    outcomes = dict.fromkeys(("finally: delay(reader) < 1m", "finally: outage(reader) < 1m"), "holds")
+    result = run(f"{shop}, reader: {{consume: orders, {group}}}", steps, outcomes, duration_s=14)
+    assert ("does not cover that fault" in result.caveats.get("c0", "")) == is_untried
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize(("verb", "outcome"), [("kill", "unknown"), ("stop", "holds")])
-def test_idle_group_waits_only_while_its_stopped_member_owns_a_partition(verb, outcome):
+@pytest.mark.parametrize("verb", ["kill", "stop"])
+def test_idle_group_does_not_wait_for_its_stopped_member(verb):
     clients = members().replace("4/s", "3/m")
-    run(clients, f"{{at: 8s, {verb}: w2}}", {"finally: delay(group:billing) < 1m": outcome}, duration_s=16)
+    result = run(clients, f"{{at: 8s, {verb}: w2}}", {"finally: delay(group:billing) < 1m": "holds"}, duration_s=16)
+    assert list(result.caveats) == ["c0"]
 
 
 @pytest.mark.thorough
@@ -228,27 +270,32 @@ def test_cluster_that_the_healing_cannot_restore_gets_no_longer_duration():
     steps = "{at: 1s, wipe: controllers, for: 1s}, {at: 4s, restart: b1}"
     result = run(SHOP, steps, {"finally: outage(shop) < 1h": "unknown"})
     assert [check.outcome for check in result.checks if check.id == "recovered"] == ["violated"]
-    assert (result.suggested_duration_s, result.has_outlasted_timeouts) == (None, False)
+    assert result.suggested_duration_s is None
     assert "duration" not in " ".join([result.checks[0].detail, *harm.summary(result)])
 
 
 @pytest.mark.thorough
-def test_growing_backlog_leaves_only_its_delay_and_lag_open():
+def test_growing_backlog_reaches_the_headline_and_its_draining_is_no_recovery():
     outcomes = {
-        "finally: delay(slow) < 1m": "unknown",
-        "always: lag(slow) < 100": "unknown",
+        "finally: delay(slow) < 1m": "holds",
+        "finally: delay(slow) < 7s": "violated",
+        "always: lag(slow) < 100": "holds",
+        "always: lag(slow) > 0, between: [mark]": "holds",
+        "eventually: lag(slow) < 3, within: 30s, of: mark": "unknown",
+        "finally: lag(group:g) < 3": "violated",
         "finally: outage(slow) < 1m": "holds",
         "finally: acked == sent": "holds",
     }
-    run("shop: {produce: orders, rate: 10/s}, slow: {consume: orders, group: g, work: 200ms}", "", outcomes)
+    slow = "slow: {consume: orders, group: g, work: 300ms, config: {max.poll.records: 1}}"
+    result = run(f"shop: {{produce: orders, rate: 10/s}}, {slow}", "{id: mark, at: 6s, note: behind}", outcomes)
+    assert "the backlog took" in " ".join(harm.summary(result))
 
 
 @pytest.mark.thorough
-def test_suggested_duration_decides_and_suggests_no_other():
+@pytest.mark.parametrize("duration_s", [8, 30])
+def test_verdict_does_not_depend_on_the_duration(duration_s):
     shop = "shop: {produce: orders, rate: 2/s, config: {request.timeout.ms: 5000, delivery.timeout.ms: 12000}}"
-    assert run(shop, CRASH, {"finally: acked == sent": "unknown"}).suggested_duration_s == 30
-    result = run(shop, CRASH, {"finally: acked == sent": "violated"}, duration_s=30)
-    assert result.suggested_duration_s is None
+    result = run(shop, CRASH, {"finally: acked == sent": "violated"}, duration_s)
     assert "Service did not recover by itself." in harm.summary(result)
 
 
@@ -263,7 +310,8 @@ def test_suggested_duration_decides_and_suggests_no_other():
     ],
 )
 def test_longest_timeout_follows_the_clients_configs(client, timeout_s):
-    assert longest_timeout_s(plan(f"app: {{{client}}}", "")) == timeout_s
+    planned = plan(f"app: {{{client}}}", "")
+    assert longest_timeout_s(planned, planned.clients.values()) == timeout_s
 
 
 @pytest.mark.thorough

@@ -250,13 +250,14 @@ class Evaluation:
                 checks.add(name)
         return checks
 
-    def longest_limit_s(self, waits: Sequence[UnfinishedWait]) -> float:
-        """Return the greatest length with which a check compares one of these waits, or 0 if none does."""
-        scope, limits_ms = self.observer.scope, [0.0]
+    def limits_s(self, waits: Sequence[UnfinishedWait]) -> list[float]:
+        """Return the lengths with which checks compare any of these waits."""
+        scope = self.observer.scope
+        limits_ms: list[float] = []
         for condition in (check.expression for check in self.checks if check.expression and check.expression.outages):
             if any(side.term.depends_on(wait, scope.view) for side in condition.sensitivities for wait in waits):
                 limits_ms += (ms for read in condition.constants if isinstance(ms := read(scope), int | float))
-        return max(limits_ms) / 1000
+        return [limit_ms / 1000 for limit_ms in limits_ms]
 
     def result(
         self, evidence: Evidence, further: Sequence[CheckResult] = (), explain_stall: StallCause = lambda _, __: ""

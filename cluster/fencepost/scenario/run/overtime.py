@@ -43,21 +43,19 @@ def may_delay_healing(plan: Plan) -> bool:
 
 async def let_waits_end(plan: Plan, evaluation: Evaluation, now_us: Callable[[], int], limit_s: float) -> bool:
     """Wait for at most `limit_s`, after the load has stopped. Return whether something outlasted the timeouts."""
-    began_us, timeout_s = now_us(), longest_timeout_s(plan, ())
-    awaited: list[str] = []
+    began_us, timeout_s = now_us(), 0.0
     while True:
         await asyncio.sleep(_POLL_S)
         evaluation.observer.catch_up()
         waits = list(waiting_now(evaluation.outages, now_us()))
-        checked_s = evaluation.longest_limit_s(waits)
+        checked_s = evaluation.limits_s(waits)
         waits = [wait for wait in waits if wait.is_of_application]
         if not (waits or checked_s or evaluation.awaits_failure_detection()):
             return False
-        if awaited != (names := [wait.name for wait in waits]):
-            awaited, timeout_s = names, max(timeout_s, _timeout_s(plan, waits, evaluation.outages.faulted_clients))
+        timeout_s = max(timeout_s, _timeout_s(plan, waits, evaluation.outages.faulted_clients))
         elapsed_s = (now_us() - began_us) / US_PER_SECOND
         has_outlasted = elapsed_s >= timeout_s + _REACTION_S
-        can_reach_checked = elapsed_s <= checked_s < limit_s
+        can_reach_checked = any(elapsed_s <= length_s < limit_s for length_s in checked_s)
         if elapsed_s >= limit_s or (has_outlasted and not can_reach_checked):
             return has_outlasted
 

@@ -126,7 +126,7 @@ def _with_ended_waits(first: RunResult, second: RunResult) -> RunResult:
         delays=tuple(_delay(delay, delays.get(_subject(delay), delay)) for delay in first.delays),
         topics=tuple(_topic(topic, topics.get(topic.topic, topic)) for topic in first.topics),
         clients=tuple(own if _subject(own) in stuck else services.get(_subject(own), own) for own in first.clients),
-        timeline=replace(first.timeline, states=tuple(states)),
+        timeline=replace(first.timeline, states=tuple(_on_axis(lane, first.timeline.length_s) for lane in states)),
         leaderless_s=first.leaderless_s if lacks_leader else second.leaderless_s,
         elections=first.elections if ("controllers", "controllers") in stuck else second.elections,
     )
@@ -144,6 +144,10 @@ def _merged(
     kept = (measured for measured in first if subject(measured) in stuck)
     ended = (measured for measured in second if subject(measured) not in stuck)
     return (*kept, *ended)
+
+
+def _on_axis(lane: StateLane, length_s: float) -> StateLane:
+    return lane._replace(leaders=tuple(state for state in lane.leaders if state.start_s <= length_s))
 
 
 def _with_obstacles_of(result: RunResult, outage: Outage) -> Outage:

@@ -107,16 +107,19 @@ def worst_harm_text(run: MeasuredRun) -> str:
 
 
 def _recovery_sentences(table: Table, runs_by_row: _RunsByRow, *, has_faults: bool) -> Iterator[str]:
-    unrecovered = [index for index, runs in enumerate(runs_by_row) if any(run.figures.is_cut_short for run in runs)]
+    def is_behind(run: MeasuredRun) -> bool:
+        return run.figures.is_cut_short or (run.had_backlog and not has_faults)
+
+    unrecovered = [index for index, runs in enumerate(runs_by_row) if any(map(is_behind, runs))]
     if not unrecovered:
         return
     subject = rows_name(table, unrecovered) or _counted(table, len(unrecovered))
     runs = [run for index in unrecovered for run in runs_by_row[index]]
-    share = _share_text([run.figures.is_cut_short for run in runs])
-    cut_short = [run for run in runs if run.figures.is_cut_short]
+    share = _share_text([is_behind(run) for run in runs])
+    cut_short = list(filter(is_behind, runs))
     if all(run.has_outlasted_timeouts for run in cut_short):
         yield f"{subject} did not recover by {'itself' if len(unrecovered) == 1 else 'themselves'}{share}."
-    elif not has_faults and all(_WAIT in run.figures.lower_bounds for run in cut_short):
+    elif not has_faults and all(run.had_backlog or _WAIT in run.figures.lower_bounds for run in cut_short):
         yield f"{subject} had not caught up by the end{share}."
     else:
         yield f"{subject} had not recovered by the end{share}."

@@ -43,6 +43,8 @@ class MeasuredRun:
     is_untried: bool = False
     """Whether a step did not fire, a fault hit nothing, or a varied value never applied."""
     has_outlasted_timeouts: bool = False
+    had_backlog: bool = False
+    """Whether a client caught up only after the load had stopped."""
 
     @classmethod
     def of(cls, combination: Combination, run: Run) -> MeasuredRun:
@@ -68,6 +70,7 @@ class MeasuredRun:
             remarks=result.remarks,
             qualified_label=verdict_label(result),
             is_untried=has_missed or bool(untried),
+            had_backlog=result.overtime is not None and result.overtime.backlog_s > 0,
             has_outlasted_timeouts=result.has_outlasted_timeouts,
         )
 

@@ -1,0 +1,52 @@
+"""Measures what second runs add to the bundled scenarios: `python -m tests.bench.overtime_cost [SCENARIO...]`.
+
+The targets against 0.9.0 are at most 1.05 for the scenarios without overtime, and 1.25 for all.
+"""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+import tempfile
+
+from tests.bench.baseline import in_turn, programs
+
+from fencepost.scenario.library import known_scenarios
+
+
+def _run(program: str, scenario: str, directory: str) -> tuple[float, bool]:
+    """Return the CPU time of all variants, and whether any had overtime."""
+    command, before = [program, "run", scenario, "--all-variants", "--json", "--no-report"], os.times()
+    environment = os.environ | {"FENCEPOST_HOME": directory}
+    output = subprocess.run(command, cwd=directory, env=environment, capture_output=True, check=True).stdout
+    after = os.times()
+    cpu_s = after.children_user + after.children_system - before.children_user - before.children_system
+    return cpu_s, b'"backlog_s"' in output
+
+
+def overtime_cost(scenarios: list[str]) -> None:
+    """Print the ratios of CPU time to a BASELINE."""
+    compared = programs()
+    if len(compared) == 1:
+        sys.exit("Overtime is measured only against a BASELINE.")
+    totals_s = {"without overtime": [0.0, 0.0], "all": [0.0, 0.0]}
+    with tempfile.TemporaryDirectory() as directory:
+        for program in compared:
+            _run(program, "demo", directory)  # fills the bytecode cache
+        for turn, scenario in enumerate(scenarios):
+            runs = {side: _run(compared[side], scenario, directory) for side in in_turn(2, turn)}
+            _, has_overtime = runs[0]
+            for side, (cpu_s, _) in runs.items():
+                totals_s["all"][side] += cpu_s
+                if not has_overtime:
+                    totals_s["without overtime"][side] += cpu_s
+    print("| scenarios | CPU time / baseline |\n| --- | ---: |")
+    for name, (own_s, baseline_s) in totals_s.items():
+        if baseline_s:
+            print(f"| {name} | {own_s / baseline_s:.2f} |")
+
+
+if __name__ == "__main__":
+    bundled = [known.name for known in known_scenarios() if not known.is_exercise and not known.is_mission]
+    overtime_cost(sys.argv[1:] or bundled)
