@@ -197,7 +197,7 @@ def test_recovery_is_unknown_if_only_lifting_the_capacity_ended_the_overload(ban
         {id: c, always: outage(p1) < 1m}, {id: d, finally: lost == 0}"""
     clients = producers(1, "rate: 10/s, size: 4KB")
     result = run_in("sim", plan(f"bandwidth: {bandwidth}", **REPLICATED, clients=clients, expect=expect), 1, "").result
-    assert [one.outcome for one in result.checks[:4]] == [outcome, outcome, outcome, "holds"]
+    assert [one.outcome for one in result.checks[:4]] == [outcome, "holds", "holds", "holds"]
 
 
 def test_overload_that_lasts_is_not_reported_as_recovered():

@@ -45,18 +45,18 @@ def within(seconds, condition, of="fault"):
 
 
 @pytest.mark.parametrize("fault", ["kill: b2", "pause: b2", "isolate: b2", "partition: [[b2], [rest]]"])
-@pytest.mark.parametrize(("duration_s", "outcome"), [(6, "unknown"), (15, "violated")])
-def test_follower_that_stays_away_is_not_in_sync(fault, duration_s, outcome):
+@pytest.mark.parametrize("duration_s", [6, 15])
+def test_follower_that_stays_away_is_not_in_sync(fault, duration_s):
     scopes = [(3, "fault"), (12, "fault"), (2, "fault + 1s")]
     checks = [within(seconds, condition, of) for condition in IN_SYNC for seconds, of in scopes]
-    expected = dict.fromkeys([*checks, "eventually: isr-full"], outcome)
+    expected = dict.fromkeys([*checks, "eventually: isr-full"], "violated")
     expected |= {within(3, LED): "caveat", "always: isr-full, within: 3s, of: fault": "caveat"}
     assert_outcomes(duration_s, [fault], expected)
 
 
 @pytest.mark.parametrize(
     ("verb", "duration_s", "outcome"),
-    [("kill", 6, "violated"), ("stop", 6, "violated"), ("pause", 6, "unknown"), ("isolate", 15, "violated")],
+    [("kill", 6, "violated"), ("stop", 6, "violated"), ("pause", 6, "violated"), ("isolate", 15, "violated")],
 )
 def test_only_replica_that_stays_away_does_not_lead(verb, duration_s, outcome):
     checks = [within(3, LED), within(3, "leader(single-0) != none"), f"eventually: {LED}, between: [fault, fault.end]"]
@@ -88,13 +88,13 @@ def test_pause_that_ends_unnoticed_disturbs_nothing():
     assert check.caveat == "It was already true at 2.0s and stayed true until 6.0s, so it shows no recovery."
 
 
-def test_held_fetches_leave_the_isr_in_doubt():
-    assert_outcomes(6, ["hold: b2 -> b1, apis: [Fetch]"], {within(3, "isr-full"): "unknown"})
+def test_held_fetches_shrink_the_isr_after_the_duration():
+    assert_outcomes(6, ["hold: b2 -> b1, apis: [Fetch]"], {within(3, "isr-full"): "violated"})
 
 
-@pytest.mark.parametrize(("duration_s", "outcome"), [(5, "unknown"), (10, "violated")])
-def test_dead_consumer_is_not_a_member(duration_s, outcome):
-    expected = {within(2, "members(g) == 1"): outcome, within(2, "group-state(g) == Stable"): outcome}
+@pytest.mark.parametrize("duration_s", [5, 10])
+def test_dead_consumer_is_not_a_member(duration_s):
+    expected = {within(2, "members(g) == 1"): "violated", within(2, "group-state(g) == Stable"): "violated"}
     expected |= {within(1, "lag(group:g) < 8"): "violated", within(1, "lag(r1) < 8"): "violated"}
     assert_outcomes(duration_s, ["kill: r1"], expected, GROUP)
 

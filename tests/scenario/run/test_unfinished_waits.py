@@ -126,7 +126,9 @@ def test_loss_that_only_the_healing_prevented_is_reported(lasts, outcome):
 @pytest.mark.thorough
 def test_slow_broker_is_not_stalled_and_a_late_step_does_not_fire():
     outcomes = dict.fromkeys(("finally: failed(shop) == 0", "finally: delay(shop) < 9s"), "holds")
-    result = run(SHOP, "{at: 1s, slow: b1, latency: 700ms}, {at: 8200ms, kill: b1, optional: true}", outcomes)
+    result = run(
+        SHOP, "{at: 1s, slow: b1, latency: 700ms}, {when: acked(shop) == 15, kill: b1, optional: true}", outcomes
+    )
     assert result.overtime.backlog_s > 0
     assert not any(wait.is_lower_bound for wait in (*result.delays, *result.outages))
 
@@ -137,12 +139,13 @@ def test_failover_after_the_duration_is_measured_to_its_end(config):
     outcomes = {
         "finally: outage(shop) < 15s": "holds",
         "finally: outage(shop) < 5s": "violated",
+        "finally: failed(shop) <= 4": "holds",
         "eventually: all-partitions-led, within: 15s, of: crash": "holds",
         "eventually: all-partitions-led, within: 5s, of: crash": "violated",
     }
     shop = f"shop: {{produce: orders, rate: 2/s, acks: 1, config: {{{config}}}}}"
     result = run(shop, "{id: crash, at: 6s, kill: b1}", outcomes)
-    assert (result.sent, result.healing_s) == (pytest.approx(16, abs=1), 8)
+    assert result.healing_s == 8 < result.overtime.until_s
 
 
 @pytest.mark.thorough
@@ -268,7 +271,7 @@ def test_idle_group_does_not_wait_for_its_stopped_member(verb):
 @pytest.mark.thorough
 def test_cluster_that_the_healing_cannot_restore_gets_no_longer_duration():
     steps = "{at: 1s, wipe: controllers, for: 1s}, {at: 4s, restart: b1}"
-    result = run(SHOP, steps, {"finally: outage(shop) < 1h": "unknown"})
+    result = run(SHOP, steps, {"finally: outage(orders) < 1h": "unknown"})
     assert [check.outcome for check in result.checks if check.id == "recovered"] == ["violated"]
     assert result.suggested_duration_s is None
     assert "duration" not in " ".join([result.checks[0].detail, *harm.summary(result)])
@@ -280,7 +283,7 @@ def test_growing_backlog_reaches_the_headline_and_its_draining_is_no_recovery():
         "finally: delay(slow) < 1m": "holds",
         "finally: delay(slow) < 7s": "violated",
         "always: lag(slow) < 100": "holds",
-        "always: lag(slow) > 0, between: [mark]": "holds",
+        "always: lag(slow) > 0, within: 1m, of: mark": "unknown",
         "eventually: lag(slow) < 3, within: 30s, of: mark": "unknown",
         "finally: lag(group:g) < 3": "violated",
         "finally: outage(slow) < 1m": "holds",

@@ -69,6 +69,8 @@ class Counts:
             report.acked += 1
             report.topics.add(send.partition.topic)
             report.ack_times_us.append(send.ended_us)
+        elif self._state.probes_from_us is not None and send.called_us > self._state.probes_from_us:
+            report.sent -= 1
         elif send.outcome == "failed":
             report.failed += 1
         else:

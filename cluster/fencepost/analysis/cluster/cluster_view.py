@@ -103,6 +103,8 @@ class ClusterView:
         self.now_us = 0
         self.skips = Skips()
         self.phase = ""
+        self.probes_from_us: int | None = None
+        """From when built-in producers send only to see whether service has returned. Those failures do not count."""
         self.is_verifying = False
         self.controller: str | None = None
         self.highest_controller_epoch = NO_EPOCH

@@ -171,9 +171,9 @@ class Evaluation:
         """When the load stopped, if that was before the final healing."""
         self.has_outlasted_timeouts = False
         """Whether the faults then stayed until the timeouts had passed."""
-        self.unfinished: list[UnfinishedWait] = []
+        self.was_waiting = False
         self.open_checks: set[str] = set()
-        """The checks that more time under the faults could change. `result` completes this and `unfinished`."""
+        """The checks that more time under the faults could change. `result` completes this and `was_waiting`."""
         self._lags_at_healing: list[UnfinishedWait] = []
         self._counts_at_healing: dict[str, Value] = {}
         self._presets = spec.presets
@@ -250,6 +250,15 @@ class Evaluation:
                 checks.add(name)
         return checks
 
+    def awaits_deadline(self) -> bool:
+        """Whether an `eventually` that is still watched has neither been met nor reached its deadline."""
+        for watch in self.watches.values():
+            _, end_us = scope_of(watch.check, self.observer.moments)
+            is_awaited = isinstance(watch, RecoveryWatch) and watch.ended_us is None and not watch.is_decided
+            if is_awaited and end_us is not None and end_us >= self.observer.scope.now_us:
+                return True
+        return False
+
     def limits_s(self, waits: Sequence[UnfinishedWait]) -> list[float]:
         """Return the lengths with which checks compare any of these waits."""
         scope = self.observer.scope
@@ -277,12 +286,13 @@ class Evaluation:
         checks = [*self._stated_and_built_in_checks(evaluator, evidence, start_us), *further]
         explanation = Explanation(self.outages, observer.trace, evidence.since_us, evidence.time_us)
         outages, topics = explanation.outages(), self._topics(evidence, explanation, end_us)
-        self.unfinished = unfinished = unfinished_waits(self.outages, evidence.time_us)
+        unfinished = unfinished_waits(self.outages, evidence.time_us)
+        self.was_waiting = any(wait.is_of_application and wait.period.began_us <= end_us for wait in unfinished)
         overloads = self._overloads(unfinished, end_us)
         lags = self._lags_at_healing if "heal" in observer.phases else growing_lags(self.outages, evidence.time_us)
         undecided = self._undecided(checks, [*unfinished, *lags], overloads)
         self.open_checks.update(undecided)
-        if any(wait.overload for wait in overloads):  # catching up without load would show nothing about these
+        if overloads:  # catching up without load would show nothing about these
             self.open_checks -= {check.id for check in self.checks if _is_about_recovery(check)}
         checks = [self._withdrawn(check, undecided[check.id]) if check.id in undecided else check for check in checks]
         stall_causes = self._stall_causes(evidence, topics, explain_stall)

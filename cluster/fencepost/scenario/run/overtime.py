@@ -50,14 +50,14 @@ async def let_waits_end(plan: Plan, evaluation: Evaluation, now_us: Callable[[],
         waits = list(waiting_now(evaluation.outages, now_us()))
         checked_s = evaluation.limits_s(waits)
         waits = [wait for wait in waits if wait.is_of_application]
-        if not (waits or checked_s or evaluation.awaits_failure_detection()):
+        if not (waits or checked_s or evaluation.awaits_failure_detection() or evaluation.awaits_deadline()):
             return False
         timeout_s = max(timeout_s, _timeout_s(plan, waits, evaluation.outages.faulted_clients))
         elapsed_s = (now_us() - began_us) / US_PER_SECOND
         has_outlasted = elapsed_s >= timeout_s + _REACTION_S
         can_reach_checked = any(elapsed_s <= length_s < limit_s for length_s in checked_s)
         if elapsed_s >= limit_s or (has_outlasted and not can_reach_checked):
-            return has_outlasted
+            return has_outlasted and bool(waits or checked_s)
 
 
 def _timeout_s(plan: Plan, waits: Sequence[UnfinishedWait], stopped: set[str]) -> float:

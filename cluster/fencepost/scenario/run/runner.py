@@ -308,7 +308,7 @@ class _Runner:
             waits=waits,
             unread_outcomes=evidence.unread_outcomes,
             open_checks=evaluation.open_checks,
-            was_waiting=any(wait.is_of_application for wait in evaluation.unfinished),
+            was_waiting=evaluation.was_waiting,
         )
 
     def _pass_through(self, tap: Tap, traced: Traced) -> None:
@@ -342,11 +342,12 @@ class _Runner:
     async def _overtime(self) -> None:
         """Stop the load, and let the open waits end under the faults."""
         evaluation, now_us = self._evaluation, self._target.now_us
-        limit_s = SIMULATED_S_MAX
-        if self._target.kind != "sim":
+        if self._target.kind == "sim":
+            limit_s, self._observer.view.probes_from_us = SIMULATED_S_MAX, now_us()
+        elif any(wait.is_of_application for wait in unfinished_waits(evaluation.outages, now_us())):
             limit_s = REAL_S_MAX
-            if not any(wait.is_of_application for wait in unfinished_waits(evaluation.outages, now_us())):
-                return
+        else:
+            return
         self._workloads.stop_load()
         evaluation.stop_load(now_us())
         evaluation.has_outlasted_timeouts = await let_waits_end(self._plan, evaluation, now_us, limit_s)

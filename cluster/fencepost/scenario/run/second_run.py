@@ -7,14 +7,15 @@ same waits would have ended. It supplies their lengths, and the outcomes of the 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import replace
+from itertools import filterfalse
 from operator import attrgetter
 from typing import TypeVar
 
 from fencepost.analysis.outages.delay import Delay
 from fencepost.analysis.outages.explanation import outage_rank
-from fencepost.analysis.outages.outage import Outage, SubjectDowntime
+from fencepost.analysis.outages.outage import CLIENT_KINDS, Outage, SubjectDowntime
 from fencepost.analysis.report import CheckResult, RunResult, TopicResult, verdict_of
 from fencepost.analysis.report.result import Overtime
 from fencepost.analysis.report.timeline import StateLane, lane_rank
@@ -115,35 +116,34 @@ def _with_ended_waits(first: RunResult, second: RunResult) -> RunResult:
     delays = {_subject(delay): delay for delay in second.delays}
     topics = {topic.topic: topic for topic in second.topics}
     services = {_subject(client): client for client in second.clients}
-    stuck = {_subject(wait) for wait in (*second.delays, *second.outages) if wait.is_lower_bound}
-    outages = sorted(_merged(first.outages, second.outages, _subject), key=outage_rank)
-    states = sorted(_merged(first.timeline.states, second.timeline.states, attrgetter("name")), key=lane_rank)
+    stuck = _cut_short(first) & _cut_short(second)
+    outages = _merged(first.outages, second.outages, lambda outage: _subject(outage) in stuck)
+    stuck_lanes = {name for kind, name in stuck if kind not in CLIENT_KINDS}
+    states = _merged(first.timeline.states, second.timeline.states, lambda lane: lane.name in stuck_lanes)
+    states = tuple(_on_axis(lane, first.timeline.length_s) for lane in sorted(states, key=lane_rank))
     lacks_leader = any(topic.unreadable_is_lower_bound for topic in second.topics)
     return replace(
         first,
-        outages=tuple(_with_obstacles_of(first, outage) for outage in outages),
-        downtimes=_merged(first.downtimes, second.downtimes, _subject),
+        outages=tuple(_with_obstacles_of(first, outage) for outage in sorted(outages, key=outage_rank)),
+        downtimes=_merged(first.downtimes, second.downtimes, lambda downtime: _subject(downtime) in stuck),
         delays=tuple(_delay(delay, delays.get(_subject(delay), delay)) for delay in first.delays),
         topics=tuple(_topic(topic, topics.get(topic.topic, topic)) for topic in first.topics),
         clients=tuple(own if _subject(own) in stuck else services.get(_subject(own), own) for own in first.clients),
-        timeline=replace(first.timeline, states=tuple(_on_axis(lane, first.timeline.length_s) for lane in states)),
+        timeline=replace(first.timeline, states=states),
         leaderless_s=first.leaderless_s if lacks_leader else second.leaderless_s,
         elections=first.elections if ("controllers", "controllers") in stuck else second.elections,
     )
 
 
+def _cut_short(result: RunResult) -> set[tuple[str, str]]:
+    waits: list[Delay | Outage] = [*result.delays, *result.outages]
+    return {(wait.kind, wait.name) for wait in waits if wait.is_lower_bound}
+
+
 def _merged(
-    first: tuple[_Measured, ...], second: tuple[_Measured, ...], subject: Callable[[_Measured], Hashable]
+    first: Iterable[_Measured], second: Iterable[_Measured], is_stuck: Callable[[_Measured], bool]
 ) -> tuple[_Measured, ...]:
-    """Return the second run's measurements, except for the subjects that both runs cut short."""
-
-    def cut_short(measurements: Iterable[_Measured]) -> set[Hashable]:
-        return {subject(measured) for measured in measurements if measured.is_lower_bound}
-
-    stuck = cut_short(first) & cut_short(second)
-    kept = (measured for measured in first if subject(measured) in stuck)
-    ended = (measured for measured in second if subject(measured) not in stuck)
-    return (*kept, *ended)
+    return *filter(is_stuck, first), *filterfalse(is_stuck, second)
 
 
 def _on_axis(lane: StateLane, length_s: float) -> StateLane:

@@ -70,6 +70,8 @@ def _recovery_sentence(result: RunResult) -> str:
     if not outages:
         return f"No topic or running client had an outage.{still_failing}"
     end = duration_text(outages[-1].end_s)
+    if result.overtime and result.healing_s is not None and outages[-1].end_s > result.healing_s:
+        end += ", after the load had stopped"
     has_recurred = len({(outage.kind, outage.name, outage.problem) for outage in outages}) < len(outages)
     if has_recurred:
         return f"Outages recurred, and each ended by itself. The last one ended at {end}.{still_failing}"
