@@ -15,14 +15,14 @@ from typing import TypeVar
 
 from fencepost.analysis.outages.delay import Delay
 from fencepost.analysis.outages.explanation import outage_rank
-from fencepost.analysis.outages.outage import CLIENT_KINDS, Outage, SubjectDowntime
+from fencepost.analysis.outages.outage import CLIENT_KINDS, Outage
 from fencepost.analysis.report import CheckResult, RunResult, TopicResult, verdict_of
 from fencepost.analysis.report.result import Overtime
 from fencepost.analysis.report.timeline import StateLane, lane_rank
 from fencepost.scenario.language.planning.plan import Plan, PlannedCheck
 from fencepost.scenario.run.runner import Run
 
-_Measured = TypeVar("_Measured", Outage, SubjectDowntime, StateLane)
+_Measured = TypeVar("_Measured")
 _subject = attrgetter("kind", "name")
 
 
