@@ -285,7 +285,7 @@ def test_growing_backlog_reaches_the_headline_and_its_draining_is_no_recovery():
         "always: lag(slow) < 100": "holds",
         "always: lag(slow) > 0, within: 1m, of: mark": "unknown",
         "eventually: lag(slow) < 3, within: 30s, of: mark": "unknown",
-        "finally: lag(group:g) < 3": "violated",
+        "finally: metric(lag) < 3": "violated",
         "finally: outage(slow) < 1m": "holds",
         "finally: acked == sent": "holds",
     }
