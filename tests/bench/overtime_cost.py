@@ -29,7 +29,8 @@ def overtime_cost(scenarios: list[str]) -> None:
     """Print the ratios of CPU time to a BASELINE."""
     compared = programs()
     if len(compared) == 1:
-        sys.exit("Overtime is measured only against a BASELINE.")
+        print("Overtime is measured only against a BASELINE.")
+        return
     totals_s = {"without overtime": [0.0, 0.0], "all": [0.0, 0.0]}
     with tempfile.TemporaryDirectory() as directory:
         for program in compared:

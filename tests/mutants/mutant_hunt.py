@@ -81,7 +81,7 @@ def alarms(schedule: str, seed: int) -> tuple[str, ...]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr("fencepost.scenario.run.evaluation.InvariantSet", recording_invariant_set)
         try:
-            result = run_in_simulation(plan_of(schedule), seed, "", is_hashing=False).result
+            result = run_in_simulation(plan_of(schedule), seed, "", is_hashing=False, measures_waits=False).result
         except (SimulationError, AssertionError, LabError) as error:
             # The run has no verdict, but the invariant violations up to this point still count.
             seen = [

@@ -38,9 +38,10 @@ def test_group_waits_for_its_offsets_partition_and_the_verdict_stays():
         for factor in (2, 3)
     )
     first = broken.outages[0]
-    assert (first.name, first.ended, first.waited_for[0]) == ("billing", "healing", "__consumer_offsets-0")
-    assert first.records == pytest.approx(5 * first.duration_s, abs=3)
-    assert "Reads had not resumed" in terminal_text(broken).splitlines()[1]
+    assert (first.name, first.ended, first.waited_for[0]) == ("billing", "itself", "__consumer_offsets-0")
+    assert first.duration_s == pytest.approx(60, abs=1)  # until its commit times out
+    assert first.records == pytest.approx(5 * (broken.healing_s - 2), abs=3)
+    assert "Records waited up to 120 s" in terminal_text(broken).splitlines()[1]
     assert "__consumer_offsets-0" in [lane.name for lane in broken.timeline.states]
     assert closing_line([broken]) == "PASS: 3 checks hold. None of them limits outages."
     assert json.loads(json.dumps(broken.to_json()))["outages"][0]["kind"] == "group"

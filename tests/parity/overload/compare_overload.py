@@ -114,7 +114,7 @@ def on_kafka(name, addresses):
 
 def simulated(name, seed=1):
     capacity = {"capacity": {"handler-rate": "101KB/s"}, "config": {"num.io.threads": 1}}
-    return run_in_simulation(plan_of(name, capacity), seed, "")
+    return run_in_simulation(plan_of(name, capacity), seed, "", measures_waits=False)
 
 
 def main():

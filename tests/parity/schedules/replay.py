@@ -52,7 +52,7 @@ def _with_late_members(scenario, seed):
 def simulate(scenario, seed):
     """Return the outcome of a simulated run. Kafka was recorded just after it started, so its timers were new too."""
     plan = make_plan({**scenario, "timer-phases": "fixed"})
-    trace = run_in_simulation(plan, seed, "", is_hashing=False).trace
+    trace = run_in_simulation(plan, seed, "", is_hashing=False, measures_waits=False).trace
     return outcome_of(plan, trace)
 
 

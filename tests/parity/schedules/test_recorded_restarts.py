@@ -25,7 +25,7 @@ def test_leaders_kills_and_rejected_steps_agree_with_kafka(name):
     scenario = with_startup_time(fixture) | {"timer-phases": "fixed"}  # Kafka's brokers had just started together
     for seed in range(1, ATTEMPTS + 1):  # as for every recording, the phase of the heartbeats decides close races
         plan = make_plan(scenario if seed == 1 else _with_other_phases(scenario, seed))
-        run = run_in_simulation(plan, seed, "", is_hashing=False)
+        run = run_in_simulation(plan, seed, "", is_hashing=False, measures_waits=False)
         assert fixtures.reactions(run.trace) == fixture.get("reactions", {})
         assert run.result.verdict == "as-expected"
         if not (found := differences(plan, fixture["outcome"], outcome_of(plan, run.trace))):

@@ -94,7 +94,9 @@ def test_long_pause_of_the_only_controller_fences_at_most_one_broker():
     )
     simulated = []
     for seed in range(1, 5):
-        trace = run_in_simulation(make_plan(fixture["scenario"]), seed, "", is_hashing=False).trace
+        trace = run_in_simulation(
+            make_plan(fixture["scenario"]), seed, "", is_hashing=False, measures_waits=False
+        ).trace
         changes = [one for one in select(trace, BrokerStateChanged) if one.node == "c1" and one.event.state == "fenced"]
         simulated += _fenced_by_each_pause([(one.time_us / 1e6, f"b{one.event.broker}") for one in changes])
     assert max(map(len, on_kafka)) == 1

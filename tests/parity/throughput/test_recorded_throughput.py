@@ -15,7 +15,7 @@ def recorded(name):
 
 
 def simulated(plan):
-    return figures_of(run_in_simulation(plan, 1, "").result).by_name()
+    return figures_of(run_in_simulation(plan, 1, "", measures_waits=False).result).by_name()
 
 
 def label(point):
