@@ -34,6 +34,9 @@ def wait_for(observe: Callable[[], Any], expected: Any) -> None:
 class HostedCluster:
     """Brokers are named b1, b2, ... and dedicated controllers c1, c2, ... With `kafka`, the nodes are Kafka's."""
 
+    entry_point: Sequence[str] = ("-m", "fencepost")
+    """Python's arguments that start Fencepost."""
+
     def __init__(
         self, hosts: Hosts, voters: Sequence[str], config: Mapping[str, int], kafka: KafkaDistribution | None
     ) -> None:
@@ -68,7 +71,7 @@ class HostedCluster:
     def _fencepost_command(self, name: str) -> list[str]:
         configs = [f"--config={key}={value}" for key, value in {**self._config, SAFEGUARDS: "false"}.items()]
         return [
-            *(sys.executable, "-m", "fencepost", "node", f"--node-id={_node_id(name)}", f"--cluster-id={_CLUSTER_ID}"),
+            *(sys.executable, *self.entry_point, "node", f"--node-id={_node_id(name)}", f"--cluster-id={_CLUSTER_ID}"),
             *(f"--roles={','.join(self._roles(name))}", f"--voters={self._quorum}", f"--data-dir={name}"),
             *(f"--host={name}", "--bind-host=0.0.0.0", *configs),
         ]

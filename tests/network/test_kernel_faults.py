@@ -28,6 +28,13 @@ OTHERS = ("c1", "b2", "b3")
 FAULT_S = 12
 """Longer than a broker's session, so that a failover has happened if there is one."""
 
+WITH_SHORT_IDLE_TIMEOUT = """
+from fencepost.cli import main
+from fencepost.runtime.live.peers import server
+server._IDLE_MS = 5_000  # a connection without a stream would stay for ten minutes
+main()
+"""
+
 
 @dataclass(frozen=True)
 class Fault:
@@ -165,6 +172,7 @@ def test_voters_with_new_addresses_reconnect_and_their_old_streams_are_released(
     nodes = ["b1", "b2", "b3"]
     with Hosts(tmp_path, [*nodes, "far"]) as hosts:
         cluster = HostedCluster(hosts, nodes, CONFIG, None)
+        cluster.entry_point = ("-c", WITH_SHORT_IDLE_TIMEOUT)
         old_address = hosts.addresses["b2"]
 
         def b1_serves_old_address() -> bool:

@@ -31,18 +31,27 @@ _PING_INTERVAL_MS = 15_000
 """More frequent pings add measurably to the CPU time of an idle cluster."""
 _PING_TIMEOUT_MS = round(VANISHED_PEER_S * 1000) - _PING_INTERVAL_MS
 """Also ends TCP's retransmissions. Below the default request timeout, it would lose what Kafka delivers."""
-
-_KEEPALIVE_OPTIONS = (
-    ("grpc.keepalive_time_ms", _PING_INTERVAL_MS),
-    ("grpc.keepalive_timeout_ms", _PING_TIMEOUT_MS),
-    ("grpc.http2.ping_timeout_ms", _PING_TIMEOUT_MS),
-    ("grpc.keepalive_permit_without_calls", 1),
-    ("grpc.http2.max_pings_without_data", 0),
-)
-"""A server sends no request that could time out, so it pings. A peer that was only paused connects again."""
+_IDLE_MS = 600_000
+"""The default of Kafka's `connections.max.idle.ms`."""
 
 _NO_BANDWIDTH_PROBES = ("grpc.http2.bdp_probe", 0)
 """These pings size the receive window, and cost CPU time on idle links. Records travel only in responses."""
+
+
+def _keepalive_options() -> tuple[tuple[str, int], ...]:
+    """A server sends no request that could time out, so it pings. A peer that was only paused connects again.
+
+    A connection without calls is not pinged, but closed after a while, as in Kafka. A ping during an outage would start
+    TCP's backoff, and the first response after the outage would wait for the ping's next retransmission.
+    """
+    return (
+        ("grpc.keepalive_time_ms", _PING_INTERVAL_MS),
+        ("grpc.keepalive_timeout_ms", _PING_TIMEOUT_MS),
+        ("grpc.http2.ping_timeout_ms", _PING_TIMEOUT_MS),
+        ("grpc.http2.max_pings_without_data", 0),
+        ("grpc.keepalive_permit_without_calls", 0),
+        ("grpc.max_connection_idle_ms", _IDLE_MS),
+    )
 
 
 async def start_server(
@@ -59,7 +68,7 @@ async def start_server(
     """Listen for peers and the lab. Raises OSError, naming the address, if it cannot be bound."""
     # Without so_reuseport=0 a second process may listen on the same port, and gets half of the connections.
     server = grpc.aio.server(
-        options=(*SIZE_OPTIONS, *_KEEPALIVE_OPTIONS, _NO_BANDWIDTH_PROBES, ("grpc.so_reuseport", 0)),
+        options=(*SIZE_OPTIONS, *_keepalive_options(), _NO_BANDWIDTH_PROBES, ("grpc.so_reuseport", 0)),
         interceptors=[LoginInterceptor(login, watch.identity)] if login.is_required else None,
     )
     linked = LinkedServer(table, server)
