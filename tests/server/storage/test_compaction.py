@@ -24,6 +24,7 @@ from fencepost.protocol.long_work import finish
 from fencepost.protocol.records import build_batch, read_records
 from fencepost.server.storage import EpochStart, Log, compact, dirty_range
 from fencepost.server.storage.compaction import STEP_BYTES
+from fencepost.server.storage.snapshots import list_snapshots
 from memory_disk import MemoryDisk
 
 FILLER = "x" * 40
@@ -360,3 +361,16 @@ def test_failed_compaction_leaves_no_files_behind() -> None:
     with pytest.raises(KafkaError):
         compact_fully(log, disk)
     assert {path: bytes(content) for path, content in disk.files.items()} == before
+
+
+def test_compaction_keeps_only_the_producer_snapshots_of_remaining_segments() -> None:
+    log, disk, _ = log_of([[KeyedRecord("a", FILLER, 7)]] * 60)
+    snapshots_before = list_snapshots(disk, log.directory)
+    compact_fully(log, disk)
+    write(log, KeyedRecord("a", FILLER), sequences={})
+    log.roll()
+    sync_all(log, disk)
+    compact_fully(log, disk)  # merges the segments that the first compaction shrank
+    segment_ends = [segment.next_offset for segment in log.cleaning.closed_segments]
+    assert len(segment_ends) < len(snapshots_before)
+    assert list_snapshots(disk, log.directory) == segment_ends

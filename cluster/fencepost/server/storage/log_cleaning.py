@@ -10,6 +10,7 @@ from fencepost.server.storage.log_checkpoints import write_cleaned_offset
 from fencepost.server.storage.log_segments import LogSegments
 from fencepost.server.storage.segment import Segment
 from fencepost.server.storage.settings import LogSettings
+from fencepost.server.storage.snapshots import delete_snapshots
 from fencepost.server.storage.swap_files import CLEANED
 
 
@@ -94,3 +95,5 @@ class LogCleaning:
         self._unfinished = None
         cleaned.modified_ms = sources[-1].modified_ms
         self._segments.swap_in(sources, cleaned)
+        merged_offsets = range(cleaned.base_offset + 1, cleaned.next_offset)
+        delete_snapshots(self._disk, self._directory, keep=lambda offset: offset not in merged_offsets)
