@@ -5,6 +5,7 @@ import yaml
 
 import fencepost
 from fencepost.importer.compose_variables import interpolate
+from fencepost.importer.images import image_of
 from fencepost.scenario import make_plan, run_in_simulation
 
 MIN_ISR = "min.insync.replicas"
@@ -297,3 +298,12 @@ def test_release_decides_which_configs_are_copied(imported, release, is_copied):
     for name in ("log.message.timestamp.difference.max.ms", "log.segment.bytes"):
         assert (name in config_of(document)) == is_copied
         assert (name in notes) != is_copied
+
+
+@pytest.mark.parametrize(
+    ("tag", "release"),
+    [("3.3.1", (0, 11)), ("4.1.4", (1, 1)), ("5.5.0", (2, 5)), ("6.0.1", (2, 6)), ("6.2.0", (2, 8)), ("7.0.1", (3, 0))],
+)
+def test_confluent_tag_names_its_kafka_release(tag, release):
+    reference = f"confluentinc/cp-kafka:{tag}"
+    assert image_of(reference).kafka_version(reference) == release

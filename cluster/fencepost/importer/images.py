@@ -64,8 +64,8 @@ class Image:
 
     file_disables_variables: bool = False
     creates_topics: bool = False
-    major_offset: int = 0
-    """The tag's major version minus Kafka's."""
+    has_confluent_tags: bool = False
+    """Whether a tag names a release of Confluent Platform, and not of Kafka."""
 
     def config_names(self, variables: Iterable[str]) -> dict[str, str]:
         """Return the config that each variable sets, if any. A later variable overrides an earlier one."""
@@ -87,9 +87,22 @@ class Image:
         return {name: environment[variable].strip() for variable, name in names.items()}, ignored
 
     def kafka_version(self, reference: str) -> tuple[int, int] | None:
-        """Return the Kafka release that an image's tag names. It is only accurate from Kafka 3.0 on."""
+        """Return the Kafka release that an image's tag names."""
         tag = re.search(r":(?:2\.1\d-)?(\d{1,2})\.(\d{1,2})[^/]*$", reference.partition("@")[0])
-        return None if tag is None or self is UNKNOWN else (int(tag[1]) - self.major_offset, int(tag[2]))
+        if tag is None or self is UNKNOWN:
+            return None
+        major, minor = int(tag[1]), int(tag[2])
+        return _kafka_in_confluent_platform(major, minor) if self.has_confluent_tags else (major, minor)
+
+
+def _kafka_in_confluent_platform(major: int, minor: int) -> tuple[int, int]:
+    if major >= 7:
+        return major - 4, minor
+    if major == 6:
+        return 2, minor + 6
+    if major >= 4:
+        return major - 3, minor
+    return (0, 11) if (major, minor) == (3, 3) else (0, 10)
 
 
 UNKNOWN = Image("", "", reads_cfg=True, creates_topics=True)
@@ -105,7 +118,7 @@ CONFLUENT_LOCAL = Image(
     "confluentinc/confluent-local",
     "/tmp/kraft-combined-logs",
     defaults=_STANDALONE | _SINGLE_COPY | {"group.initial.rebalance.delay.ms": "0"},
-    major_offset=4,
+    has_confluent_tags=True,
 )
 BITNAMI = Image(
     "bitnami(legacy|secure)?/kafka",
@@ -119,7 +132,7 @@ BITNAMI = Image(
 )
 _IMAGES = (
     APACHE,
-    Image("confluentinc/cp-(kafka|enterprise-kafka|server)", "/var/lib/kafka/data", major_offset=4),
+    Image("confluentinc/cp-(kafka|enterprise-kafka|server)", "/var/lib/kafka/data", has_confluent_tags=True),
     CONFLUENT_LOCAL,
     BITNAMI,
     Image(

@@ -21,7 +21,6 @@ Effect = Literal["unaffected", "recovers", "unknown", "unwritable", "unreadable"
 """From best to worst. A partition is unwritable or unreadable if it has not recovered when the failure ends."""
 
 EFFECTS: tuple[Effect, ...] = get_args(Effect)
-HARMS = EFFECTS[EFFECTS.index("unwritable") :]
 
 _LAST_MOMENT_S = 0.5
 """The state this long before a failure ends is its final one. The nodes of a rack return one after another."""
