@@ -7,6 +7,7 @@
 - With `transaction.version` 1, a late request ends the next transaction (KAFKA-17754).
 - A coordinator loaded an unreplicated transaction, which its successor lacks.
 - Without the safeguards, a partition stays offline because ELR was switched on or off while it had no leader.
+- Without the safeguards, a broker leaves the ELR because it was stopped before it had registered.
 """
 
 from __future__ import annotations
@@ -23,14 +24,17 @@ from fencepost.analysis.cluster.incarnations import with_incarnations
 from fencepost.analysis.report.result import CheckResult, RunResult, verdict_of
 from fencepost.base.config.configs import SAFEGUARDS
 from fencepost.base.features import ELR_FEATURE
-from fencepost.base.ids import NO_NODE
+from fencepost.base.ids import NO_EPOCH, NO_NODE
 from fencepost.base.trace.clients import ProduceAppended
 from fencepost.base.trace.events import (
     BatchAppended,
+    BrokerStateChanged,
     CoordinatorLoaded,
     FeatureApplied,
     LogCompacted,
     NodeConfigured,
+    NodeFaulted,
+    NodeReady,
     PartitionMetadataApplied,
     RecordAcknowledged,
     RecordSent,
@@ -69,6 +73,8 @@ def _is_exempt(check: CheckResult, run: Run, transaction_version: int) -> bool:
         return _replica_missed_a_tombstone(run.trace)
     if check.id in (*_TORN, "read-committed-below-lso", "no-stuck-lso") and _wrote_in_forgotten_transaction(run.trace):
         return True
+    if check.id in (*_TORN, "committed-offsets-kept") and _stop_during_startup_shrank_the_elr(run.trace):
+        return True
     causes = {anomaly.cause for anomaly in run.result.anomalies}
     if transaction_version >= 2:  # its epochs must fence a late request
         causes.discard(LATE_END_TXN.code)
@@ -81,7 +87,7 @@ def _elr_switch_left_no_candidate(trace: Sequence[Traced]) -> bool:
     Kafka's `PartitionChangeBuilder` records and elects the last known leader only while ELR is enabled, so such a
     partition waits for an unclean election. The safeguards must recover it.
     """
-    if any(f"{SAFEGUARDS}=true" in one.event.configs for one in select(trace, NodeConfigured)):
+    if _has_safeguards(trace):
         return False
     states, stranded, elr_level = {}, set(), None
     changes = (one.event for one in select(trace, PartitionMetadataApplied, FeatureApplied))
@@ -128,3 +134,38 @@ def _replica_missed_a_tombstone(trace: Sequence[Traced]) -> bool:
             if is_tombstone and is_removed and min(last_offsets[log].values()) < offset:
                 return True
     return False
+
+
+def _stop_during_startup_shrank_the_elr(trace: Sequence[Traced]) -> bool:
+    """Whether an offline partition lost an eligible replica that was stopped before it had registered.
+
+    Such a process has no broker epoch for its clean shutdown file, so Kafka treats the stop as a crash. The seed then
+    has one more unclean shutdown than its checks allow for. The safeguards must keep the previous epoch.
+    """
+    if _has_safeguards(trace):
+        return False
+    starting, stopped_early, states, newest_epoch = set(), set(), {}, NO_EPOCH
+    for traced in select(trace, NodeFaulted, NodeReady, BrokerStateChanged, PartitionMetadataApplied):
+        match event := traced.event:
+            case NodeFaulted(state="started"):
+                starting.add(event.target)
+            case NodeFaulted(state="stopped") if event.target in starting:
+                stopped_early.add(event.target)
+            case NodeReady():
+                stopped_early.discard(traced.node)
+            case BrokerStateChanged(state="registered") if event.broker_epoch > newest_epoch:
+                newest_epoch = event.broker_epoch
+                starting.discard(f"b{event.broker}")
+            case PartitionMetadataApplied():
+                before = states.get((event.topic, event.partition), event)
+                if event.metadata_offset < before.metadata_offset:
+                    continue
+                states[event.topic, event.partition] = event
+                dropped = {f"b{broker}" for broker in before.elr if broker not in (*event.isr, *event.elr)}
+                if before.leader == NO_NODE and dropped & stopped_early:
+                    return True
+    return False
+
+
+def _has_safeguards(trace: Sequence[Traced]) -> bool:
+    return any(f"{SAFEGUARDS}=true" in one.event.configs for one in select(trace, NodeConfigured))

@@ -135,3 +135,29 @@ def test_wrong_compaction_is_not_exempt(monkeypatch) -> None:
     keep_the_older_of_two_values(monkeypatch)
     checks = exempting_known_patterns(run_of("", DELETED_KEY)).checks
     assert not next(check for check in checks if check.id == "compaction-keeps-the-latest").is_as_expected
+
+
+LAST_ELIGIBLE_REPLICA = """
+lab: v2
+name: last-eligible-replica
+duration: 9s
+cluster:
+  brokers: 2
+  controllers: 1
+  profile: fast
+  topics: {orders: {replicas: [[b1, b2]], config: {min.insync.replicas: 2}}}
+clients: {p1: {produce: orders, rate: 10/s, count: 5}}
+expect: [{id: no-lost-acks, always: no-lost-acks}]
+steps:
+  - {at: 1s, stop: b2}
+  - {at: 2s, power-off: b1, for: 4s}
+  - {at: 2s, drop: b2 -> c1, apis: [RegisterBroker], for: 3s}
+  - {at: 3s, start: b2}
+"""
+
+
+@pytest.mark.parametrize(("verb", "verdict"), [("stop", "as-expected"), ("kill", "different")])
+def test_loss_is_exempt_only_if_the_eligible_replica_was_stopped_during_startup(verb, verdict) -> None:
+    run = run_of(f"  - {{at: 4s, {verb}: b2, for: 2s}}", LAST_ELIGIBLE_REPLICA)
+    assert run.result.lost > 0
+    assert exempting_known_patterns(run).verdict == verdict
