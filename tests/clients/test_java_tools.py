@@ -65,7 +65,7 @@ def test_topic_broker_and_client_configs_are_altered_and_described(kafka: Guide)
     )
     kafka("configs", *topic, "--alter", "--delete-config", "max.message.bytes")
     assert "max.message.bytes" not in kafka("configs", *topic, "--describe")
-    assert "unknown config" in kafka("configs", *topic, "--alter", "--add-config", "no.such=1", exit_code=1)
+    assert "Unknown topic config" in kafka("configs", *topic, "--alter", "--add-config", "no.such=1", exit_code=1)
     for entity, value in (("--entity-default",), "200001"), (("--entity-name", "2"), "200002"):
         words = ("--entity-type", "brokers", *entity)
         kafka("configs", *words, "--alter", "--add-config", f"log.retention.ms={value}")

@@ -185,7 +185,7 @@ def test_topics_and_configs_are_created_altered_and_described(tools: Tools) -> N
     rejected = tools.tool("configs", "--alter", *name, "--delete-config", "segment.bytes", exit_code=1)
     assert "Invalid config(s): segment.bytes" in rejected.stderr
     unknown = tools.tool("configs", "--alter", *name, "--add-config", "retention=1", exit_code=1).stderr
-    assert "unknown config 'retention'" in unknown and "--describe --all --topic made" in unknown
+    assert "Unknown topic config name: retention" in unknown and "--describe --all --topic made" in unknown
     tools.tool("topics", "--delete", *name)
     assert "does not exist as expected" in tools.tool("topics", "--delete", *name, exit_code=1).stderr
 

@@ -183,3 +183,8 @@ def test_invalid_create_partitions_is_rejected(wanted: dict[str, object], error:
     create(cluster, topic(partitions=2))
     assert ErrorCode(add_partitions(cluster, **wanted).error_code) is error
     assert len(cluster.image.topics["orders"].partitions) == 2
+
+
+def test_error_for_unknown_config_begins_as_in_kafka_and_suggests_a_name() -> None:
+    [result] = create(two_brokers(), topic(configs=[rpc.ConfigEntry(name="retention.m", value="1")]))
+    assert result.error_message == "Unknown topic config name: retention.m; did you mean retention.ms?"

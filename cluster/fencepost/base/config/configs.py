@@ -259,4 +259,6 @@ def _unknown(table: ConfigTable, name: str, release: str) -> KafkaError:
     else:
         near = get_close_matches(name, list(table.in_release(release)), n=1)
         hint = f"; did you mean {near[0]}?" if near else ""
+    if table is TOPIC_DEFINITIONS:  # programs match the start of Kafka's message
+        return KafkaError(ErrorCode.INVALID_CONFIG, f"Unknown topic config name: {name}{hint}")
     return KafkaError(ErrorCode.INVALID_CONFIG, f"unknown config {name!r}{hint}")
