@@ -30,6 +30,8 @@ FAILOVER = Path(__file__).with_name("failover.yaml")
 EXPLORED_SEEDS = 200
 STALLED_SHARE_MAX = 0.005
 WIDE_COST_MAX = 1.4
+UP_COST_MAX = 1.05
+UP_REPEATS = 5
 
 COMMANDS = {"run demo": 5, "run leader-crash-acks-all": 3, "run starter --no-report": 3}  # repeats
 FAST_FILES_MB_MAX = 12
@@ -194,9 +196,15 @@ def _failover(program: str) -> list[str]:
 
 
 def up_table(installed: Sequence[str], _names: Sequence[str]) -> None:
-    _head("1,000 partitions", "wall, s")
-    for name, *times in zip(("up", "down", "up again"), *map(_up_and_down, installed), strict=False):
-        _row(name, _cell(times))
+    _head("1,000 partitions", "wall, s", "target")
+    rounds: list[list[list[float]]] = [[] for _ in installed]
+    for repeat in range(UP_REPEATS):
+        for index in in_turn(len(installed), repeat):
+            rounds[index].append(_up_and_down(installed[index]))
+    for step, name in enumerate(("up", "down", "up again")):
+        times = [median(one[step] for one in measured) for measured in rounds]
+        target = _met(f"at most {UP_COST_MAX:g} of the baseline", times[0] <= UP_COST_MAX * times[-1])
+        _row(name, _cell(times), target if len(times) > 1 else "")
 
 
 def _up_and_down(program: str) -> list[float]:
