@@ -21,6 +21,7 @@ from fencepost.base.units import US_PER_SECOND
 from fencepost.cli.clusters import prestart
 from fencepost.cli.clusters.announcement import announce, suggest_next
 from fencepost.cli.clusters.companions import REGISTRY_PORT, Companions, Health, Registry
+from fencepost.cli.clusters.offline_partitions import offline_warning
 from fencepost.cli.clusters.published import with_published
 from fencepost.cli.clusters.settings import ClusterSettings, save_settings
 from fencepost.cli.clusters.up_spec import cluster_of
@@ -40,6 +41,7 @@ from fencepost.runtime.collector import keep_existing_objects
 
 if TYPE_CHECKING:
     from fencepost.base.security.listeners import Listener
+    from fencepost.lab.targets.local.node_status import OfflinePartition
     from fencepost.lab.targets.local.target import LocalTarget
     from fencepost.runtime.live.processes.launcher import NodeExit
     from fencepost.ui.web.cluster_server import ClusterServer
@@ -184,8 +186,10 @@ def up(
 
     health = None if ready_file is None else Health(ready_file)
 
-    def on_ready(ready: dict[str, Any]) -> None:
+    def on_ready(ready: dict[str, Any], offline: Sequence[OfflinePartition]) -> None:
         _store(data, settings)
+        if offline:
+            ready["offline_partitions"] = [partition.name for partition in offline]
         if server is not None and (http is not None or as_json):
             ready["http"] = server.access(name)
         with prestart.tolerating_closed_output():
@@ -199,6 +203,8 @@ def up(
                     say(samples.describe(samples.TOPIC, samples.ACKS[0], samples.RATE, has_group=True))
                 topics = [samples.TOPIC] if sample else [created.name for created in spec.topics]
                 suggest_next(name, next(iter(topics), ""), spec.brokers[0].name, is_attached=not detach)
+            for line in offline_warning(offline, ready):
+                say(line)
         if health is not None:
             health.announce()
         if detach:
@@ -268,7 +274,7 @@ class _Start(NamedTuple):
     companions: Companions
 
 
-def _run(start: _Start, on_ready: Callable[[dict[str, Any]], None]) -> bool:
+def _run(start: _Start, on_ready: Callable[[dict[str, Any], Sequence[OfflinePartition]], None]) -> bool:
     """Supervise the cluster until it stops. Return whether it ever became ready."""
     import asyncio
 
@@ -303,7 +309,7 @@ def _run(start: _Start, on_ready: Callable[[dict[str, Any]], None]) -> bool:
         def ready(status: dict[str, Any]) -> None:
             if service is not None:
                 service.on_ready()
-            on_ready(status)
+            on_ready(status, supervisor.target.offline_at_start)
 
         async with start.server.serving(supervisor, start.published) if start.server else nullcontext():
             was_ready = await supervisor.run(ready)

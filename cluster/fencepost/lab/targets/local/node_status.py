@@ -147,3 +147,35 @@ def leaderless_partitions(observation: Observation) -> list[str]:
     views = [observation.replies[name].known for name in observation.brokers if name in observation.replies]
     states = [state for view in views for state in view if state.leader < 0]
     return list(dict.fromkeys(f"{state.topic}-{state.partition}" for state in states))
+
+
+@dataclass(frozen=True, slots=True)
+class OfflinePartition:
+    """A partition without a leader."""
+
+    name: str
+    absent: Sequence[str]
+    """The replicas whose broker does not run, or has not opened the log."""
+    awaited: Sequence[str]
+    """The absent replicas that could lead. If there are none, the partition needs an unclean election."""
+
+
+def offline_partitions(observation: Observation) -> list[OfflinePartition]:
+    """Return the partitions that have no leader in the newest metadata. The responses must not be brief."""
+    open_logs = {
+        (name, replica.topic, replica.partition)
+        for name, reply in observation.replies.items()
+        for replica in reply.partitions
+        if replica.role != "offline"
+    }
+    offline = []
+    for state in observation.known():
+        if state.leader >= 0:
+            continue
+        replicas = observation.names(state.replicas)
+        absent = [name for name in replicas if (name, state.topic, state.partition) not in open_logs]
+        awaited = observation.names([*state.isr, *state.elr])
+        if not awaited and absent == replicas:
+            awaited = absent
+        offline.append(OfflinePartition(f"{state.topic}-{state.partition}", absent, awaited))
+    return offline

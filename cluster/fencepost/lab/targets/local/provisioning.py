@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 
 from fencepost.analysis.cluster.wording import count
 from fencepost.base.config.configs import SAFEGUARDS, Configs
@@ -12,7 +13,9 @@ from fencepost.lab.spec import ClusterSpec, TopicSpec
 from fencepost.lab.targets.active_controller import ClusterStateError
 from fencepost.lab.targets.local.node_status import (
     Observation,
+    OfflinePartition,
     leaderless_partitions,
+    offline_partitions,
     unready_brokers,
     unready_partitions,
 )
@@ -21,6 +24,7 @@ from fencepost.lab.targets.local.rpc import NodeCalls
 
 _CONTROLLER_S = 15.0  # longer than any election takes: without a controller by then there is no quorum
 _DESCRIBE_S = 5.0  # so that a slow response on a busy machine is not mistaken for an unready node
+_ELECTION_S = 5.0  # for a busy controller to commit an election, or for another to take over
 _FIRST_FETCH_S = 3.0  # two fetches and a backoff. A fault may keep a follower away for longer
 _POLL_S = 0.015
 
@@ -65,9 +69,49 @@ class Provisioner:
         missing = [topic for topic in self._spec.topics if topic.name not in existing]
         await self._create_with_retries(missing, retry_for_s)
         await self._wait_for_full_isr(missing)
-        if existing:
-            await self._wait_until_empty(leaderless_partitions)
         return missing
+
+    async def wait_for_leaders(self, timeout_s: float) -> list[OfflinePartition]:
+        """Wait as long as the elections of stored partitions can take, and return the partitions that stay offline.
+
+        Brokers report their logs in heartbeats, and the controller decides as soon as it has all reports. It waits two
+        sessions for a replica that does not report (`server.controller.recovery`).
+        """
+        configs = Configs.of(self._spec.properties, self._spec.profile)
+        report_s = configs.integer("broker.heartbeat.interval.ms") / 1000 + _ELECTION_S
+        absence_s = 2 * configs.integer("broker.session.timeout.ms") / 1000
+        with suppress(TimeoutError):
+            async with asyncio.timeout(timeout_s):
+                if await self._leaders_are_elected(report_s):
+                    return []
+                offline = await self._offline_partitions()
+                if any(partition.absent and not partition.awaited for partition in offline):
+                    await self._leaders_are_elected(absence_s)
+        return await self._offline_partitions()
+
+    async def _leaders_are_elected(self, quiet_s: float) -> bool:
+        """Wait until every partition has a leader. Return False once ready brokers see no election for `quiet_s`."""
+        loop = asyncio.get_running_loop()
+        previous: list[str] = []
+        changed_s = loop.time()
+        while True:
+            observation = await self._observe_brokers(brief=True)
+            leaderless = leaderless_partitions(observation)
+            if not leaderless:
+                return True
+            if leaderless != previous or unready_brokers(observation):
+                previous, changed_s = leaderless, loop.time()
+            if loop.time() - changed_s >= quiet_s:
+                return False
+            self._processes.raise_if_crashed()
+            await asyncio.sleep(_POLL_S)
+
+    async def _offline_partitions(self) -> list[OfflinePartition]:
+        return offline_partitions(await self._observe_brokers(brief=False))
+
+    async def _observe_brokers(self, *, brief: bool) -> Observation:
+        brokers = [broker.name for broker in self._spec.brokers if broker.name in self._awake()]
+        return Observation(self._spec, await self._calls.describe_all(brokers, _DESCRIBE_S, brief=brief))
 
     async def _create_with_retries(self, topics: Sequence[TopicSpec], retry_for_s: float) -> None:
         """Request the missing topics until there are none. A busy machine fences brokers and deposes controllers."""
@@ -118,8 +162,7 @@ class Provisioner:
 
     async def _wait_until_empty(self, unready: Callable[[Observation], list[str]]) -> None:
         while True:
-            brokers = [broker.name for broker in self._spec.brokers if broker.name in self._awake()]
-            if not unready(Observation(self._spec, await self._calls.describe_all(brokers, _DESCRIBE_S, brief=True))):
+            if not unready(await self._observe_brokers(brief=True)):
                 return
             self._processes.raise_if_crashed()
             await asyncio.sleep(_POLL_S)

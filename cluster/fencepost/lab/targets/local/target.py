@@ -34,7 +34,7 @@ from fencepost.lab.targets.local.data_directory import DataDirectory
 from fencepost.lab.targets.local.hit_collector import HitCollector
 from fencepost.lab.targets.local.listeners import ListenerPlan
 from fencepost.lab.targets.local.node_poller import NodePoller
-from fencepost.lab.targets.local.node_status import Observation, unready_brokers
+from fencepost.lab.targets.local.node_status import Observation, OfflinePartition, unready_brokers
 from fencepost.lab.targets.local.node_tracing import NodeTracing
 from fencepost.lab.targets.local.ports import HeldPorts, assign_addresses, bootstrap_servers
 from fencepost.lab.targets.local.processes import NodeProcesses
@@ -183,6 +183,7 @@ class LocalTarget:
         )
         self.created_topics: Sequence[TopicSpec] = ()
         """The topics of the spec that `start` did not find in the data."""
+        self.offline_at_start: Sequence[OfflinePartition] = ()
         self._clients: list[ClientTask] = []
         self._closed = False
         self.on_crash: Callable[[NodeExit], None] = lambda _end: None
@@ -198,7 +199,10 @@ class LocalTarget:
     # --- lifecycle --------------------------------------------------------------------------------
 
     async def start(self) -> None:
-        """Start all nodes and topics; return when every ISR is full. Raises LabError when that fails."""
+        """Start all nodes, and create the missing topics with full ISRs. Raises LabError when that fails.
+
+        Stored partitions may stay offline, because most repairs need a running cluster.
+        """
         await self._launcher.connect()
         self._trace.start()
         logs = StartLogs(map(self.directory, self.node_names))
@@ -212,6 +216,7 @@ class LocalTarget:
                 retry_for_s = self.start_s * 0.75  # in time to report the actual error
                 self.created_topics = await provisioner.create_initial_topics(retry_for_s)
                 await apply_topology(self)
+            self.offline_at_start = await provisioner.wait_for_leaders(self.start_s)
         except TimeoutError:
             observation, is_kept = await self.observe(), self._scratch is None
             silent = [name for name in self.spec.first_names if name not in observation.replies]

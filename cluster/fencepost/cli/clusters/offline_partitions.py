@@ -1,0 +1,52 @@
+"""The warning of `fencepost up` about stored partitions that have no leader."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from fencepost.analysis.cluster.wording import count, listed
+from fencepost.cli.options import name_flag
+from fencepost.lab.security.credentials import ADMIN, CLIENT
+
+if TYPE_CHECKING:
+    from fencepost.lab.targets.local.node_status import OfflinePartition
+
+_NAMES_MAX = 10
+
+
+def offline_warning(offline: Sequence[OfflinePartition], ready: dict[str, Any]) -> Iterator[str]:
+    """Yield the lines that name the partitions, and a remedy for each cause."""
+    named = name_flag(ready["name"])
+    for broker in sorted({broker for partition in offline for broker in partition.awaited}):
+        yield _headline([partition for partition in offline if broker in partition.awaited])
+        if any(node["name"] == broker and node["state"] == "running" for node in ready["nodes"]):
+            yield f"A log directory of {broker} has failed or was replaced. Repair it if you can, and then run:"
+            yield f"  fencepost break restart {broker}{named}"
+        else:
+            yield f"{broker} has the records, but does not start with the cluster. Add it again:"
+            yield f"  fencepost break add-broker {broker}{named}"
+    if damaged := [partition for partition in offline if not partition.awaited]:
+        yield _headline(damaged)
+        yield f"No replica is known to have every record. `fencepost logs{named}` names any damaged files."
+        yield "Restore those while the cluster is down, or accept the loss with an unclean election:"
+        yield f"  {_election_command(ready)}"
+
+
+def _headline(offline: Sequence[OfflinePartition]) -> str:
+    names = sorted((partition.name for partition in offline), key=lambda name: name.startswith("__"))
+    if len(names) > _NAMES_MAX:
+        names[_NAMES_MAX:] = [count(len(names) - _NAMES_MAX, "more partition")]
+    verb = "is" if len(names) == 1 else "are"
+    return f"\nWarning: {listed(names)} {verb} offline, and can be neither written nor read."
+
+
+def _election_command(ready: dict[str, Any]) -> str:
+    words = ["fencepost", "leader-election", "--bootstrap-server", ready["bootstrap"]]
+    if "client_properties" in ready:
+        folder = Path(ready["data_directory"], "security")
+        user = ADMIN if (folder / f"{ADMIN}.properties").exists() else CLIENT
+        words += ["--command-config", str(folder / f"{user}.properties")]
+    return shlex.join([*words, "--election-type", "unclean", "--all-topic-partitions"])
