@@ -9,7 +9,7 @@ LOCK := tests/requirements.lock
 # Python images often disable the bytecode cache, which makes every process recompile its imports.
 export PYTHONDONTWRITEBYTECODE :=
 
-.PHONY: demo test axe-core thorough thorough-simulated thorough-real-time thorough-exclusive extended containers lowest newest release-interface compare-releases check parity upstream library-bugs bench explore oracle pinned soak lessons lessons-on-kafka format generate coverage lock docs pictures clean
+.PHONY: demo test axe-core thorough thorough-simulated thorough-real-time thorough-exclusive extended containers lowest newest wheels release-interface compare-releases check parity upstream library-bugs bench explore oracle pinned soak lessons lessons-on-kafka format generate coverage lock docs pictures clean
 
 demo: $(READY) ## Kill a controller and a leader on real processes, then a leader in the simulator with acks=all and acks=1
 	@$(BIN)/fencepost run two-elections --on local --no-report
@@ -89,6 +89,9 @@ newest: $(READY) ## The same tests with the newest versions, which users get
 	$(BIN)/uv venv --quiet --clear --python $(BIN)/python $(NEWEST)
 	$(BIN)/uv pip install --quiet --python $(NEWEST) --upgrade --editable '.[dask,docker]' $(TEST_TOOLS)
 	$(call test_environment,$(NEWEST))
+
+wheels: $(READY) ## Check that Linux and macOS install every dependency from a wheel, with each supported Python
+	$(BIN)/python -m tests.released.wheels
 
 release-interface: $(READY) ## Store this version's commands, routes, fields and names, which later versions must keep
 	$(BIN)/python -m tests.released.interface

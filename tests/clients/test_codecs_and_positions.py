@@ -15,6 +15,7 @@ from client_adapters import (
     Confluent,
     Given,
     Got,
+    KafkaPython,
     Start,
 )
 from confluent_kafka import OFFSET_BEGINNING, Consumer
@@ -41,6 +42,8 @@ def codecs_on_disk(cluster: ThreeBrokers, partition: TopicPartition, node: str) 
 @pytest.mark.parametrize("codec", CODECS)
 @pytest.mark.parametrize("client", CLIENTS)
 def test_each_codec_is_replicated_unchanged_and_consumed(cluster: ThreeBrokers, client: Client, codec: str) -> None:
+    if codec == "lz4" and isinstance(client, KafkaPython):
+        pytest.importorskip("lz4", reason="lz4 has no wheel for Python 3.15")
     partition = TopicPartition(cluster.new_topic(), 0)
     client.produce(cluster.bootstrap, partition, RECORDS, codec)
     got = client.read(cluster.bootstrap, partition, BEGINNING, len(RECORDS))
