@@ -16,7 +16,7 @@ from compacted_histories import (
 )
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from log_histories import NOW_MS, append, comparable, headers_of, open_log, producers_of, sync_all
+from log_histories import NOW_MS, append, comparable, headers_of, log_files, open_log, producers_of, sync_all
 
 from fencepost.base.config.configs import SAFEGUARDS, Configs
 from fencepost.base.errors import ErrorCode, KafkaError
@@ -374,3 +374,16 @@ def test_compaction_keeps_only_the_producer_snapshots_of_remaining_segments() ->
     segment_ends = [segment.next_offset for segment in log.cleaning.closed_segments]
     assert len(segment_ends) < len(snapshots_before)
     assert list_snapshots(disk, log.directory) == segment_ends
+
+
+def test_compaction_does_not_hide_a_missing_segment() -> None:
+    log, disk, _ = log_of(keyed(60))
+    compact_fully(log, disk)
+    log.roll()
+    sync_all(log, disk)
+    log.close()
+    disk.delete(log_files(disk)[1])
+    log = open_log(disk, Configs.of({"log.cleanup.policy": "compact", SAFEGUARDS: "true"}))
+    compact_fully(log, disk)
+    log.close()
+    assert open_log(disk, COMPACTED).data_loss == log.data_loss is not None

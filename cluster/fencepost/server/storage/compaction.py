@@ -113,9 +113,10 @@ def _compaction_steps(log: Log, dirty: DirtyRange, now_ms: int, kept: KeptOffset
 
 def dirty_range(log: Log, stable_offset: int, now_ms: int) -> DirtyRange:
     """Return the range to compact, which excludes records that are unsynced or beyond the last stable offset."""
-    return log.cleaning.find_dirty_range(
-        log.settings, min(stable_offset, log.recovery_point), now_ms, log.log_start_offset
-    )
+    limit_offset = min(stable_offset, log.recovery_point)
+    if log.data_loss is not None and log.settings.has_safeguards:
+        limit_offset = 0  # merging segments would hide the gap, and leave no place for a restored file
+    return log.cleaning.find_dirty_range(log.settings, limit_offset, now_ms, log.log_start_offset)
 
 
 class _OffsetMap:

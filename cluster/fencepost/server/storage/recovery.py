@@ -7,13 +7,15 @@ loss (see `losses`) and later records are kept. For a log that ends at 150 with 
     corrupt batch at 120   The log is truncated to 120. This is normal after a power loss.
     corrupt batch at 40    The log still ends at 150, and `data_loss` starts at 40.
 
-In the first case, `data_loss` is also set if the checkpointed high watermark was above 120.
+In the first case, `data_loss` is also set if the checkpointed high watermark was above 120. A loss outlasts
+restarts, unless the files have been restored.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from itertools import pairwise
 
 from msgspec import Struct
 from msgspec.structs import replace as replace_fields
@@ -31,11 +33,12 @@ from fencepost.server.storage.log_checkpoints import (
     read_topic_file,
     write_log_start,
 )
-from fencepost.server.storage.losses import DataLoss, read_loss, write_loss
+from fencepost.server.storage.losses import DataLoss, clear_loss, read_loss, write_loss
 from fencepost.server.storage.producer_recovery import load_producers
 from fencepost.server.storage.producers import ProducerStates
 from fencepost.server.storage.segment import RELATIVE_OFFSET_MAX, Segment, SegmentEnd
 from fencepost.server.storage.settings import LogSettings
+from fencepost.server.storage.snapshots import delete_snapshots
 from fencepost.server.storage.swap_files import finish_swaps
 
 
@@ -67,6 +70,12 @@ def recover_log(
         recovered = _recover(disk, directory, settings, checkpoints, high_watermark)
     except KafkaError:  # a segment contradicts its seal, so distrust all seals and scan every segment
         recovered = _recover(disk, directory, settings, replace(checkpoints, seals=()), high_watermark)
+    if (loss := recovered.data_loss) is not None and _is_restored(recovered, loss):
+        # Indexes and snapshots that were written during the loss lack its batches, so they are rebuilt.
+        delete_snapshots(disk, directory, keep=lambda offset: offset <= loss.offset)
+        seals = tuple(seal for seal in checkpoints.seals if seal.next_offset <= loss.offset)
+        clear_loss(disk, directory)
+        recovered = _recover(disk, directory, settings, replace(checkpoints, seals=seals), high_watermark)
     # Also after a crash, Kafka passes the state through a snapshot (`LogLoader.recoverSegment`), and ignores one that
     # is not above the log start offset.
     if recovered.segments[-1].next_offset <= recovered.log_start_offset:
@@ -74,6 +83,17 @@ def recover_log(
     recovered.producers.keep_last_batches()
     recovered.producers.expire(now_ms, settings.producer_expiration_ms)
     return recovered
+
+
+def _is_restored(log: RecoveredLog, loss: DataLoss) -> bool:
+    """Whether the log has every lost record again, because its files were restored from a copy."""
+    segments = [segment for segment in log.segments if segment.next_offset > loss.offset]
+    if not segments or segments[0].base_offset > loss.offset or segments[-1].next_offset < loss.promised_offset:
+        return False
+    if any(earlier.next_offset != later.base_offset for earlier, later in pairwise(segments)):
+        return False
+    has_gaps = log.checkpoints.cleaned_offset is not None
+    return all(segment.is_intact_from(loss.offset, log.epochs, has_gaps=has_gaps) for segment in segments)
 
 
 def _open_unused(disk: Disk, directory: str, settings: LogSettings) -> RecoveredLog | None:

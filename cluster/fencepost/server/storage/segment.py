@@ -319,6 +319,17 @@ class Segment:
             last = header
         return first_offset if last is None else last.next_offset
 
+    def is_intact_from(self, offset: int, epochs: LeaderEpochs, *, has_gaps: bool) -> bool:
+        """Scan the file without changing it. Batches below `offset` may be too old to have a known epoch."""
+        next_offset = self.base_offset
+        for header, is_valid in walk_batches(self._disk, self.path):
+            if not is_valid or not _follows(header, next_offset, has_gaps):
+                return False
+            if header.last_offset >= offset and header.leader_epoch != epochs.epoch_at(header.last_offset):
+                return False
+            next_offset = header.next_offset
+        return next_offset == self.next_offset
+
     def _cache_position(self, offset: int, position: int) -> None:
         positions = self._positions
         positions[offset] = position
