@@ -36,7 +36,7 @@ class Cluster:
     def up(self, *options):
         """Start the cluster, and return its offline partitions."""
         topics = ("--topic=orders:1:3", "--topic=healthy:1:3")
-        started = self.run("up", "-d", "-c1", "--port=0", "--profile=steady", "--json", *topics, *options)
+        started = self.run("up", "-d", "--port=0", "--profile=steady", "--json", *topics, *options)
         ready, self.warnings = json.loads(started.stdout), started.stderr
         login = ready.get("client_properties", {}).get("librdkafka", {})
         self.client_config = {"bootstrap.servers": ready["bootstrap"], **login}
@@ -121,10 +121,13 @@ def test_restart_with_restored_files_recovers_every_record(cluster):
 @pytest.mark.parametrize("victims", ["b1", "brokers"])
 @pytest.mark.parametrize("fault", FAULTS)
 def test_restart_after_disk_fault_serves_the_remaining_records(cluster, fault, victims):
-    cluster.up(*([] if fault in ("power-off", "torn-write") else [SYNCED]))
+    cluster.up("--controllers=1", *([SYNCED] if fault == "disk-lie" else []))
     if fault == "disk-lie":
         cluster.run("break", "disk-lie", victims)
     cluster.write("orders", WRITTEN)
+    if fault.startswith("damage"):  # a clean stop records that the log is synced
+        cluster.run("down")
+        cluster.up()
     cluster.run("break", *FAULTS[fault].split(), victims)
     cluster.run("down")
 
@@ -135,19 +138,25 @@ def test_restart_after_disk_fault_serves_the_remaining_records(cluster, fault, v
     if victims == "b1" or fault in ("disk-error", "disk-full"):
         assert (offline, records) == ([], WRITTEN)
     else:
-        assert records == [value for value in WRITTEN if value in records]
+        assert records == WRITTEN[: len(records)]
 
 
-def test_restart_with_replaced_log_directories_prints_a_working_remedy(cluster):
+def test_restart_with_a_failed_log_directory_says_to_restart_its_broker(cluster, tmp_path):
     cluster.up("--config=log.dirs=/disk1,/disk2", "--topic=single:6:1")
-    cluster.run("break", "wipe", "brokers", "--directory=/disk2")
+    cluster.write("orders", WRITTEN)
     cluster.run("down")
+    disk = cluster.data / "b1" / "log-dirs" / "disk2"
+    on_disk = sorted(path.name for path in disk.glob("single-*"))
+    disk.rename(tmp_path / "unmounted")
+    disk.touch()
 
     offline = cluster.up()
-    print(offline, cluster.warnings)
+    assert offline == on_disk != []
+    disk.unlink()
+    (tmp_path / "unmounted").rename(disk)
     cluster.run_remedies()
     eventually(lambda: all(row["leader"] for row in cluster.shell.run_json("topic", "describe")))
-    assert cluster.records("orders") == []
+    assert cluster.records("orders") == WRITTEN
 
 
 def test_restart_without_a_later_broker_says_to_add_it(cluster, tmp_path):
