@@ -100,7 +100,7 @@ def test_bundled_scenarios_and_their_variants_are_valid(path: Path) -> None:
         ("replication-factor: 3", "config: {cleanup.policy: compact}", "clients/p1: orders is compacted"),
         ("rate: 10/s", "config: {enable.idempotense: true}", "did you mean enable.idempotence?"),
         ("replication-factor: 3", "replication-factor: 4", "needs 4 replicas"),
-        ("replication-factor: 3", "config: {min.isr: 2}", "unknown config 'min.isr'"),
+        ("replication-factor: 3", "config: {min.isr: 2}", "Unknown topic config name: min.isr"),
         ("verdicts: {durable: any}", "verdicts: {durible: any}", "did you mean durable?"),
         ("{clients: {p1: {acks: 1}}}", "{steps: {krash: null}}", "names 'krash', which does not exist; did you mean"),
         ("{clients: {p1: {acks: 1}}}", "{steps: {crash: null}}", "variant acks-1: steps/back: there is no step"),
