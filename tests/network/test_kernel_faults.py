@@ -30,8 +30,8 @@ FAULT_S = 12
 
 WITH_SHORT_IDLE_TIMEOUT = """
 from fencepost.cli import main
-from fencepost.runtime.live.peers import server
-server._IDLE_MS = 5_000  # a connection without a stream would stay for ten minutes
+from fencepost.runtime import links
+links.IDLE_CONNECTION_MS = 5_000  # a connection without a stream would stay for ten minutes
 main()
 """
 

@@ -20,6 +20,9 @@ RAFT_PROBE = "Probe"
 VANISHED_PEER_S = 45.0
 """The time within which a server releases the streams of a peer that has stopped responding to its pings."""
 
+IDLE_CONNECTION_MS = 600_000
+"""How long a real server keeps a connection without calls: the default of Kafka's `connections.max.idle.ms`."""
+
 _RAFT_MESSAGE_OF_FIELD = {
     "request_vote": "RequestVote",
     "request_vote_reply": "RequestVoteReply",

@@ -34,5 +34,5 @@ async def frame_types_until_goaway():
 @pytest.mark.thorough
 def test_idle_connection_is_closed_without_having_been_pinged(monkeypatch):
     monkeypatch.setattr(server, "_PING_INTERVAL_MS", 50)
-    monkeypatch.setattr(server, "_IDLE_MS", 400)
+    monkeypatch.setattr(server, "IDLE_CONNECTION_MS", 400)
     assert PING not in asyncio.run(frame_types_until_goaway())

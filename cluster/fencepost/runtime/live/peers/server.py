@@ -17,7 +17,7 @@ from fencepost.base.addresses import (
 )
 from fencepost.base.security.rpc_login import NO_LOGIN, RpcLogin
 from fencepost.rpc import lab_pb2_grpc, watch_pb2_grpc
-from fencepost.runtime.links import VANISHED_PEER_S
+from fencepost.runtime.links import IDLE_CONNECTION_MS, VANISHED_PEER_S
 from fencepost.runtime.live.faults.lab_service import LabService
 from fencepost.runtime.live.faults.link_table import LinkTable, Outbox
 from fencepost.runtime.live.peers.channel import SIZE_OPTIONS, USER_AGENT
@@ -31,8 +31,6 @@ _PING_INTERVAL_MS = 15_000
 """More frequent pings add measurably to the CPU time of an idle cluster."""
 _PING_TIMEOUT_MS = round(VANISHED_PEER_S * 1000) - _PING_INTERVAL_MS
 """Also ends TCP's retransmissions. Below the default request timeout, it would lose what Kafka delivers."""
-_IDLE_MS = 600_000
-"""The default of Kafka's `connections.max.idle.ms`."""
 
 _NO_BANDWIDTH_PROBES = ("grpc.http2.bdp_probe", 0)
 """These pings size the receive window, and cost CPU time on idle links. Records travel only in responses."""
@@ -50,7 +48,7 @@ def _keepalive_options() -> tuple[tuple[str, int], ...]:
         ("grpc.http2.ping_timeout_ms", _PING_TIMEOUT_MS),
         ("grpc.http2.max_pings_without_data", 0),
         ("grpc.keepalive_permit_without_calls", 0),
-        ("grpc.max_connection_idle_ms", _IDLE_MS),
+        ("grpc.max_connection_idle_ms", IDLE_CONNECTION_MS),
     )
 
 
