@@ -42,6 +42,8 @@ EXTENDED = (
     "tests/service/suite/test_suite_command.py::test_background_commit_ahead",
     "tests/service/suite/test_suite_command.py::test_the_sqlite_example",
     "tests/service/suite/test_suite_command.py::test_known_library_hang_is_reported",
+    # Each disk fault, followed by `down` and `up`
+    "tests/cli/clusters/test_broken_clusters.py::test_restart_",
     # Further installations and examples
     "tests/testing/test_installed.py::test_fresh_install_runs_plugin_scenario_lesson_and_ui[git]",
     "tests/testing/test_pytest_fixtures.py::test_suite_shares_cluster_and_failure_report_shows_cluster_events[xdist]",
