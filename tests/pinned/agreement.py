@@ -7,6 +7,7 @@ import csv
 import io
 import re
 
+from fencepost.analysis.outages.amount import Amount
 from fencepost.analysis.report.comparison import comparison_table
 from fencepost.analysis.report.csv_rows import write_csv
 from fencepost.analysis.report.figures.definitions import wait_text
@@ -51,7 +52,7 @@ def _json_and_lanes_agree(result, named):
         wait_s = named.get(f"wait_s({prefix}{delay['name']})")
         assert wait_s == delay["longest_s"] or (not measured.unusual_s and wait_s < delay["longest_s"])  # its start-up
         if delay["longest_s"] is not None and (delay["name"], verb) in drawn:
-            assert drawn[delay["name"], verb] == wait_text(delay["longest_s"], is_lower_bound=delay["is_lower_bound"])
+            assert drawn[delay["name"], verb] == Amount(delay["longest_s"], delay["is_lower_bound"]).text(wait_text)
 
 
 def _headline_agrees(result, figures):
@@ -79,6 +80,6 @@ def _tables_and_csv_agree(result, figures):
     for figure in filter(figures.amount, of_variants.columns):
         cell = of_variants.rows[0].cell(figure)
         is_lower_bound = figure.name in row["lower_bounds"].split("; ")
-        assert cell.startswith(figure.text(float(row[figure.name]), is_lower_bound=is_lower_bound))
+        assert cell.startswith(Amount(float(row[figure.name]), is_lower_bound).text(figure.text))
         assert figure in of_seeds.columns and of_seeds.rows[0].cell(figure) == cell
         assert f"{figure.title} {cell}" in of_backends

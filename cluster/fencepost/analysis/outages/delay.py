@@ -7,6 +7,7 @@ from math import ceil, floor
 from typing import Literal
 
 from fencepost.analysis.clients.model import Source
+from fencepost.analysis.outages.amount import Amount
 
 DelayKind = Literal["producer", "group", "consumer"]
 """A `consumer` has no group."""
@@ -116,6 +117,11 @@ class Delay:
     def certainly_failed(self) -> int:
         """The sends that are known to have had no effect."""
         return self.failed - self.unknown
+
+    @property
+    def longest(self) -> Amount:
+        """The longest wait in seconds, or 0 if there was none."""
+        return Amount(self.longest_s or 0, self.is_lower_bound)
 
     @property
     def term(self) -> str:

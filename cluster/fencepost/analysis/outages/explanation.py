@@ -205,7 +205,7 @@ class Explanation:
                 yield replace(
                     outage,
                     problem=problem,
-                    harm=f"{CLUSTER_HARMS[problem]} for {_length_text(outage)}",
+                    harm=f"{CLUSTER_HARMS[problem]} for {outage.length.phrase(duration_text)}",
                     waited_for=tuple(name for name in self._missing_nodes(period) if name != subject),
                 )
 
@@ -339,7 +339,7 @@ class Explanation:
                 waited_for += self._paused_senders({key.topic for key in keys})
         return replace(
             outage,
-            harm=f"had an outage of {_length_text(outage)} in {_partitions_text(waits)}",
+            harm=f"had an outage of {outage.length.phrase(duration_text)} in {_partitions_text(waits)}",
             waited_for=tuple(dict.fromkeys(waited_for)),
             no_longer_awaited=no_longer_awaited,
         )
@@ -473,10 +473,6 @@ def _partitions_text(waits: Sequence[Period]) -> str:
         if len(partitions) <= 2
         else f"{len(partitions)} partitions of {topics}"
     )
-
-
-def _length_text(outage: Outage) -> str:
-    return f"{'at least ' if outage.is_lower_bound else ''}{duration_text(outage.duration_s)}"
 
 
 def outage_rank(outage: Outage) -> tuple[int, float]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Literal
 
+from fencepost.analysis.outages.amount import Amount
 from fencepost.base.ids import TRANSACTION_TOPIC
 from fencepost.base.plain_text import shown
 
@@ -81,6 +82,11 @@ class Outage:
         return f"{self.subject} {self.harm}."
 
     @property
+    def length(self) -> Amount:
+        """Its duration in seconds."""
+        return Amount(self.duration_s, self.is_lower_bound)
+
+    @property
     def topic(self) -> str:
         """The topic of a partition. It is empty for other subjects."""
         return self.name.rpartition("-")[0] if self.kind == "partition" else ""
@@ -109,6 +115,11 @@ class SubjectDowntime:
     """None if no period was long enough to be reported as an outage."""
     is_lower_bound: bool = False
     name: str = ""
+
+    @property
+    def total(self) -> Amount:
+        """The sum of the periods in seconds."""
+        return Amount(self.total_s, self.is_lower_bound)
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import NamedTuple
 
+from fencepost.analysis.outages.amount import Amount
 from fencepost.analysis.report.result import RunResult
 
 
@@ -15,14 +16,17 @@ class _Figure(NamedTuple):
     """A figure to compare. A difference counts only if it reaches both `least` and `share` of the larger value."""
 
     name: str
-    value: Callable[[RunResult], float | None]
+    value: Callable[[RunResult], Amount | int | None]
     least: float = 1
     share: float = 0.2
-    is_lower_bound: Callable[[RunResult], bool] = lambda _run: False
+
+    def amount(self, run: RunResult) -> Amount | None:
+        value = self.value(run)
+        return Amount(value) if isinstance(value, int) else value
 
     def text(self, run: RunResult) -> str:
-        value = self.value(run)
-        return "unknown" if value is None else f"{'at least ' if self.is_lower_bound(run) else ''}{value:,.0f}"
+        amount = self.amount(run)
+        return "unknown" if amount is None else amount.phrase("{:,.0f}".format)
 
 
 _FIGURES = (
@@ -32,11 +36,7 @@ _FIGURES = (
     _Figure("Records processed twice", lambda run: sum(group.repeated for group in run.groups)),
     _Figure("Records behind an open transaction", lambda run: sum(topic.blocked for topic in run.records)),
     _Figure("Sends that were not acknowledged", lambda run: run.failed + run.unknown),
-    _Figure(
-        "Seconds without writes",
-        lambda run: max((topic.unwritable_s for topic in run.topics), default=0),
-        is_lower_bound=lambda run: any(topic.unwritable_is_lower_bound for topic in run.topics),
-    ),
+    _Figure("Seconds without writes", lambda run: Amount.greatest([topic.unwritable for topic in run.topics])),
     _Figure("Records acknowledged", lambda run: run.acked, 3, 0.05),
     _Figure("Records consumed", lambda run: run.consumed, 3, 0.05),
 )
@@ -46,11 +46,11 @@ def changed_figures(before: RunResult, after: RunResult) -> list[str]:
     """Return lines such as `Records skipped: 0 → 10`."""
     lines = []
     for figure in _FIGURES:
-        old, new = figure.value(before), figure.value(after)
+        old, new = figure.amount(before), figure.amount(after)
         if old is None or new is None:
             is_significant = old != new
         else:
-            is_significant = abs(new - old) >= max(figure.least, figure.share * max(old, new))
+            is_significant = abs(new.value - old.value) >= max(figure.least, figure.share * max(old.value, new.value))
         if is_significant:
             lines.append(f"{figure.name}: {figure.text(before)} → {figure.text(after)}")
     return lines

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from fencepost.analysis.cluster.wording import listed
+from fencepost.analysis.outages.amount import Amount
 from fencepost.analysis.outages.delay import Delay
 from fencepost.analysis.outages.outage import CLUSTER_HARMS, Outage
 from fencepost.analysis.plurals import noun_for
@@ -239,16 +240,16 @@ def _longest_waits(result: RunResult, figures: Figures) -> Iterator[str]:
         yield _wait_sentence(producer, unusual[producer], figures)
 
 
-def wait_clause(wait: Figure, seconds: float, is_lower_bound: bool = False) -> str:
+def wait_clause(wait: Figure, seconds: Amount) -> str:
     """Return a clause such as `records waited up to 30 s for group pricing`."""
-    name, length = shown(wait.subject), f"{'at least' if is_lower_bound else 'up to'} {wait_text(seconds)}"
+    name, length = shown(wait.subject), seconds.phrase(wait_text, exact_prefix="up to ")
     if wait.role == "producer":
         return f"sends of {name} waited {length}"
     return f"records waited {length} for {'group ' if wait.role == 'group' else ''}{name}"
 
 
 def _wait_sentence(wait: Figure, delay: Delay, figures: Figures) -> str:
-    clause = wait_clause(wait, figures.amount(wait), delay.is_lower_bound)
+    clause = wait_clause(wait, figures.measured(wait))
     start = f"As brokers saw it, {clause}" if delay.source == "brokers" else clause[0].upper() + clause[1:]
     pending = wait._replace(kind="pending")
     if pending not in figures.harmful:
@@ -262,8 +263,7 @@ def _wait_sentence(wait: Figure, delay: Delay, figures: Figures) -> str:
 def _downtime(result: RunResult, figures: Figures) -> Iterator[str]:
     """Describe the cluster's worst downtime, unless a client's wait is at least half as long."""
     if _DOWNTIME in figures.harmful and (downtime := worst_downtime(result)) and (outage := downtime.longest):
-        total = "at least " if downtime.is_lower_bound else ""
-        total += f"{_DOWNTIME.text(downtime.total_s)} in total, in {downtime.periods} periods"
+        total = f"{downtime.total.phrase(_DOWNTIME.text)} in total, in {downtime.periods} periods"
         yield (
             f"{outage.subject} {CLUSTER_HARMS[outage.problem]} for {total}."
             if downtime.periods > 1

@@ -16,9 +16,10 @@ from math import ceil
 from operator import attrgetter
 from typing import NamedTuple, TypeVar
 
+from fencepost.analysis.outages.amount import AT_LEAST, Amount
 from fencepost.analysis.outages.delay import Delay
 from fencepost.analysis.outages.outage import Problem
-from fencepost.analysis.report.figures.definitions import AT_LEAST, wait_text
+from fencepost.analysis.report.figures.definitions import wait_text
 from fencepost.analysis.report.harm import arrival_text
 from fencepost.analysis.report.layout import WIDTH, columns_of, padded, shortened
 from fencepost.analysis.report.result import RunResult
@@ -162,10 +163,9 @@ def _state_rows(lanes: Sequence[StateLane], axis: _Axis, limit: int | None) -> I
     for group in _limited(groups, limit):
         first, marks = group[0][0], _worst(marks for _, marks in group)
         pictures = {_with_leaders(lane, own_marks, axis) for lane, own_marks in group}
-        longest_s = max(lane.longest_s for lane, _ in group)
+        longest = Amount.greatest([lane.longest for lane, _ in group])
         label = first.name if len(group) == 1 else f"{first.name} +{len(group) - 1}"
-        is_lower_bound = any(lane.is_lower_bound for lane, _ in group)
-        figures = f"{wait_text(longest_s, is_lower_bound=is_lower_bound):>7}" if longest_s else ""
+        figures = f"{longest.text(wait_text):>7}" if longest.value else ""
         cells = pictures.pop() if len(pictures) == 1 else marks
         yield _Row(label, marks, cells, figures, _difference_note(group, marks))
 
@@ -228,9 +228,8 @@ def _client_rows(delays: Sequence[Delay], axis: _Axis, limit: int | None, label_
     rows = [_Row(_label([delay]), "", arrival_text(delay)) for delay in delays if delay.arrived is not None]
     for group in sorted(groups, key=lambda group: any(delay.kind != "producer" for delay, _ in group)):
         members, marks = [delay for delay, _ in group], _worst(marks for _, marks in group)
-        waits_s = [delay.longest_s for delay in members if delay.longest_s is not None]
-        is_lower_bound = any(delay.is_lower_bound for delay in members)
-        figures = f"{wait_text(max(waits_s), is_lower_bound=is_lower_bound) if waits_s else '-':>7}"
+        waits = [delay.longest for delay in members if delay.longest_s is not None]
+        figures = f"{Amount.greatest(waits).text(wait_text) if waits else '-':>7}"
         for heading in _error_counts(delays):
             figures += "  " + _error_counts(members).get(heading, "").rjust(len(heading))
         note = _AT_BROKERS if any(delay.source == "brokers" for delay in members) else ""
@@ -251,7 +250,8 @@ def _first_similar(lane: tuple[Delay, str], lanes: Sequence[tuple[Delay, str]]) 
 def _look_alike(first: tuple[Delay, str], second: tuple[Delay, str]) -> bool:
     """Whether two clients of one kind have similar marks. Short waits do not count."""
     (delay, marks), (other, other_marks) = first, second
-    if (_verb([delay]), delay.source, delay.is_lower_bound) != (_verb([other]), other.source, other.is_lower_bound):
+    is_same_kind = (_verb([delay]), delay.source) == (_verb([other]), other.source)
+    if not is_same_kind or not delay.longest.is_as_exact_as(other.longest):
         return False
     return _are_similar(marks.replace(_WAIT_MARKS[0], " "), other_marks.replace(_WAIT_MARKS[0], " "))
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
+from fencepost.analysis.outages.amount import Amount
 from fencepost.analysis.outages.delay import Delay, SendErrors
 from fencepost.analysis.outages.elections import Elections
 from fencepost.analysis.outages.outage import ClientService, Outage, OutageEvent, SubjectDowntime
@@ -201,6 +202,11 @@ class TopicResult:
     unreadable_is_lower_bound: bool = False
     """Whether an outage was going on when the final healing began."""
 
+    @property
+    def unwritable(self) -> Amount:
+        """The total time without writes, in seconds."""
+        return Amount(self.unwritable_s, self.unwritable_is_lower_bound)
+
 
 @dataclass(frozen=True, slots=True)
 class Overtime:
@@ -338,8 +344,8 @@ class RunResult:
     @property
     def leaderless_text(self) -> str:
         """`leaderless_s` without its unit. It is a lower bound if a partition was still offline at the end."""
-        is_lower_bound = self.leaderless_s and any(topic.unreadable_is_lower_bound for topic in self.topics)
-        return f"{'at least ' if is_lower_bound else ''}{self.leaderless_s:.1f}"
+        is_offline = self.leaderless_s > 0 and any(topic.unreadable_is_lower_bound for topic in self.topics)
+        return Amount(self.leaderless_s, is_offline).phrase("{:.1f}".format)
 
     @property
     def is_read_back(self) -> bool:

@@ -9,6 +9,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
+from fencepost.analysis.outages.amount import Amount
 from fencepost.analysis.outages.outage import CLIENT_KINDS, COORDINATOR_TOPICS, Outage, Problem
 
 if TYPE_CHECKING:
@@ -57,6 +58,11 @@ class StateLane(NamedTuple):
     def longest_s(self) -> float:
         """The length of its longest interruption."""
         return max((period.end_s - period.start_s for period in self.interruptions), default=0.0)
+
+    @property
+    def longest(self) -> Amount:
+        """That length, which may be a lower bound."""
+        return Amount(self.longest_s, self.is_lower_bound)
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from fencepost.analysis.outages.amount import Amount
 from fencepost.analysis.outages.delay import Delay
 from fencepost.analysis.plurals import noun_for
 from fencepost.analysis.report.fault_duration import is_among
@@ -140,7 +141,8 @@ def _stands_out(table: Table, figure: Figure) -> bool:
     """Whether counts are unequal, times are notably apart, or only some of them are lower bounds."""
     if not figure.is_time:
         return table.differs(figure)
-    if len({row.is_lower_bound(figure) for row in table.rows if row.values(figure)}) > 1:
+    amounts = _ranks(table, figure).values()
+    if amounts and not min(amounts).is_as_exact_as(max(amounts)):
         return True
     return _spread(table, figure) >= max(NOTABLE_WAIT_S, _WAIT_SHARE * max(table.values(figure), default=0))
 
@@ -172,10 +174,9 @@ def _best(table: Table, figure: Figure) -> set[int]:
     return {index for index, rank in ranks.items() if rank == min(ranks.values())}
 
 
-def _ranks(table: Table, figure: Figure) -> dict[int, tuple[bool, float]]:
-    """Return a sort key for each row that has a value. A lower bound follows every exact value."""
-    rows = enumerate(table.rows)
-    return {index: (row.is_lower_bound(figure), value) for index, row in rows for value in row.values(figure)}
+def _ranks(table: Table, figure: Figure) -> dict[int, Amount]:
+    """Return the amount of each row that has one."""
+    return {index: amount for index, row in enumerate(table.rows) for amount in row.amounts(figure)}
 
 
 def _sentences(labels: Sequence[str], table: Table, figure: Figure) -> str:
@@ -184,18 +185,16 @@ def _sentences(labels: Sequence[str], table: Table, figure: Figure) -> str:
     if len(ranks) > _HEADLINE_VARIANTS_MAX:
         ranks = [min(ranks, key=lambda pair: pair[1]), max(ranks, key=lambda pair: pair[1])]
     start = _as_circumstance if figure.is_time else _as_subject
-    return " ".join(
-        f"{start(labels[index])} {_predicate(table, figure, value, is_lower_bound=is_lower_bound)}."
-        for index, (is_lower_bound, value) in ranks
-    )
+    return " ".join(f"{start(labels[index])} {_predicate(table, figure, amount)}." for index, amount in ranks)
 
 
-def _predicate(table: Table, figure: Figure, value: float, *, is_lower_bound: bool = False) -> str:
+def _predicate(table: Table, figure: Figure, amount: Amount) -> str:
     """Complete a sentence about a variant, as with `lost 4 records`. That of a time has its own subject."""
     if figure.kind == "wait":
-        return wait_clause(figure, value, is_lower_bound=is_lower_bound)
+        return wait_clause(figure, amount)
     if figure.is_time:
-        return f"the {figure.title} was {'at least ' if is_lower_bound else ''}{figure.text(value)}"
+        return f"the {figure.title} was {amount.phrase(figure.text)}"
+    value = amount.value
     template, noun = PREDICATES[figure.kind]
     if figure == LOST and not value and any(column.kind in _OTHER_DAMAGE for column in table.columns):
         noun = "acknowledged record"
@@ -223,7 +222,7 @@ def _sameness(table: Table, figure: Figure) -> str:
     if figure == LOST and not values[0]:
         return "No run lost an acknowledged record."
     runs = "Each run" if is_in_all else f"{len(values)} of {len(table.rows)} runs"
-    return f"{runs} {_predicate(table, figure, values[0])}."
+    return f"{runs} {_predicate(table, figure, Amount(values[0]))}."
 
 
 def variants_text(results: Sequence[RunResult]) -> str:

@@ -125,7 +125,7 @@ def _harms_of_check(check: CheckResult, result: RunResult) -> Iterator[Harm]:
         is_checked = lane.topic and any(check.is_about(Figure(name, lane.topic)) for name in ("offline", "unwritable"))
         if periods and is_checked:
             start_s, end_s, _ = max(periods, key=lambda period: period.end_s - period.start_s)
-            length = wait_text(end_s - start_s, is_lower_bound=lane.is_lower_bound)
+            length = replace(lane.longest, value=end_s - start_s).text(wait_text)
             text = f"{summary} {lane.name} was interrupted for {length}."
             yield Harm("partition-outage", text, partition=lane.name, start_s=start_s, end_s=end_s)
 
@@ -185,7 +185,7 @@ def _waits(result: RunResult, figures: Figures, *, is_unusual: bool) -> Iterator
     for wait in sorted(figures.harms("wait"), key=rank, reverse=True):
         delay, length_s = delays[wait], figures.amount(wait)
         if bool(delay.unusual_s) == is_unusual:
-            clause, end_s = wait_clause(wait, length_s, is_lower_bound=delay.is_lower_bound), delay.longest_end_s
+            clause, end_s = wait_clause(wait, figures.measured(wait)), delay.longest_end_s
             yield _wait(wait, f"{clause[0].upper()}{clause[1:]}.", delay.topics, end_s - length_s, end_s)
 
 

@@ -9,6 +9,7 @@ from typing import Any
 import yaml
 
 from fencepost.analysis.cluster.wording import listed
+from fencepost.analysis.outages.amount import Amount
 from fencepost.analysis.report import RunResult
 from fencepost.analysis.report.figures.definitions import LOST, Figure
 from fencepost.analysis.report.figures.measurement import NOTABLE_WAIT_S, Figures, figures_of, in_order
@@ -94,11 +95,13 @@ def comparison_lines(experiment: SavedExperiment, result: RunResult) -> list[str
     waits = figures.harms("wait") or of_producers
     simulation = {figure: figures.values.get(figure) for figure in cluster}
     simulation[_WAIT] = max(map(figures.amount, waits), default=None)
-    lower_bounds = frozenset([_WAIT] if figures.lower_bounds.intersection(waits) else [])
+    simulated = {figure: Row([], [Figures(simulation)]).cell(figure) for figure in simulation}
+    if waits:
+        simulated[_WAIT] = Amount.greatest([figures.measured(wait) for wait in waits]).text(_WAIT.text)
     columns, cells = in_order(cluster), _cluster_cells(experiment)
     rows = [
         TextRow([_CLUSTER], [cells.get(figure, "?") for figure in columns]),
-        TextRow([_SIMULATION], list(map(Row([], [Figures(simulation, lower_bounds=lower_bounds)]).cell, columns))),
+        TextRow([_SIMULATION], [simulated[figure] for figure in columns]),
     ]
     lines = [
         *grid_lines([""], [figure.title for figure in columns], rows),

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 
 from fencepost.analysis.cluster.wording import count, listed
+from fencepost.analysis.outages.amount import Amount
 from fencepost.analysis.plurals import noun_for
 from fencepost.analysis.report.figures.definitions import DEFINITIONS, LOST, Figure
 from fencepost.analysis.report.figures.measurement import range_of
@@ -103,7 +104,7 @@ def _time_sentences(table: Table) -> Iterator[str]:
 def worst_harm_text(run: MeasuredRun) -> str:
     """Name the worst harm of a run that has any, such as `records lost: 15`."""
     total = next(total for total in map(Figure, DEFINITIONS) if run.figures.harm(total))
-    return f"{total.title}: {total.text(run.figures.harm(total), is_lower_bound=total in run.figures.lower_bounds)}"
+    return f"{total.title}: {run.figures.measured_harm(total).text(total.text)}"
 
 
 def _recovery_sentences(table: Table, runs_by_row: _RunsByRow, *, has_faults: bool) -> Iterator[str]:
@@ -145,9 +146,8 @@ def _harm_sentences(table: Table) -> Iterator[str]:
         predicate, noun = PREDICATES[total.kind]
         harmed = _harmed(table, total)
         runs = [run for index in harmed for run in table.rows[index].runs]
-        amounts = [run.harm(total) for run in runs if total in run.harmful]
-        lower_bounds = [run.harm(total) for run in runs if total in run.harmful & run.lower_bounds]
-        how_much = f"{total.range_text(amounts, lower_bounds)} {noun_for(int(max(amounts)), noun)}"
+        amounts = [run.measured_harm(total) for run in runs if total in run.harmful]
+        how_much = f"{total.range_text(amounts)} {noun_for(int(Amount.greatest(amounts).value), noun)}"
         subject = rows_name(table, harmed) or _counted(table, len(harmed))
         yield f"{subject} {predicate.format(how_much)}{_share_text([total in run.harmful for run in runs])}."
         spared = [index for index, row in enumerate(table.rows) if _shows_none(row, total)]
@@ -158,7 +158,7 @@ def _harm_sentences(table: Table) -> Iterator[str]:
 def _shows_none(row: Row, total: Figure) -> bool:
     """A run that acknowledged nothing does not show that its setting is safe."""
     is_always_zero = {run.values.get(total) for run in row.runs} == {0}
-    return is_always_zero and not row.is_lower_bound(total) and 0 not in row.values(Figure("acked"))
+    return is_always_zero and row.typical(total) == Amount(0) and 0 not in row.values(Figure("acked"))
 
 
 def _error_sentences(runs: Sequence[MeasuredRun]) -> Iterator[str]:

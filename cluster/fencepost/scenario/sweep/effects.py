@@ -45,7 +45,7 @@ def contrast_text(table: Table, figure: Figure) -> str:
     rows = [Row(labels, [run for row in group for run in row.runs]) for labels, group in groups.items()]
     merged = Table([table.headings[setting] for setting in settings], rows, [figure])
     ascending = [index for index, row in enumerate(rows) if row.values(figure)]
-    ascending.sort(key=lambda index: (rows[index].is_lower_bound(figure), rows[index].median(figure)))
+    ascending.sort(key=lambda index: rows[index].typical(figure))
 
     def describe(extreme: int, opposite: int) -> str:
         tied = [
@@ -70,11 +70,7 @@ def _grouped(rows: Sequence[Row], settings: Sequence[int]) -> dict[tuple[str, ..
 
 def _differ(figure: Figure, first: Row, second: Row) -> bool:
     """Whether two rows differ by more than their seeds do. Two lower bounds cannot be compared."""
-    low, high = sorted((first, second), key=lambda row: (row.is_lower_bound(figure), row.median(figure) or 0))
-    if low.is_lower_bound(figure):
-        return False
-    if high.is_lower_bound(figure) and figure.is_time:
-        return True  # only one of the waits ended
-    low_median, high_median = low.median(figure) or 0, high.median(figure) or 0
-    is_beyond_seeds = high_median > max(low.values(figure)) and low_median < min(high.values(figure))
-    return is_beyond_seeds and figure.exceeds(high_median, low_median)
+    low, high = sorted((first, second), key=lambda row: row.typical(figure))
+    low_median, high_median = low.typical(figure), high.typical(figure)
+    is_beyond_seeds = high_median > max(low.amounts(figure)) and low_median < min(high.amounts(figure))
+    return is_beyond_seeds and figure.is_above(high_median, low_median)

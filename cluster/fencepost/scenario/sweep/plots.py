@@ -102,7 +102,7 @@ def _plot(results: SweepResults, table: Table, figure: Figure) -> Plot:
             x=places[row.labels[axis]],
             heights=_heights(row, figure, ticks[-1]),
             has_unknown=row.has_unknown(figure),
-            is_lower_bound=row.is_lower_bound(figure),
+            is_lower_bound=row.typical(figure).is_lower_bound,
             text=f"{', '.join(settings)}: {row.cell(figure)} ({row.verdict})",
             seed=str(median.seed),
             replay=results.replay(median),

@@ -9,7 +9,7 @@ from typing import Any
 
 from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.report.figures.definitions import Figure
-from fencepost.analysis.report.figures.measurement import harm_amounts, in_order
+from fencepost.analysis.report.figures.measurement import harm_amounts, in_order, range_of
 from fencepost.analysis.report.figures.table import Row, Table, table_of
 from fencepost.analysis.report.remarks import merged_sentences, sentences
 from fencepost.analysis.verdicts import BY_NAME, INCONCLUSIVE, PASS, VerdictWords, worst
@@ -27,6 +27,7 @@ _FIRST_FIGURES = (*map(Figure, ("acked", "failed", "unknown", "lost", "duplicate
 _LAST_BEFORE_REPLAY = Figure("p99")
 """Figures that are defined after this one follow `problem` and `replay`, so that released columns do not move."""
 
+_WINDOW = (Figure("window_from"), Figure("window_until"))
 _LOSSES = frozenset(map(Figure, ("lost", "dropped", "skipped")))
 
 
@@ -127,9 +128,8 @@ class SweepResults:
         """Return the notes on some figures, by default on the table's columns."""
         table, notes = self.table(), []
         figures = table.columns if figures is None else figures
-        starts_s, ends_s = table.values(Figure("window_from")), table.values(Figure("window_until"))
-        if starts_s and ends_s and any(figure.definition.is_windowed for figure in figures):
-            start, end = Figure("window_from").range_text(starts_s), Figure("window_until").range_text(ends_s)
+        if table.values(_WINDOW[0]) and any(figure.definition.is_windowed for figure in figures):
+            start, end = (range_of(edge, table.runs) for edge in _WINDOW)
             notes.append(f"throughput and steady latencies are measured from {start} until {end}")
         if any(figure.kind in ("records_per_second", "bytes_per_second") for figure in figures):
             notes += with_rows(table, self.by_combination(), _notes)

@@ -6,10 +6,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Literal, NamedTuple
 
+from fencepost.analysis.outages.amount import AT_LEAST, Amount
 from fencepost.analysis.outages.outage import duration_text
 from fencepost.base.plain_text import shown
 
-AT_LEAST = "≥"
 AT_LEAST_LEGEND = f"{AT_LEAST} marks a lower bound: the wait was not over when the run ended."
 
 SHARE_MIN = 0.1
@@ -260,10 +260,8 @@ class Figure(NamedTuple):
         prefix = "group " if self.role == "group" else ""
         return self.definition.title_of_one.format(prefix + shown(self.subject))
 
-    def text(self, value: float, *, is_lower_bound: bool = False) -> str:
+    def text(self, value: float) -> str:
         """Format a value. A time has its unit."""
-        if is_lower_bound:
-            return AT_LEAST + self.text(value)
         if not self.is_time:
             return f"{value:,.0f}" if self.is_count or value >= 100 else f"{value:.3g}"
         if self.definition.is_precise and 0 < value < 0.9995:
@@ -274,15 +272,14 @@ class Figure(NamedTuple):
             return f"{value:.1f} ms" if value < 10 else f"{value:.0f} ms"
         return wait_text(value / 1000)
 
-    def range_text(self, values: Sequence[float], lower_bounds: Sequence[float] = ()) -> str:
-        """Format the least and the greatest of some values, such as `9.0 to 9.3 s`.
-
-        If any of them are `lower_bounds`, the greatest is one too.
-        """
+    def range_text(self, amounts: Sequence[Amount]) -> str:
+        """Format the least and the greatest of some amounts, such as `9.0 to 9.3 s`."""
+        values = [amount.value for amount in amounts]
         if self.definition.unit == "runs":
             return f"{sum(values):.0f} of {len(values)}"
-        low = self.text(min(values), is_lower_bound=min(values) in lower_bounds)
-        high = self.text(max(values), is_lower_bound=bool(lower_bounds))
+        least = min(values)
+        low = max(amount for amount in amounts if amount.value == least).text(self.text)
+        high = Amount.greatest(amounts).text(self.text)
         if low == high:
             return low
         _, space, unit = high.partition(" ")
@@ -292,6 +289,12 @@ class Figure(NamedTuple):
         """Whether one value is above another by more than timing alone would cause."""
         least = _TIME_MIN["ms"] / 1000 if self.definition.is_precise else _TIME_MIN.get(self.definition.unit, 0)
         return larger - smaller > max(SHARE_MIN * larger, least)
+
+    def is_above(self, larger: Amount, smaller: Amount) -> bool:
+        """Like `exceeds`. Nothing is above a lower bound, and a wait that had not ended is above any that had."""
+        if smaller.is_lower_bound:
+            return False
+        return (larger.is_lower_bound and self.is_time) or self.exceeds(larger.value, smaller.value)
 
     def differs(self, values: Sequence[float]) -> bool:
         """Whether counts are unequal, or one time or ratio exceeds another."""
@@ -317,7 +320,6 @@ def figure_named(name: str) -> Figure | None:
     return Figure(total.kind, reader, role) if is_reader else Figure(total.kind, subject, "producer")
 
 
-def wait_text(seconds: float, *, is_lower_bound: bool = False) -> str:
-    """Format a wait, such as `12 ms`, `9.1 s` or `≥60 s`."""
-    length = f"{seconds * 1000:.0f} ms" if seconds < 0.0995 else duration_text(seconds)
-    return AT_LEAST + length if is_lower_bound else length
+def wait_text(seconds: float) -> str:
+    """Format a wait, such as `12 ms`, `9.1 s` or `60 s`."""
+    return f"{seconds * 1000:.0f} ms" if seconds < 0.0995 else duration_text(seconds)

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
+from fencepost.analysis.outages.amount import Amount
 from fencepost.analysis.outages.delay import Delay
 from fencepost.analysis.outages.outage import Outage, SubjectDowntime
 from fencepost.analysis.outages.thresholds import OUTAGE_US
@@ -47,9 +48,13 @@ class Figures:
         """Return how much of a figure is known to have occurred."""
         return self.values.get(figure) or 0
 
+    def measured(self, figure: Figure) -> Amount:
+        """Return that amount, which may be a lower bound."""
+        return Amount(self.amount(figure), figure in self.lower_bounds)
+
     def text(self, figure: Figure) -> str:
         """Format that amount."""
-        return figure.text(self.amount(figure), is_lower_bound=figure in self.lower_bounds)
+        return self.measured(figure).text(figure.text)
 
     def harms(self, kind: str) -> list[Figure]:
         """Return the harmful figures of one kind that have a subject, the largest first."""
@@ -62,6 +67,22 @@ class Figures:
             return 0
         parts = [self.amount(figure) for figure in self.harms(total.kind) or [total]]
         return max(parts) if total.is_time else sum(parts)
+
+    def measured_harm(self, total: Figure) -> Amount:
+        """Return that part, which may be a lower bound."""
+        return Amount(self.harm(total), total in self.lower_bounds)
+
+    def with_greatest(self, whole: Figure, parts: Sequence[Figure]) -> Figures:
+        """Return these figures and `whole`, which is the greatest of some of them."""
+        if not parts:
+            return self
+        known = [value for part in parts if (value := self.values[part]) is not None]
+        figures = replace(self, values={**self.values, whole: max(known, default=None)})
+        if self.harmful.intersection(parts):
+            figures = replace(figures, harmful=self.harmful | {whole})
+        if self.lower_bounds.intersection(parts):
+            figures = replace(figures, lower_bounds=self.lower_bounds | {whole})
+        return figures
 
     def by_name(self) -> dict[str, float | None]:
         """Return the values under their public names."""
@@ -163,6 +184,11 @@ def values_of(figure: Figure, runs: Iterable[Figures]) -> list[float]:
     return [value for run in runs if (value := run.values.get(figure)) is not None]
 
 
+def amounts_of(figure: Figure, runs: Iterable[Figures]) -> list[Amount]:
+    """Return those values as amounts, which may be lower bounds."""
+    return [run.measured(figure) for run in runs if run.values.get(figure) is not None]
+
+
 def has_lower_bound(figure: Figure, runs: Iterable[Figures]) -> bool:
     """Whether a figure is only a lower bound in any run."""
     return any(figure in run.lower_bounds for run in runs)
@@ -170,8 +196,7 @@ def has_lower_bound(figure: Figure, runs: Iterable[Figures]) -> bool:
 
 def range_of(figure: Figure, runs: Sequence[Figures]) -> str:
     """Format the range of a figure that is known in at least one run."""
-    cut_short = [run for run in runs if figure in run.lower_bounds]
-    return figure.range_text(values_of(figure, runs), values_of(figure, cut_short))
+    return figure.range_text(amounts_of(figure, runs))
 
 
 def archived(group: GroupRecords) -> int:

@@ -3,13 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import groupby
 from statistics import median_high
 
-from fencepost.analysis.report.figures.definitions import LOST, Figure
-from fencepost.analysis.report.figures.measurement import Figures, has_lower_bound, in_order, range_of, values_of
+from fencepost.analysis.outages.amount import Amount
+from fencepost.analysis.report.figures.definitions import AT_LEAST_LEGEND, LOST, Figure
+from fencepost.analysis.report.figures.measurement import (
+    Figures,
+    amounts_of,
+    has_lower_bound,
+    in_order,
+    range_of,
+    values_of,
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,15 +36,19 @@ class Row:
         """Return the middle value. Of two it is the greater, so that it is always that of a run."""
         return median_high(values) if (values := self.values(figure)) else None
 
-    def is_lower_bound(self, figure: Figure) -> bool:
-        """Whether a figure is only a lower bound in any run."""
-        return has_lower_bound(figure, self.runs)
+    def amounts(self, figure: Figure) -> list[Amount]:
+        """Return the known values, which may be lower bounds."""
+        return amounts_of(figure, self.runs)
+
+    def typical(self, figure: Figure) -> Amount:
+        """Return the median by which rows are compared. It is a lower bound if the figure is one in any run."""
+        return Amount(self.median(figure) or 0, has_lower_bound(figure, self.runs))
 
     def median_text(self, figure: Figure) -> str:
         """Format the median. A lower bound above it cannot change it."""
         median = self.median(figure) or 0
-        could_grow = any(figure in run.lower_bounds and run.amount(figure) <= median for run in self.runs)
-        return figure.text(median, is_lower_bound=could_grow)
+        lower_half = [amount for amount in self.amounts(figure) if amount.value <= median]
+        return Amount.greatest(lower_half).text(figure.text)
 
     def has_unknown(self, figure: Figure) -> bool:
         """Whether a run crashed, or lacks the evidence for a figure."""
@@ -67,14 +79,20 @@ class Table:
     others: Sequence[Figure] = ()
 
     @property
+    def runs(self) -> list[Figures]:
+        """The runs of all rows."""
+        return [run for row in self.rows for run in row.runs]
+
+    @property
     def totals(self) -> list[Figure]:
         """The figure of the whole run for each kind of column."""
         return in_order({Figure(figure.kind) for figure in self.columns})
 
     @property
-    def has_lower_bound(self) -> bool:
-        """Whether any column shows one."""
-        return any(row.is_lower_bound(figure) for row in self.rows for figure in self.columns)
+    def bound_legend(self) -> str:
+        """What the mark of a lower bound means, if any column shows one."""
+        is_shown = any(has_lower_bound(figure, row.runs) for row in self.rows for figure in self.columns)
+        return AT_LEAST_LEGEND if is_shown else ""
 
     def values(self, figure: Figure) -> list[float]:
         """Return the known values of a figure in all runs."""
@@ -93,7 +111,8 @@ class Table:
         values = row.values(figure)
         if not values or not row.is_harmful(figure):
             return False
-        return not figure.is_time or row.is_lower_bound(figure) or figure.exceeds(min(values), self._least[figure])
+        least = replace(row.typical(figure), value=min(values))
+        return not figure.is_time or figure.is_above(least, Amount(self._least[figure]))
 
     @cached_property
     def _least(self) -> dict[Figure, float]:

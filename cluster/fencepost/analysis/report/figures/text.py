@@ -8,7 +8,7 @@ from dataclasses import replace
 from itertools import zip_longest
 from typing import NamedTuple
 
-from fencepost.analysis.report.figures.definitions import AT_LEAST_LEGEND, Figure
+from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.analysis.report.figures.measurement import in_order
 from fencepost.analysis.report.figures.table import Table
 from fencepost.analysis.report.layout import WIDTH, aligned, columns_of, shortened, wrapped
@@ -70,7 +70,7 @@ def time_legend(table: Table, *, follows_lanes: bool = False) -> list[str]:
         kinds.add("inactive")
     meanings = [meaning for kind, meaning in _TIMES_OF_AN_OUTAGE.items() if kind in kinds]
     lines = wrapped(" ".join(meanings), 0, 0) if len(meanings) > 1 else []
-    return [*lines, AT_LEAST_LEGEND] if table.has_lower_bound else lines
+    return [*lines, table.bound_legend] if table.bound_legend else lines
 
 
 def lines_by_topic(table: Table) -> list[str]:

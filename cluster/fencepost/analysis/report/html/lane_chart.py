@@ -130,7 +130,7 @@ def _state_row(lane: StateLane, length_s: float) -> BoxRow:
             periods += [(*part, "harm", name) for part in _outside(start_s, end_s, more_severe)]
         more_severe += of_problem
     boxes = [_box(start_s, end_s, length_s, tone, text) for start_s, end_s, tone, text in periods]
-    longest = wait_text(lane.longest_s, is_lower_bound=lane.is_lower_bound) if lane.longest_s else ""
+    longest = lane.longest.text(wait_text) if lane.longest_s else ""
     return BoxRow(lane.name, boxes, longest=longest)
 
 
@@ -162,7 +162,7 @@ def _curve(delay: Delay, run: int, length_s: float, px_per_s: float) -> Curve:
     width = 100 * delay.lane.step_s / length_s
     errors = enumerate(zip_longest(delay.lane.failed, delay.lane.unknown))
     failures = "".join(f"M{(index + 0.5) * width:.2f} 0v12" for index, counts in errors if any(counts))
-    longest = "–" if delay.longest_s is None else wait_text(delay.longest_s, is_lower_bound=delay.is_lower_bound)
+    longest = "–" if delay.longest_s is None else delay.longest.text(wait_text)
     failed = f"{delay.certainly_failed:,}" if delay.kind == "producer" else ""
     waits = _outline(delay.lane, width, px_per_s)
     return Curve(waits, failures, longest, failed, bool(delay.unusual_s), run, delay.unknown)

@@ -6,7 +6,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from fencepost.analysis.report.figures.definitions import AT_LEAST_LEGEND, Figure
+from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.analysis.report.figures.measurement import Figures, harm_amounts
 from fencepost.analysis.report.figures.phrases import PREDICATES
 from fencepost.analysis.report.figures.table import Row, Table
@@ -49,7 +49,7 @@ def table_summary(
         "columns": list(map(column, table.columns)),
         "rows": rows,
         "legend": " ".join(time_legend(table)),
-        "short_legend": AT_LEAST_LEGEND if replace(table, columns=list(main)).has_lower_bound else "",
+        "short_legend": replace(table, columns=list(main)).bound_legend,
     }
 
 
