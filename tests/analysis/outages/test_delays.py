@@ -59,10 +59,10 @@ def test_new_group_at_the_latest_offset_waits_for_no_earlier_record():
 
 
 @pytest.mark.thorough
-def test_record_that_still_waits_at_the_end_is_pending_and_leaves_a_limit_open():
+def test_record_that_still_waits_at_the_end_is_pending_and_counts_in_full():
     steps = "steps: [{id: s, at: 2s, add-partitions: {topic: orders, total: 2}}, {id: r, at: 3s, restart: shop}]"
     result = run(SHOP + WORKER + steps + expecting("delay(worker) < 1m", "delay(worker) < 2s"))
-    assert delay_of(result, "billing").pending > 0 and outcomes(result, 2) == ["unknown", "violated"]
+    assert delay_of(result, "billing").pending > 0 and outcomes(result, 2) == ["violated", "violated"]
 
 
 @pytest.mark.thorough

@@ -32,7 +32,7 @@ def needs_second_run(plan: Plan, first: Run, *, measures_waits: bool) -> bool:
         return False
     if plan.scenario.lesson is not None:
         return any(check.id in first.open_checks and not check.is_as_expected for check in first.result.checks)
-    return bool(first.open_checks) or (measures_waits and first.was_waiting)
+    return bool(first.open_checks) or (measures_waits and first.was_waiting and plan.scenario.imported is None)
 
 
 def with_second_run(plan: Plan, first: Run, second: Run) -> Run:
@@ -42,6 +42,8 @@ def with_second_run(plan: Plan, first: Run, second: Run) -> Run:
     assert later.healing_s is not None
     checks = _checks(plan, first, later)
     verdict = verdict_of(checks)
+    if plan.scenario.imported is not None:  # its findings match each outage with the steps in the first run's trace
+        return replace(first, result=replace(result, checks=checks, verdict=verdict))
     overtime = Overtime(
         until_s=later.healing_s,
         backlog_s=_backlog_s(result, later),
