@@ -126,7 +126,7 @@ def _with_ended_waits(first: RunResult, second: RunResult) -> RunResult:
     lacks_leader = any(topic.unreadable_is_lower_bound for topic in second.topics)
     return replace(
         first,
-        outages=tuple(_with_obstacles_of(first, outage) for outage in sorted(outages, key=outage_rank)),
+        outages=tuple(_with_events_of(first, outage) for outage in sorted(outages, key=outage_rank)),
         downtimes=_merged(first.downtimes, second.downtimes, lambda downtime: _subject(downtime) in stuck),
         delays=tuple(_delay(delay, delays.get(_subject(delay), delay)) for delay in first.delays),
         topics=tuple(_topic(topic, topics.get(topic.topic, topic)) for topic in first.topics),
@@ -152,8 +152,15 @@ def _on_axis(lane: StateLane, length_s: float) -> StateLane:
     return lane._replace(leaders=tuple(state for state in lane.leaders if state.start_s <= length_s))
 
 
-def _with_obstacles_of(result: RunResult, outage: Outage) -> Outage:
-    """Drop an outage's references to the obstacles that appeared only in overtime."""
+def _with_events_of(result: RunResult, outage: Outage) -> Outage:
+    """Keep the first run's events of an outage that its healing did not end, because some show only under load.
+
+    Any other outage loses its references to the obstacles that appeared in overtime.
+    """
+    for own in result.outages:
+        is_same = (_subject(own), own.problem, own.start_s) == (_subject(outage), outage.problem, outage.start_s)
+        if is_same and own.ended == "never":
+            return replace(outage, events=own.events)
     known = range(len(result.obstacles))
     events = (event if event.obstacle in known else replace(event, obstacle=None) for event in outage.events)
     return replace(outage, events=tuple(events))
