@@ -156,7 +156,7 @@ class MissionProgress:
         return all(self._expressions[text].is_true(self._scope) for text in conditions)
 
     def _value(self, text: str) -> Value:
-        return self._expressions[text].values[0][1](self._scope)
+        return self._expressions[text].terms[0].read(self._scope)
 
     def _number(self, text: str) -> float | None:
         value = self._value(text)
@@ -186,7 +186,7 @@ def _parsed(plan: Plan, mission: Mission, values: MissionValues) -> Mapping[str,
             continue
         if expression.at_end_only or expression.variables:
             problems.append(f"{text!r} has no value while the mission runs")
-        elif text in (*counts, *shown) and [term for term, _ in expression.values] != [text.strip()]:
+        elif text in (*counts, *shown) and [term.text for term in expression.terms] != [text.strip()]:
             problems.append(f"{text!r} must be one value, such as acked(p1)")
         elif text in counts and not expression.numbers:
             problems.append(f"{text!r} must be a number; .size counts names")

@@ -134,7 +134,7 @@ class ConditionService:
             if is_met() and not self._target.tracing.staleness:
                 return {"is_true": True}
             if time.monotonic() >= deadline_s:
-                values = [f"{name} is {_value_text(read(scope))}" for name, read in expression.values]
+                values = [f"{term.text} is {_value_text(term.read(scope))}" for term in expression.terms]
                 if failed := expression.unnoticed_failures(scope):
                     values.append(unnoticed.describe(failed))
                 if staleness := self._target.tracing.staleness:

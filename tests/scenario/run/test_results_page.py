@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from tests.doubles.manual import DOCS, FIGURES, LANES, TIMING, assert_shows, blocks, session
+from tests.doubles.manual import DOCS, LANES, TIMING, assert_shows, blocks, session
 
 PAGE = (Path(__file__).resolve().parents[3] / "docs" / "tutorial.md").read_text()
 
@@ -29,12 +29,12 @@ def test_example_prints_the_documented_output(tmp_path: Path) -> None:
 
 @pytest.mark.thorough
 @pytest.mark.live
-def test_sweep_has_the_documented_headline_and_plot(tmp_path: Path) -> None:
+def test_sweep_has_the_documented_headline_table_and_plot(tmp_path: Path) -> None:
     (tmp_path / "orders.yaml").write_text("".join(blocks("tutorial.md", "yaml")))
     ((command, shown),) = session(blocks("tutorial.md", "console")[-1])
     arguments = [sys.executable, "-m", *command.split(), "--report=sweep"]
     done = subprocess.run(arguments, cwd=tmp_path, capture_output=True, text=True, check=False)
-    assert_shows(shown.splitlines()[0], done.stdout, FIGURES)
+    assert_shows(shown, done.stdout)
     medians = re.compile("<circle[^>]*>")
     drawn, documented = (tmp_path / "sweep/lost.svg").read_text(), (DOCS / "pictures/plots/lost.svg").read_text()
     assert medians.findall(drawn) == medians.findall(documented), "copy the tutorial's lost.svg to docs/pictures/plots"

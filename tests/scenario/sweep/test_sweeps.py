@@ -11,7 +11,7 @@ import typer
 from typer.testing import CliRunner
 
 from fencepost.analysis.report.csv_rows import write_csv
-from fencepost.analysis.report.figures.definitions import LOST, Figure
+from fencepost.analysis.report.figures.definitions import LOST, READ_WAIT, WRITE_WAIT, Figure
 from fencepost.analysis.report.figures.measurement import Figures
 from fencepost.analysis.report.figures.text import table_lines
 from fencepost.analysis.report.remarks import remarks_of
@@ -182,30 +182,30 @@ def test_seeds_lead_with_how_often_and_how_much(lost, headline, worst_seed):
 @pytest.mark.parametrize(
     ("vary", "seeds", "lost", "headline"),
     [
-        ("acks=0,1,all", 1, [4, 4, 0], "acks=0 and acks=1 lost 4 records. acks=all lost none."),
-        ("acks=0,1,all", 1, [4], "acks=0 lost 4 records."),
-        ("acks=1,all", 2, [3, 0, 0, 0], "acks=1 lost 3 records in 1 of 2 runs. acks=all lost none."),
+        ("acks=0,1,all", 1, [4, 4, 0], "2 of 3 runs lost 4 records. Records lost: 0 for acks=all; 4 for acks=1."),
+        ("acks=0,1,all", 1, [4], "1 of 1 run lost 4 records."),
+        ("acks=1,all", 2, [3, 0, 0, 0], "1 of 4 runs lost records, with acks=1."),
         (
             "acks=1,all",
             2,
             [3, 0, 4, None],
-            "acks=1 lost 3 to 4 records. For 1 of 2 combinations, it is not known whether records were lost.",
+            "2 of 4 runs lost records, all with acks=1. For 1 of 4 runs, it is not known whether records were lost.",
         ),
         (
             "rate=1/s,2/s,3/s,4/s,5/s",
             1,
             [0, 0, 0, 4, 4],
-            "rate=4/s and rate=5/s lost 4 records. rate=1/s, rate=2/s and rate=3/s lost none.",
+            "2 of 5 runs lost 4 records. Records lost: 0 for rate=1/s; 4 for rate=5/s.",
         ),
         (
             "linger.ms=" + ",".join(map(str, range(20))),
             1,
             [0, 4] * 10,
-            "10 of 20 combinations lost 4 records. Records lost: 0 for linger.ms=0; 4 for linger.ms=19.",
+            "10 of 20 runs lost 4 records. Records lost: 0 for linger.ms=0; 4 for linger.ms=19.",
         ),
     ],
 )
-def test_few_combinations_are_named(vary, seeds, lost, headline):
+def test_headline_names_what_the_affected_runs_share(vary, seeds, lost, headline):
     results = results_with(planned(vary, seeds=seeds), [("as-expected", value) for value in lost])
     assert results.headline().partition(" With only")[0] == headline
 
@@ -217,6 +217,7 @@ def test_difference_between_few_seeds_can_be_chance(lost, is_doubtful):
 
 
 WAIT, STEADY = Figure("wait"), Figure("steady_p50")
+OF_P1, OF_R1 = Figure("wait", "p1", "producer"), Figure("wait", "r1", "consumer")
 
 
 def measured(sweep, values_by_run, harmful=(LOST, WAIT), lower_bounds=()):
@@ -224,6 +225,8 @@ def measured(sweep, values_by_run, harmful=(LOST, WAIT), lower_bounds=()):
     for (combination, seed), values in zip(sweep.runs(), values_by_run, strict=True):
         harms = frozenset(filter(values.get, harmful))
         figures = Figures({LOST: 0} | values, harms, lower_bounds=frozenset(lower_bounds))
+        if WAIT in values and OF_P1 not in values:
+            figures = figures.with_greatest(OF_P1, [WAIT])
         results.add(MeasuredRun(combination, seed, "as-expected", figures))
     return results
 
@@ -231,8 +234,9 @@ def measured(sweep, values_by_run, harmful=(LOST, WAIT), lower_bounds=()):
 @pytest.mark.parametrize(
     ("figure", "amounts", "lower_bounds", "start"),
     [
-        (LOST, [3, 24, 0, 0], (), "acks=1 lost 3 to 24 records. acks=all lost none."),
-        (WAIT, [2, 8, 2, 8.1], (), "Longest wait: 2.0 s for linger.ms=0; 8.0 to 8.1 s for linger.ms=9."),
+        (LOST, [3, 24, 0, 0], (), "2 of 4 runs lost records, all with acks=1."),
+        (LOST, [0, 3, 0, 0] * 2, (), "2 of 8 runs lost records, all with acks=1 and linger.ms=9."),
+        (WAIT, [2, 8, 2, 8.1], (), "Longest write wait: 2.0 s for linger.ms=0; 8.0 to 8.1 s for linger.ms=9."),
         (WAIT, [2, 3, 2, 3, 4, 5, 4, 3], (), "No setting made a clear difference to these figures."),
         (WAIT, [2, 8, 2, 8], [WAIT], "No setting made a clear difference before the runs ended."),
         (WAIT, [2, 2, 2, None], (), "Longest wait: 2.0 s."),
@@ -246,17 +250,17 @@ def test_headline_names_only_the_settings_that_made_a_difference(figure, amounts
 
 def test_headline_names_a_setting_that_changed_only_the_verdict():
     results = results_with(planned("acks=1,all"), [("as-expected", 0), ("different", 0)])
-    assert results.headline().startswith("acks=all failed a check.")
+    assert results.headline().startswith("1 of 2 runs failed a check, with acks=all.")
 
 
 @pytest.mark.parametrize(
     ("overrides", "columns"),
     [
-        ((), [LOST, WAIT]),
+        ((), [LOST, WRITE_WAIT]),
         (("steps=[]",), [STEADY]),
-        (("measure={from: 100ms}",), [LOST, WAIT, STEADY]),
-        (("expect=[{id: quick, finally: 'latency(p1, p99) < 1s'}]",), [LOST, WAIT, Figure("p99")]),
-        (("expect=[{id: once, finally: no-duplicates}]",), [LOST, WAIT, Figure("duplicates")]),
+        (("measure={from: 100ms}",), [LOST, WRITE_WAIT, STEADY]),
+        (("expect=[{id: quick, finally: 'latency(p1, p99) < 1s'}]",), [LOST, WRITE_WAIT]),
+        (("expect=[{id: once, finally: no-duplicates}]",), [LOST, WRITE_WAIT, Figure("duplicates")]),
     ],
 )
 def test_columns_and_their_note_follow_the_faults_and_what_was_stated(overrides, columns):
@@ -266,10 +270,37 @@ def test_columns_and_their_note_follow_the_faults_and_what_was_stated(overrides,
     assert (results.table().columns, len(results.notes())) == (columns, STEADY in columns)
 
 
-def test_long_wait_of_a_reader_hides_no_difference_of_a_producer():
-    of_producer = Figure("wait", "p1", "producer")
-    results = measured(planned("acks=1,all"), [{WAIT: 45, of_producer: wait_s} for wait_s in (2, 9)])
-    assert results.table().columns == [LOST, WAIT, of_producer]
+@pytest.mark.parametrize("reads_s", [(45, 45), (0.6, 1.8)])
+def test_wait_of_a_reader_hides_no_wait_of_a_producer(reads_s):
+    values = [
+        {WAIT: read_s, OF_R1: read_s, OF_P1: write_s} for read_s, write_s in zip(reads_s, (0.006, 1.8), strict=True)
+    ]
+    results = measured(planned("acks=1,all"), values)
+    assert results.table().columns == [LOST, WRITE_WAIT, READ_WAIT]
+    assert results.headline().startswith("Longest write wait: 6 ms for acks=1; 1.8 s for acks=all.")
+
+
+@pytest.mark.parametrize(("producers", "cells"), [(2, ["1.0 s", "2.0 s"]), (4, ["4.0 s"])])
+def test_only_a_few_producers_have_a_column_each(producers, cells):
+    waits = {Figure("wait", f"p{number}", "producer"): number for number in range(1, producers + 1)}
+    table = measured(planned("acks=1"), [waits]).table()
+    assert list(map(table.rows[0].cell, table.columns)) == ["0", *cells]
+
+
+@pytest.mark.thorough
+def test_checked_terms_show_the_values_that_decided_them():
+    checks = (
+        "{finally: 'latency(p1, p90) < 100ms'}, {finally: 'delay(client:p1) > 300ms'},"
+        "{always: 'delay(p1) < 100ms', id: early, between: [500ms, 1s]}, {always: '1 < rate(acked(p1))'}"
+    )
+    overrides = "duration=8s", "steps=[{at: 6s, hold: p1 -> brokers, for: 400ms}]", f"expect=[{checks}]"
+    results = results_with(planned(overrides=overrides), [])
+    results.add(simulate(DOCUMENT, results.plan.combinations[0], 1))
+    shown = {figure.title: results.table().values(figure)[0] for figure in results.table().columns}
+    assert shown["final latency(p1, p90)"] < 100 < shown["delay(client:p1)"]
+    assert shown["delay(p1) during early"] < 100
+    assert 1 < shown["lowest rate(acked(p1))"] < 20
+    assert "p99 latency" not in shown
 
 
 @pytest.mark.parametrize(("overrides", "words"), [((), "not recovered"), (("steps=[]",), "not caught up")])
@@ -304,8 +335,13 @@ def test_checked_lag_and_consumed_have_columns(command):
 def test_plot_files_are_named_by_subject_and_include_figures_that_the_page_omits(tmp_path):
     values = [{WAIT: amount, Figure("wait", "p1", "producer"): amount, Figure("p99"): amount} for amount in (2, 9)]
     page = save_sweep(measured(planned("acks=1,all"), values), tmp_path).read_text()
-    assert {file.name for file in tmp_path.glob("*.svg")} == {"wait_s-p1.svg", "p99_ms.svg"}
-    assert "wait_s-p1.svg" in page and "p99_ms.svg" not in page
+    assert {file.name for file in tmp_path.glob("*.svg")} == {
+        "wait_s.svg",
+        "wait_s-p1.svg",
+        "write_wait_s.svg",
+        "p99_ms.svg",
+    }
+    assert "write_wait_s.svg" in page and "p99_ms.svg" not in page
 
 
 def test_records_missed_before_the_start_have_one_column():
@@ -321,10 +357,19 @@ def test_harm_displaces_only_an_unchanged_percentile(p99s, is_shown):
     assert (Figure("steady_p99") in results.table().columns) == is_shown
 
 
-def test_equal_columns_have_one_plot():
+@pytest.mark.parametrize(("sizes", "is_shown"), [((1, 1), False), ((1, 5), True)])
+def test_batch_size_is_shown_if_a_setting_changed_it(sizes, is_shown):
+    batch = Figure("records_per_batch")
+    results = measured(planned("linger.ms=0,9", overrides=("steps=[]",)), [{batch: size} for size in sizes])
+    assert (batch in results.table().columns) == is_shown
+
+
+def test_equal_columns_have_one_plot_and_a_file_each(tmp_path):
     harms = LOST, Figure("skipped")
     results = measured(planned("acks=1,all"), [dict.fromkeys(harms, amount) for amount in (4, 0)], harms)
     assert [plot.figure for plot in plots.plots_of(results)] == [LOST]
+    save_sweep(results, tmp_path)
+    assert {file.name for file in tmp_path.glob("*.svg")} == {"lost.svg", "skipped.svg"}
 
 
 @pytest.mark.thorough
@@ -349,7 +394,7 @@ def test_sweep_without_acknowledged_records_does_not_claim_that_they_survived():
 
 @pytest.mark.thorough
 def test_pages_say_what_each_time_means(tmp_path):
-    results, times = results_with(planned(), []), {Figure("unwritable"): 9, Figure("wait"): 3}
+    results, times = results_with(planned(), []), {Figure("unwritable"): 9, WAIT: 3, OF_P1: 3}
     results.add(MeasuredRun(*next(iter(results.plan.runs())), "as-expected", Figures(times, frozenset(times))))
     for page in (save_sweep(results, tmp_path).read_text(), notebook_html(results)):
         assert "Total outage: writes made no progress" in page and "Wait: one record" in page

@@ -74,8 +74,8 @@ class CheckResult:
     """The first group whose state or generation its condition reads."""
     observed: str = ""
     """The values that violated a condition over time, such as `lag(r1) was 71`."""
-    counts: tuple[tuple[str, float], ...] = ()
-    """The title and the value of each count that it reads and that is no figure, such as `highest lag(r1)`."""
+    term_values: tuple[tuple[Figure, float], ...] = ()
+    """The value of each term that no figure of the run measures, such as `highest lag(r1)`."""
     omits_unknown_sends: bool = False
     detects_incident: bool = False
     """It holds while an incident's metric shows the problem, so a fix is expected to violate it."""

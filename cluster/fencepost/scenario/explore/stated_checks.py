@@ -80,5 +80,5 @@ def _require_valid(check: Check, scenario: Scenario) -> None:
 
 def _limits_damage(condition: Expression) -> bool:
     """Whether a condition is an upper limit on lost or duplicated records, such as `lost == 0`."""
-    reads_only_totals = bool(condition.values) and all(term in TOTALS for term, _ in condition.values)
+    reads_only_totals = bool(condition.terms) and all(term.function in TOTALS for term in condition.terms)
     return reads_only_totals and condition.is_true(Scope(ClusterState(), {}, totals=dict.fromkeys(TOTALS, 0)))

@@ -29,7 +29,6 @@ from fencepost.lab.targets.trace_recording import TraceRecording
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.run.attached_plan import adapted_plan, differences, step_problems
-from fencepost.scenario.run.checked_figures import subjects_of
 from fencepost.scenario.run.external import groups_of
 from fencepost.scenario.run.runner import Run, run_plan
 from fencepost.scenario.run.trace_limits import with_uncertain_clocks
@@ -110,7 +109,7 @@ class RunScope:
             *(step.id for step in plan.steps if step.verb == "produce"),
             *(check.scope.client for check in plan.checks if check.scope.client),
             # Without the events of that client, `errors(client:billing) == 0` would always hold.
-            *(name for condition in conditions if condition for name in subjects_of(condition)),
+            *(name for condition in conditions if condition for name in condition.subjects),
         }
 
     def includes(self, event: TraceEvent) -> bool:

@@ -9,9 +9,9 @@ from math import inf
 from fencepost.analysis.report import CheckResult
 from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.base.units import US_PER_SECOND
-from fencepost.scenario.language.conditions.expressions import Expression
+from fencepost.scenario.language.conditions.expressions import Expression, Scope, Term
 from fencepost.scenario.language.planning.plan import PlannedCheck
-from fencepost.scenario.run.watches import MomentTimes, scope_of
+from fencepost.scenario.run.watches import MomentTimes, Watch, measured_terms, scope_of, window_of
 
 _OF_INVARIANT = {
     "no-lost-acks": "lost",
@@ -28,7 +28,6 @@ _OF_GROUPS = ("skipped", "repeated", "aborted")
 _OF_TOPICS = ("lost", "duplicates", "blocked")
 _OF_REPLICAS = ("leader", "isr", "elr", "replicas")
 _OF_REBALANCES = ("group-state", "generation")
-_OF_PERCENTILE = {"median": "p50", "p50": "p50", "max": "wait"}
 _SEND_ERRORS = ("failed", "unknown")
 
 
@@ -46,12 +45,12 @@ def with_figures(result: CheckResult, check: PlannedCheck | None, moments: Momen
 def with_subjects(result: CheckResult, check: PlannedCheck) -> CheckResult:
     """Add the figures, the partition and the group that a check is about."""
     partition, group = _first_argument(check, _OF_REPLICAS), _first_argument(check, _OF_REBALANCES)
-    return replace(result, figures=_figures(check), partition=partition, group=group.removeprefix("group:"))
+    return replace(result, figures=_figures(check), partition=partition, group=group)
 
 
 def _first_argument(check: PlannedCheck, functions: tuple[str, ...]) -> str:
-    terms = [] if check.expression is None else terms_of(check.expression)
-    return next((argument for name, argument in terms if name in functions), "")
+    subjects = check.expression.subjects_of(*functions) if check.expression else []
+    return next(iter(subjects), "")
 
 
 def _figures(check: PlannedCheck) -> tuple[Figure, ...]:
@@ -65,22 +64,65 @@ def _figures(check: PlannedCheck) -> tuple[Figure, ...]:
 
 
 def compared_figures(check: PlannedCheck) -> Iterator[Figure]:
-    """Yield the figures that a sweep shows for a check. One that a leader changes at some time limits no figure."""
-    yield from (figure for figure in _figures(check) if (check.kind, figure.kind) != ("sometimes", "offline"))
-    for name, arguments in terms_of(check.expression) if check.expression else ():
-        subject, *options = map(str.strip, arguments.split(","))
-        if name == "latency":
-            yield Figure(_OF_PERCENTILE.get(options[0] if options else "", "p99"), subject)
-        elif name == "rate" and subject.startswith("acked"):
-            yield Figure("records_per_second", subject.partition("(")[2])
-        elif name == "acked":
-            yield Figure("acked")
+    """Yield the figures that a sweep shows beside `checked_values`. A `sometimes` check on a leader adds no column."""
+    if check.expression is None:
+        yield from _figures(check)
+        return
+    yield from (
+        figure for figure in _of_terms(check.expression) if (check.kind, figure.kind) != ("sometimes", "offline")
+    )
+    if "" in check.expression.subjects_of("acked"):
+        yield Figure("acked")
+
+
+def checked_values(
+    check: PlannedCheck, watch: Watch | None, moments: MomentTimes, scope: Scope
+) -> Iterator[tuple[Figure, float]]:
+    """Yield the value of each measured term: the final one, or else the extreme that decides a check over time."""
+    assert check.expression is not None
+    scope = replace(scope, window=window_of(check, moments))
+    window = f" during {check.id}" if check.moments or check.within_us is not None else ""
+    for term in measured_terms(check.expression):
+        if term.function in ("outage", "delay"):
+            title, value = term.text, term.read(scope)
+        elif watch is None or check.kind == "finally":
+            title, value = f"final {term.text}", term.read(scope)
+        elif term.text not in watch.ranges:
+            continue
+        elif _is_decided_by_lowest(check, term):
+            title, value = f"lowest {term.text}", min(watch.ranges[term.text])
+        else:
+            title, value = f"highest {term.text}", _highest(term, watch, scope)
+        if isinstance(value, int | float):
+            yield Figure(_figure_kind(term), title + window), value
+
+
+def _is_decided_by_lowest(check: PlannedCheck, term: Term) -> bool:
+    if term.function in ("lag", "consumed"):  # scripts read their highest values by name
+        return False
+    return term.limit == ("lower" if check.kind == "always" else "upper")
+
+
+def _highest(term: Term, watch: Watch, scope: Scope) -> float:
+    """The latency of a check's window can still rise after it, until the window's last sends have ended."""
+    values = list(watch.ranges[term.text])
+    is_of_window = term.function == "latency" and not term.recent_us and watch.check.moments
+    if is_of_window and isinstance(final := term.read(scope), int | float):
+        values.append(final)
+    return max(values)
+
+
+def _figure_kind(term: Term) -> str:
+    if term.is_duration:
+        return "checked_time"
+    return "checked_value" if term.function in ("rate", "metric") else "checked"
 
 
 def _of_outages(condition: Expression) -> Iterator[Figure]:
     """Yield the figures of a result that show the waits which a condition limits."""
-    yield from (Figure("wait", name) for name in condition.timed_clients)
-    for kind, name in condition.outage_subjects:
+    yield from (Figure("wait", name) for name in condition.subjects_of("latency"))
+    for term in condition.terms:
+        kind, name = term.subject_kind, term.subject
         if kind in ("client", "group"):
             yield from (Figure("wait", name), Figure("stall", name))
         elif kind in ("topic", "partition"):
@@ -89,25 +131,13 @@ def _of_outages(condition: Expression) -> Iterator[Figure]:
             yield Figure("inactive")
 
 
-def terms_of(condition: Expression) -> list[tuple[str, str]]:
-    """Return the function and the argument of each term."""
-    calls = (term.partition("(") for term, _ in condition.values)
-    return [(name, rest.partition(")")[0].strip().removeprefix("client:")) for name, _, rest in calls]
-
-
-def subjects_of(condition: Expression) -> set[str]:
-    """Return the names in a condition's terms, such as `p1` for `rate(acked(p1))` and `g` for `lag(group:g)`."""
-    arguments = (argument.rpartition("(")[2].partition(",")[0].strip() for _, argument in terms_of(condition))
-    return {argument.removeprefix("client:").removeprefix("group:") for argument in arguments} - {""}
-
-
 def _of_terms(condition: Expression) -> Iterator[Figure]:
     """Yield the figures behind a condition's counts and leaders. `acked(p) == sent(p)` is about p's failed sends."""
-    terms = terms_of(condition)
-    for name, argument in terms:
+    for term in condition.terms:
+        name, argument = term.function, term.subject
         if name in ("lost", "duplicates", *_SEND_ERRORS):
             yield Figure(name, argument)
-        elif name == "acked" and ("sent", argument) in terms:
+        elif name == "acked" and argument in condition.subjects_of("sent"):
             yield from (Figure(kind, argument) for kind in _SEND_ERRORS)
         elif name in ("leader", "all-partitions-led"):
             yield Figure("offline", argument.rpartition("-")[0])

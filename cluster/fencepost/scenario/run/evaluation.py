@@ -50,6 +50,7 @@ from fencepost.scenario.language.conditions.comparisons import Value
 from fencepost.scenario.language.conditions.expressions import Expression, Scope
 from fencepost.scenario.language.planning.plan import PlannedCheck, PlannedStep
 from fencepost.scenario.run.built_in_checks import anomalies_of, check_contract, check_invariants, story_of
+from fencepost.scenario.run.checked_figures import checked_values
 from fencepost.scenario.run.guarantees import cluster_setting
 from fencepost.scenario.run.kafka_notes import kafka_notes
 from fencepost.scenario.run.lower_bounds import LongerWaits, untried_fault_caveat, wait_in_test
@@ -66,7 +67,7 @@ from fencepost.scenario.run.verdicts import (
     require_one_observable,
     unfired_steps,
 )
-from fencepost.scenario.run.watches import Watch, checked_counts, scope_of
+from fencepost.scenario.run.watches import Watch, scope_of
 from fencepost.scenario.run.without_load import is_watched_without_load
 
 SAMPLE_US = 100_000
@@ -490,8 +491,8 @@ class Evaluation:
             is_throughout = check.kind in ("always", "never") and not check.moments
             if result.outcome != "violated" and is_throughout and check.expression.counts_losses:
                 result = evaluator.at_end(check, scope, totals)  # a loss may show only after the next election
-        counts = checked_counts(check, self.watches.get(check.id), scope)
-        return _qualified(replace(result, counts=counts), check.expression, scope)
+        values = checked_values(check, self.watches.get(check.id), self.observer.moments, scope)
+        return _qualified(replace(result, term_values=tuple(values)), check.expression, scope)
 
     def _topics(self, evidence: Evidence, explanation: Explanation, end_us: int) -> tuple[TopicResult, ...]:
         """Return each topic's downtime and counts. `lost` is None if a count of zero would lack evidence."""
@@ -554,7 +555,7 @@ def _qualified(result: CheckResult, expression: Expression, scope: Scope) -> Che
     holds = result.outcome == "holds"
     if holds and expression.is_vacuous(scope):
         return replace(result, outcome="unknown", detail=NO_RECORDS)
-    of_latencies = (latency_caveat(scope.outages, name) for name in expression.timed_clients)
+    of_latencies = (latency_caveat(scope.outages, name) for name in expression.subjects_of("latency"))
     caveat = next(filter(None, of_latencies), result.caveat)
     if holds and expression.omits_unknown_sends(scope):
         return replace(result, caveat=f"It {UNCOUNTED_SENDS}. {caveat}".rstrip(), omits_unknown_sends=True)
@@ -566,14 +567,14 @@ def _is_about_recovery(check: PlannedCheck) -> bool:
     if check.expression is None:
         return check.invariant == _CLIENTS_RECOVER
     is_about_waits = any(side.term.measure != "lag" for side in check.expression.sensitivities)
-    is_about_state = not is_about_waits and any(term not in _TOTALS for term, _ in check.expression.values)
+    is_about_state = not is_about_waits and any(term.function not in _TOTALS for term in check.expression.terms)
     return check.kind == "finally" and is_about_state
 
 
 def _may_limit_outage(check: PlannedCheck) -> bool:
     if check.expression is None:
         return check.invariant in (_CLIENTS_RECOVER, "no-stuck-lso") and check.expected == "violated"
-    return check.kind in ("always", "never", "eventually") or bool(check.expression.durations)
+    return check.kind in ("always", "never", "eventually") or any(term.is_duration for term in check.expression.terms)
 
 
 def _seconds(time_us: int) -> float:

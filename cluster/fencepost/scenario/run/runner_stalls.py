@@ -116,9 +116,9 @@ def _may_have_changed(
         is_timed = (check.invariant if check else result.id) in _TIMED_CHECKS
         return is_timed and not result.is_as_expected
     condition = check.expression
-    if all(term in _RECORD_TOTALS for term, _ in condition.values):
+    if all(term.text in _RECORD_TOTALS for term in condition.terms):
         return False
-    only_limits_waits = len(condition.waits) == len(condition.values) and condition.constants
+    only_limits_waits = len(condition.waits) == len(condition.terms) and condition.constants
     if not only_limits_waits:
         return not result.is_as_expected
     observer = evaluation.observer

@@ -74,6 +74,8 @@ def _checks(plan: Plan, first: Run, second: RunResult) -> tuple[CheckResult, ...
         ends_with_story = plan.scenario.lesson is not None and own.is_as_expected
         if not ends_with_story and _is_decided_later(check, own, later, is_open=check.id in first.open_checks):
             decided.append(later)
+        elif not ends_with_story and check.expression is not None and check.expression.waits:
+            checks[check.id] = replace(own, term_values=later.term_values)  # the healing cut its own waits short
     for later in decided:
         detail = later.detail and f"run on without load until {second.healing_s:.1f}s: {later.detail}"
         checks[later.id] = replace(later, detail=detail)

@@ -100,7 +100,7 @@ def with_skipped_waits(
 def doubt_from_skips(condition: Expression, scope: Scope, watch: Watch | None = None, *, was_true: bool) -> str:
     """Return why skipped time could change a condition's value, or an empty string."""
     for side in condition.sensitivities:
-        if side.text in condition.durations:
+        if side.is_duration:
             worst_ms = _length_with_skips_ms(side, scope, watch)
             if worst_ms is not None and side.is_true_at(scope, worst_ms) != was_true:
                 return _UNMEASURED

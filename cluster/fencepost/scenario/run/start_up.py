@@ -18,11 +18,9 @@ from fencepost.base.plain_text import shown
 from fencepost.base.trace.clients import RequestFailed
 from fencepost.base.trace.selection import select
 from fencepost.base.units import US_PER_SECOND
-from fencepost.lab.quantities import parse_duration_us
 from fencepost.scenario.language.conditions.expressions import RATE_WINDOW_US, Expression
 from fencepost.scenario.language.planning.plan import PlannedCheck, StepTime
 from fencepost.scenario.language.programs.program import PROGRAM_VALUES
-from fencepost.scenario.run.checked_figures import subjects_of, terms_of
 from fencepost.scenario.run.observer import Observer
 from fencepost.scenario.run.watches import Watch, scope_of
 
@@ -66,10 +64,11 @@ def with_start_up_advice(
 
 def _error_advice(check: PlannedCheck, evaluation: EvaluatedRun) -> str:
     """Return the advice for a count of all errors of a client, if it got none after its start-up."""
-    terms = [] if check.expression is None else terms_of(check.expression)
-    if [name for name, _ in terms] != ["errors"] or check.kind in ("sometimes", "eventually"):
+    terms = () if check.expression is None else check.expression.terms
+    counts_all_errors = len(terms) == 1 and terms[0].function == "errors" and not terms[0].options
+    if not counts_all_errors or check.kind in ("sometimes", "eventually"):
         return ""
-    client, tracker = terms[0][1], evaluation.outages
+    client, tracker = terms[0].subject, evaluation.outages
     errors = [traced for traced in select(evaluation.observer.trace, RequestFailed) if traced.event.client == client]
     start_up = _last_start_up(tracker, {client})
     if not errors or start_up is None or errors[-1].time_us > min(start_up.ended_us, tracker.first_fault_us or inf):
@@ -90,12 +89,12 @@ def _propose(check: PlannedCheck, evaluation: EvaluatedRun) -> tuple[PlannedChec
     observer, condition = evaluation.observer, check.expression
     if condition is None:
         return None
-    limits_waits = check.kind == "finally" and len(condition.waits) == len(condition.values)
-    reads_programs = any(name in PROGRAM_VALUES for name, _ in terms_of(condition))
+    limits_waits = check.kind == "finally" and len(condition.waits) == len(condition.terms)
+    reads_programs = any(term.function in PROGRAM_VALUES for term in condition.terms)
     is_in_trace = not (condition.variables or reads_programs or observer.scope.unobserved)
     if not is_in_trace or not (limits_waits or check.kind in ("always", "never")):
         return None
-    if (start_up := _last_start_up(evaluation.outages, subjects_of(condition))) is None:
+    if (start_up := _last_start_up(evaluation.outages, condition.subjects)) is None:
         return None
 
     origin_us = observer.phases["faults"]
@@ -168,8 +167,7 @@ def _caught_up_us(waits: WaitTimes, ready_us: int) -> int:
 
 def _memory_us(condition: Expression) -> int:
     """Return how far back a term such as `latency(p1, max, 5s)` looks, whatever the check's window is."""
-    latencies = (arguments.split(",") for name, arguments in terms_of(condition) if name == "latency")
-    return max((parse_duration_us(length.strip()) for arguments in latencies for length in arguments[2:]), default=0)
+    return max((term.recent_us for term in condition.terms), default=0)
 
 
 def _bound_text(bound: StepTime | None) -> str:

@@ -110,8 +110,8 @@ def _needs_nodes(check: PlannedCheck) -> bool:
 
 
 def _reads_consumers_waits(check: PlannedCheck, traced: Evaluation) -> bool:
-    subjects = () if check.expression is None else check.expression.outage_subjects
-    return any(traced.outages.reads.named(kind, name) for kind, name in subjects)
+    terms = () if check.expression is None else check.expression.terms
+    return any(traced.outages.reads.named(term.subject_kind, term.subject) for term in terms if term.subject_kind)
 
 
 def _gaps_affecting(check: PlannedCheck, traced: Evaluation, gaps: Sequence[TraceGap]) -> list[TraceGap]:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import replace
 from math import inf
 from typing import Protocol
@@ -11,7 +10,7 @@ from fencepost.analysis.cluster import unnoticed
 from fencepost.analysis.cluster.steps import StepExecution
 from fencepost.analysis.outages.wait_times import WHOLE_RUN, Window
 from fencepost.scenario.language.conditions.comparisons import Value
-from fencepost.scenario.language.conditions.expressions import RATE_WINDOW_US, Expression, Scope
+from fencepost.scenario.language.conditions.expressions import RATE_WINDOW_US, Expression, Scope, Term
 from fencepost.scenario.language.planning.plan import PlannedCheck, StepTime
 
 
@@ -30,6 +29,8 @@ class MomentTimes(Protocol):
         """Return how often a step has fired."""
 
 
+_MEASURED = ("lag", "consumed", "latency", "delay", "outage", "rate", "metric", "errors")
+
 SEEN_MAX = 5
 """The maximum number of distinct names reported for a value. Numbers are reported as a range."""
 
@@ -38,15 +39,14 @@ class SeenValues:
     """The values of a condition's terms while its check was not satisfied."""
 
     def __init__(self, expression: Expression) -> None:
-        self._values = expression.values
-        self._durations = expression.durations
-        self._names: list[dict[str, None]] = [{} for _ in self._values]
-        self._numbers: list[list[float]] = [[] for _ in self._values]
+        self._terms = expression.terms
+        self._names: list[dict[str, None]] = [{} for _ in self._terms]
+        self._numbers: list[list[float]] = [[] for _ in self._terms]
 
     def note(self, scope: Scope) -> None:
         """Record the current value of each term."""
-        for place, (_, read) in enumerate(self._values):
-            value, numbers = read(scope), self._numbers[place]
+        for place, term in enumerate(self._terms):
+            value, numbers = term.read(scope), self._numbers[place]
             if not isinstance(value, int | float):
                 self._names[place][_named(value)] = None
             elif not numbers:
@@ -58,17 +58,15 @@ class SeenValues:
 
     def __str__(self) -> str:
         parts = []
-        for (text, _), names, numbers in zip(self._values, self._names, self._numbers, strict=True):
+        for term, names, numbers in zip(self._terms, self._names, self._numbers, strict=True):
             seen = list(names)[:SEEN_MAX]
             if len(names) > SEEN_MAX:
                 seen.append(f"{len(names) - SEEN_MAX} more")
             if numbers:
-                lowest, highest = (
-                    _duration(number) if text in self._durations else f"{number:g}" for number in numbers
-                )
+                lowest, highest = (_duration(number) if term.is_duration else f"{number:g}" for number in numbers)
                 seen.append(lowest if lowest == highest else f"{lowest} to {highest}")
             if seen:
-                parts.append(f"{text} was {', '.join(seen)}")
+                parts.append(f"{term.text} was {', '.join(seen)}")
         return "; ".join(parts)
 
 
@@ -90,18 +88,11 @@ def current_values(expression: Expression, scope: Scope) -> str:
     return f"{seen}; {unnoticed.describe(failed)}" if failed else str(seen)
 
 
-def _count_terms(expression: Expression) -> dict[str, Callable[[Scope], Value]]:
-    return {term: read for term, read in expression.values if term.partition("(")[0] in ("lag", "consumed")}
-
-
-def checked_counts(check: PlannedCheck, watch: Watch | None, scope: Scope) -> tuple[tuple[str, float], ...]:
-    """Return each lag and consumed count in a condition, with a title. No figure of a run measures those."""
-    assert check.expression is not None
-    if watch is None or check.kind == "finally":
-        final = {term: read(scope) for term, read in _count_terms(check.expression).items()}
-        return tuple((f"final {term}", count) for term, count in final.items() if isinstance(count, int | float))
-    window = f" during {check.id}" if check.moments or check.within_us is not None else ""
-    return tuple((f"highest {term}{window}", count) for term, count in watch.highest.items())
+def measured_terms(expression: Expression) -> list[Term]:
+    """Return the terms whose values a sweep shows, because no figure of a run measures the same."""
+    return [
+        term for term in expression.terms if term.function in _MEASURED or (term.function == "acked" and term.subject)
+    ]
 
 
 class Watch:
@@ -125,8 +116,8 @@ class Watch:
         """The failures that the condition did not show yet, at the last evaluation that counts."""
         self.valueless_us: int | None = None
         """When a `never` check first lacked a number that it had before, such as the lag of an offline partition."""
-        self.highest: dict[str, float] = {}
-        """The highest value of each lag and consumed count in the check's window."""
+        self.ranges: dict[str, tuple[float, float]] = {}
+        """The lowest and the highest value in the check's window, by the text of each measured term."""
         self.longest_recent_ms = 0.0
         """The highest value since a skip of a latency with its own window. The final state does not show it."""
 
@@ -135,7 +126,8 @@ class Watch:
         self.is_load_over = False
 
         self._recent_latencies = [side.read for side in self.expression.sensitivities if side.is_recent_latency]
-        self._count_terms = _count_terms(self.expression)
+        # An outage or a delay only grows, so its final value is enough.
+        self._ranged_terms = [term for term in measured_terms(self.expression) if not term.subject_kind]
         self._began_us: int | None = None
         # A number that never existed is no evidence for `never`, although no comparison with it is true.
         needs_numbers = check.kind == "always" or (check.kind == "never" and not self.expression.tests_absence)
@@ -158,9 +150,10 @@ class Watch:
             self.missing_nodes |= missing
         else:
             self._observe(scope)
-            for term, read in self._count_terms.items():
-                if isinstance(count := read(scope), int | float):
-                    self.highest[term] = max(count, self.highest.get(term, count))
+            for term in self._ranged_terms:
+                if isinstance(value := term.read(scope), int | float):
+                    lowest, highest = self.ranges.get(term.text, (value, value))
+                    self.ranges[term.text] = min(lowest, value), max(highest, value)
             for read in self._recent_latencies if scope.view.skips else ():
                 if isinstance(latency_ms := read(scope), int | float):
                     self.longest_recent_ms = max(latency_ms, self.longest_recent_ms)

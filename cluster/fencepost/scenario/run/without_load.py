@@ -9,7 +9,6 @@ from math import inf
 
 from fencepost.base.trace.capacity import LoadMeasured
 from fencepost.scenario.language.conditions.expressions import Expression, Scope
-from fencepost.scenario.run.checked_figures import terms_of
 from fencepost.scenario.run.recovery_watch import RecoveryWatch
 from fencepost.scenario.run.watches import Watch
 
@@ -25,7 +24,7 @@ _OF_RECORDS_IN_FLIGHT = frozenset({"uncommitted", "txn-state"})
 def is_watched_without_load(watch: Watch, scope: Scope) -> bool:
     """Whether a condition goes on being evaluated. `scope` is the state in which the load stops."""
     condition, kind = watch.expression, watch.check.kind
-    sides, functions = condition.sensitivities, {name for name, _ in terms_of(condition)}
+    sides, functions = condition.sensitivities, {term.function for term in condition.terms}
     measures_load = condition.has_rate or LoadMeasured.kind in condition.kinds or functions & _OF_RECORDS_IN_FLIGHT
     if measures_load or any(side.term.is_progress for side in sides):
         return False

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
 
 from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.outages.amount import Amount
@@ -14,7 +15,7 @@ from fencepost.analysis.report.figures.phrases import PREDICATES
 from fencepost.analysis.report.figures.table import Row, Table
 from fencepost.analysis.verdicts import FAIL
 from fencepost.base.plain_text import shown
-from fencepost.scenario.sweep.effects import contrast_text, rows_name
+from fencepost.scenario.sweep.effects import contrast_text, shared_settings
 from fencepost.scenario.sweep.runs import MeasuredRun
 
 _WAIT = Figure("wait")
@@ -27,43 +28,69 @@ _SEEDS_MIN = 3
 _RunsByRow = Sequence[Sequence[MeasuredRun]]
 
 
+@dataclass(frozen=True, slots=True)
+class _Affected:
+    """Some of a sweep's runs, and the settings that they share."""
+
+    runs: Sequence[MeasuredRun]
+    out_of: str
+    shared: Sequence[str]
+
+    @classmethod
+    def of(cls, table: Table, runs_by_row: _RunsByRow, is_affected: Callable[[MeasuredRun], bool]) -> _Affected:
+        rows = [row for row, runs in zip(table.rows, runs_by_row, strict=True) if any(map(is_affected, runs))]
+        runs = [run for runs in runs_by_row for run in runs if is_affected(run)]
+        return cls(runs, _all_runs_text(table), shared_settings(table, rows))
+
+    def sentence(self, predicate: str) -> str:
+        """Such as `4 of 18 runs lost records, all with acks=1.`"""
+        statement = f"{len(self.runs)} of {self.out_of} {predicate}"
+        if not self.shared:
+            return f"{statement}."
+        link = "all with" if len(self.runs) > 1 else "with"
+        return f"{statement}, {link} {listed(self.shared)}."
+
+
 def seeds_text(runs: Sequence[MeasuredRun], columns: Sequence[Figure], *, has_faults: bool) -> str:
     """Describe the harm in the runs of one combination."""
-    table = Table((), [Row((), [run.conclusive_figures]) for run in runs], columns)
-    harms = [*_harm_sentences(table), *_error_sentences(runs)]
-    loss = _unknown_loss_text(table) or ("" if harms else _no_loss_text(runs))
-    recovery = _recovery_sentences(table, [[run] for run in runs], has_faults=has_faults)
-    return " ".join(filter(None, [*harms, loss, *recovery, *_time_sentences(table)]))
+    table = Table((), [Row((), [run.conclusive_figures for run in runs])], columns)
+    harms = [_harm_sentence(total, harmed) for total, harmed in _harms(table, [runs]).items()]
+    sentences = [*harms, _errors_text(runs), _unknown_loss_text(table)]
+    if not any(sentences):
+        sentences.append(_no_loss_text(runs))
+    sentences += [_recovery_text(table, [runs], has_faults=has_faults), *_time_sentences(table)]
+    return " ".join(filter(None, sentences))
 
 
 def combinations_text(table: Table, runs_by_row: _RunsByRow, *, has_faults: bool) -> str:
     """Describe the harm in a sweep, and name the settings that made a difference to its columns."""
     runs = [run for runs in runs_by_row for run in runs]
-    harms = [*_harm_sentences(table), *_error_sentences(runs)]
-    named = [total for total in table.totals if total.kind in PREDICATES and rows_name(table, _harmed(table, total))]
+    harms = _harms(table, runs_by_row)
+    sentences = [*map(_harm_sentence, harms, harms.values()), _errors_text(runs), _unknown_loss_text(table)]
+    is_harmless = not any(sentences)
+    sentences.append(_recovery_text(table, runs_by_row, has_faults=has_faults))
+    named = [total for total, harmed in harms.items() if harmed.shared]
+    failed = _Affected.of(table, runs_by_row, lambda run: run.verdict == FAIL.run)
+    if 0 < len(failed.runs) < len(runs) and failed not in harms.values():
+        sentences.append(failed.sentence("failed a check"))
     contrasts = _contrasts(table, [figure for figure in table.columns if Figure(figure.kind) not in named])
-    sentences = [*harms, _unknown_loss_text(table), *_recovery_sentences(table, runs_by_row, has_faults=has_faults)]
-    failed = [index for index, runs in enumerate(runs_by_row) if any(run.verdict == FAIL.run for run in runs)]
-    if rows_name(table, failed) and all(failed != _harmed(table, total) for total in named):
-        has_failed = [run.verdict == FAIL.run for index in failed for run in runs_by_row[index]]
-        sentences.append(f"{rows_name(table, failed)} failed a check{_share_text(has_failed)}.")
     if LOST not in named:  # a setting that decides whether records are lost is the whole answer
         sentences += contrasts or _time_sentences(table)
     if not contrasts and _have_same_outcome(table):
         limit = "before the runs ended" if any(run.figures.is_cut_short for run in runs) else "to these figures"
         sentences.insert(0, f"No setting made a clear difference {limit}.")
-    if not harms and not _unknown_loss_text(table) and (LOST in table.totals or not any(sentences)):
+    if is_harmless and (LOST in table.totals or not any(sentences)):
         sentences.append(_no_loss_text(runs))
-    run_counts = [len(runs) for runs in runs_by_row if runs]
-    names_a_difference = len(run_counts) > 1 and bool(named or contrasts or rows_name(table, failed))
-    if names_a_difference and min(run_counts) < _SEEDS_MIN:
-        sentences.append(f"With only {count(min(run_counts), 'seed')}, a difference can be chance.")
+    seeds = min(map(len, filter(None, runs_by_row)), default=0)
+    if (named or contrasts or failed.shared) and seeds < _SEEDS_MIN:
+        sentences.append(f"With only {count(seeds, 'seed')}, a difference can be chance.")
     return " ".join(filter(None, sentences))
 
 
 def _contrasts(table: Table, figures: Sequence[Figure]) -> list[str]:
     texts = {figure: text for figure in figures if (text := contrast_text(table, figure))}
     primary = [figure for figure in texts if not figure.definition.is_secondary]
+    primary.sort(key=lambda figure: figure.kind == "records_per_batch")  # it only explains throughput and latency
     return [texts[figure] for figure in primary or texts][:_CONTRASTS_MAX]
 
 
@@ -78,8 +105,10 @@ def _have_same_outcome(table: Table) -> bool:
 
 
 def _unknown_loss_text(table: Table) -> str:
-    undecided = sum(row.has_unknown(LOST) and not row.is_harmful(LOST) for row in table.rows)
-    return f"For {_counted(table, undecided)}, it is not known whether records were lost." if undecided else ""
+    undecided = sum(Row((), [run]).has_unknown(LOST) for run in table.runs)
+    return (
+        f"For {undecided} of {_all_runs_text(table)}, it is not known whether records were lost." if undecided else ""
+    )
 
 
 def _no_loss_text(runs: Sequence[MeasuredRun]) -> str:
@@ -94,8 +123,8 @@ def _no_loss_text(runs: Sequence[MeasuredRun]) -> str:
 
 
 def _time_sentences(table: Table) -> Iterator[str]:
-    runs = [run for row in table.rows for run in row.runs]
-    if _harmed(table, _WAIT):
+    runs = table.runs
+    if any(_WAIT in run.harmful for run in runs):
         yield f"Longest wait: {range_of(_WAIT, runs)}."
     if any(table.values(_INACTIVE)):
         yield f"The cluster had no active controller for {range_of(_INACTIVE, runs)}."
@@ -107,64 +136,45 @@ def worst_harm_text(run: MeasuredRun) -> str:
     return f"{total.title}: {run.figures.measured_harm(total).text(total.text)}"
 
 
-def _recovery_sentences(table: Table, runs_by_row: _RunsByRow, *, has_faults: bool) -> Iterator[str]:
+def _recovery_text(table: Table, runs_by_row: _RunsByRow, *, has_faults: bool) -> str:
     def is_behind(run: MeasuredRun) -> bool:
         return run.figures.is_cut_short or (run.had_backlog and not has_faults)
 
-    unrecovered = [index for index, runs in enumerate(runs_by_row) if any(map(is_behind, runs))]
-    if not unrecovered:
-        return
-    subject = rows_name(table, unrecovered) or _counted(table, len(unrecovered))
-    runs = [run for index in unrecovered for run in runs_by_row[index]]
-    share = _share_text([is_behind(run) for run in runs])
-    cut_short = list(filter(is_behind, runs))
-    if all(run.has_outlasted_timeouts for run in cut_short):
-        yield f"{subject} did not recover by {'itself' if len(unrecovered) == 1 else 'themselves'}{share}."
-    elif not has_faults and all(run.had_backlog or _WAIT in run.figures.lower_bounds for run in cut_short):
-        yield f"{subject} had not caught up by the end{share}."
-    else:
-        yield f"{subject} had not recovered by the end{share}."
+    cut_short = _Affected.of(table, runs_by_row, is_behind)
+    if not cut_short.runs:
+        return ""
+    if all(run.has_outlasted_timeouts for run in cut_short.runs):
+        return cut_short.sentence(f"did not recover by {'itself' if len(cut_short.runs) == 1 else 'themselves'}")
+    if not has_faults and all(run.had_backlog or _WAIT in run.figures.lower_bounds for run in cut_short.runs):
+        return cut_short.sentence("had not caught up by the end")
+    return cut_short.sentence("had not recovered by the end")
 
 
-def _counted(table: Table, row_count: int) -> str:
-    finished = sum(bool(row.runs) for row in table.rows)
-    return f"{row_count} of {count(finished, 'combination' if table.headings else 'seed')}"
+def _all_runs_text(table: Table) -> str:
+    return count(len(table.runs), "run" if table.headings else "seed")
 
 
-def _harmed(table: Table, total: Figure) -> list[int]:
-    return [index for index, row in enumerate(table.rows) if row.is_harmful(total)]
+def _harms(table: Table, runs_by_row: _RunsByRow) -> dict[Figure, _Affected]:
+    def harmed(total: Figure) -> _Affected:
+        return _Affected.of(table, runs_by_row, lambda run: total in run.figures.harmful)
+
+    harms = {total: harmed(total) for total in table.totals if total.kind in PREDICATES}
+    return {total: affected for total, affected in harms.items() if affected.runs}
 
 
-def _share_text(had_harm: Sequence[bool]) -> str:
-    return "" if all(had_harm) else f" in {sum(had_harm)} of {len(had_harm)} runs"
+def _harm_sentence(total: Figure, harmed: _Affected) -> str:
+    """State either the settings of the runs that had a harm, or else how much of it they had."""
+    predicate, noun = PREDICATES[total.kind]
+    if harmed.shared:
+        return harmed.sentence(predicate.format(f"{noun}s"))
+    amounts = [run.figures.measured_harm(total) for run in harmed.runs]
+    noun = noun_for(int(Amount.greatest(amounts).value), noun)
+    return harmed.sentence(predicate.format(f"{total.range_text(amounts)} {noun}"))
 
 
-def _harm_sentences(table: Table) -> Iterator[str]:
-    """Name the rows that had each harm. For the worst, also name those in which every run measured none of it."""
-    harms = [total for total in table.totals if total.kind in PREDICATES and _harmed(table, total)]
-    for total in harms:
-        predicate, noun = PREDICATES[total.kind]
-        harmed = _harmed(table, total)
-        runs = [run for index in harmed for run in table.rows[index].runs]
-        amounts = [run.measured_harm(total) for run in runs if total in run.harmful]
-        how_much = f"{total.range_text(amounts)} {noun_for(int(Amount.greatest(amounts).value), noun)}"
-        subject = rows_name(table, harmed) or _counted(table, len(harmed))
-        yield f"{subject} {predicate.format(how_much)}{_share_text([total in run.harmful for run in runs])}."
-        spared = [index for index, row in enumerate(table.rows) if _shows_none(row, total)]
-        if total == harms[0] and (spared_name := rows_name(table, spared)):
-            yield f"{spared_name} {predicate.format('none')}."
-
-
-def _shows_none(row: Row, total: Figure) -> bool:
-    """A run that acknowledged nothing does not show that its setting is safe."""
-    is_always_zero = {run.values.get(total) for run in row.runs} == {0}
-    return is_always_zero and row.typical(total) == Amount(0) and 0 not in row.values(Figure("acked"))
-
-
-def _error_sentences(runs: Sequence[MeasuredRun]) -> Iterator[str]:
+def _errors_text(runs: Sequence[MeasuredRun]) -> str:
     errors = Counter(error for run in runs for error in run.send_errors)
     names = [shown(error) for error, _ in errors.most_common(_ERRORS_SHOWN_MAX)]
     if others := len(errors) - len(names):
         names.append(count(others, "other error"))
-    if names:
-        yield f"Sends ended with {listed(names)}."
+    return f"Sends ended with {listed(names)}." if names else ""

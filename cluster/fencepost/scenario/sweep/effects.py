@@ -1,18 +1,15 @@
-"""Finds the settings of a sweep that made a difference to a figure, and names rows by those alone."""
+"""Finds the settings of a sweep that made a difference to a figure."""
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 from itertools import combinations
 
-from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.analysis.report.figures.measurement import range_of
 from fencepost.analysis.report.figures.table import Row, Table
-from fencepost.scenario.sweep.remarks import distinguishing_settings
-
-_NAMES_LENGTH_MAX = 100
+from fencepost.scenario.sweep.remarks import settings_of
 
 
 def effective_settings(table: Table, figure: Figure) -> set[int]:
@@ -27,14 +24,16 @@ def effective_settings(table: Table, figure: Figure) -> set[int]:
     return effective
 
 
-def rows_name(table: Table, indexes: Collection[int]) -> str:
-    """Name some rows, as in `acks=0 and acks=1`. The name is empty for all rows, or if it would be too long."""
-    if not (groups := distinguishing_settings(table, indexes)):
-        return ""
-    names = [" with ".join(settings) for settings in groups]
-    headings = {tuple(setting.partition("=")[0] for setting in settings) for settings in groups}
-    name = listed(names) if len(headings) == 1 else " as well as ".join(names)  # "a=1 and b=2" reads as one row
-    return name if len(name) <= _NAMES_LENGTH_MAX else ""
+def shared_settings(table: Table, rows: Sequence[Row]) -> list[str]:
+    """Return the settings that some rows have in common, and that a row with finished runs lacks."""
+    if not rows:
+        return []
+    finished = [row for row in table.rows if row.runs]
+    return [
+        setting
+        for index, setting in enumerate(settings_of(table, rows[0]))
+        if len(_grouped(rows, [index])) == 1 < len(_grouped(finished, [index]))
+    ]
 
 
 def contrast_text(table: Table, figure: Figure) -> str:
@@ -44,21 +43,12 @@ def contrast_text(table: Table, figure: Figure) -> str:
     groups = _grouped(table.rows, settings)
     rows = [Row(labels, [run for row in group for run in row.runs]) for labels, group in groups.items()]
     merged = Table([table.headings[setting] for setting in settings], rows, [figure])
-    ascending = [index for index, row in enumerate(rows) if row.values(figure)]
-    ascending.sort(key=lambda index: rows[index].typical(figure))
+    ascending = sorted((row for row in rows if row.values(figure)), key=lambda row: row.typical(figure))
 
-    def describe(extreme: int, opposite: int) -> str:
-        tied = [
-            index
-            for index in sorted(ascending)
-            if not _differ(figure, rows[index], rows[extreme]) and _differ(figure, rows[index], rows[opposite])
-        ]
-        named = tied if rows_name(merged, tied) else [extreme]
-        amounts = range_of(figure, [run for index in named for run in rows[index].runs])
-        return f"{amounts} for {rows_name(merged, named) or 'one combination'}"
+    def describe(row: Row) -> str:
+        return f"{range_of(figure, row.runs)} for {' with '.join(settings_of(merged, row))}"
 
-    least, most = ascending[0], ascending[-1]
-    return f"{figure.title[0].upper()}{figure.title[1:]}: {describe(least, most)}; {describe(most, least)}."
+    return f"{figure.title[0].upper()}{figure.title[1:]}: {describe(ascending[0])}; {describe(ascending[-1])}."
 
 
 def _grouped(rows: Sequence[Row], settings: Sequence[int]) -> dict[tuple[str, ...], list[Row]]:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from dataclasses import replace
 from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -12,6 +11,7 @@ import yaml
 from markupsafe import Markup
 
 from fencepost.analysis.report.csv_rows import save_csv
+from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.analysis.report.figures.text import time_legend
 from fencepost.analysis.report.html.templates import environment, source
 from fencepost.scenario.run.run_folder import save_summary
@@ -30,16 +30,15 @@ def save_sweep(results: SweepResults, folder: Path) -> Path:
     """Write the page, its plots and the runs as CSV, and return the path of the page. Raises OSError."""
     folder.mkdir(parents=True, exist_ok=True)
     save_csv(results.rows(), folder / "sweep.csv")
-    files: dict[str, plots.Plot] = {}
-    table, further = results.table(), results.wide_table().columns
-    for plot in plots.plots_of(results, replace(table, columns=[*table.columns, *further])):
-        # Scripts expect a file for each figure that differs, under its subject's name, even if the page has a total.
-        alike = (figure for figure in further if figure.kind == plot.figure.kind)
-        named = next((figure for figure in alike if table.cells(figure) == table.cells(plot.figure)), plot.figure)
-        stem = "-".join(re.findall(r"[a-z0-9_]+", named.name.lower()))[:_NAME_LENGTH_MAX]
-        name = f"{stem}.{len(files)}.svg" if f"{stem}.svg" in files else f"{stem}.svg"
-        files[name] = plot
-        (folder / name).write_text(plot_svg(plot), encoding="utf-8")
+    files: dict[Figure, str] = {}
+    table = results.table()
+    # Scripts read these files by name, so each figure that differs has one, even if the page omits it.
+    figures = dict.fromkeys([*results.wide_table().columns, *table.columns, *table.others, *table.totals])
+    for figure in filter(table.differs, figures):
+        stem = "-".join(re.findall(r"[a-z0-9_]+", figure.name.lower()))[:_NAME_LENGTH_MAX]
+        name = f"{stem}.{len(files)}.svg" if f"{stem}.svg" in files.values() else f"{stem}.svg"
+        files[figure] = name
+        (folder / name).write_text(plot_svg(plots.plot_of(results, table, figure)), encoding="utf-8")
     plan, page = results.plan, folder / "report.html"
     scenario = yaml.safe_dump(plan.document, sort_keys=False, allow_unicode=True, default_flow_style=None)
     save_summary(folder, comparison=sweep_summary(results), scenario=scenario)
@@ -48,7 +47,7 @@ def save_sweep(results: SweepResults, folder: Path) -> Path:
         table=table,
         detail=results.detail,
         time_legend=time_legend,
-        files={name: plot for name, plot in files.items() if plot.figure in table.columns},
+        files={files[plot.figure]: plot for plot in plots.plots_of(results)},
         plot_svg=plot_svg,
         settings_of=settings_of,
         scenario=scenario,

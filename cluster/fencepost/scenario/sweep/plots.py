@@ -84,10 +84,11 @@ def plots_of(results: SweepResults, table: Table | None = None) -> list[Plot]:
     by_cells: dict[tuple[str, ...], Figure] = {}
     for figure in filter(table.differs, table.columns):
         by_cells.setdefault(table.cells(figure), figure)
-    return [_plot(results, table, figure) for figure in by_cells.values()]
+    return [plot_of(results, table, figure) for figure in by_cells.values()]
 
 
-def _plot(results: SweepResults, table: Table, figure: Figure) -> Plot:
+def plot_of(results: SweepResults, table: Table, figure: Figure) -> Plot:
+    """Return the plot of a figure that differs."""
     choices = [list(dict.fromkeys(labels)) for labels in zip(*(row.labels for row in table.rows), strict=True)]
     axis = choices.index(max(choices, key=lambda values: (len(values), bool(_numbers(values)))))
     places, note = _places(choices[axis])

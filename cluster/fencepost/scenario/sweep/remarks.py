@@ -32,10 +32,10 @@ def settings_of(table: Table, row: Row) -> list[str]:
 
 
 def _rows_text(table: Table, indexes: Collection[int]) -> str:
-    return "; ".join(map(", ".join, distinguishing_settings(table, indexes))) or "all rows"
+    return "; ".join(map(", ".join, _distinguishing_settings(table, indexes))) or "all rows"
 
 
-def distinguishing_settings(table: Table, indexes: Collection[int]) -> list[list[str]]:
+def _distinguishing_settings(table: Table, indexes: Collection[int]) -> list[list[str]]:
     """Name some rows by their settings, without the settings that are not needed to exclude the other rows."""
     settings = [settings_of(table, row) for row in table.rows]
     others = [set(own) for index, own in enumerate(settings) if index not in indexes]

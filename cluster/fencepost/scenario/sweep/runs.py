@@ -6,8 +6,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 
 from fencepost.analysis.report.fault_duration import is_among
-from fencepost.analysis.report.figures.definitions import Figure
-from fencepost.analysis.report.figures.measurement import Figures, figures_of
+from fencepost.analysis.report.figures.measurement import Figures, figures_of, waits_by_role, with_checked_terms
 from fencepost.analysis.report.remarks import Remark
 from fencepost.analysis.report.variants import verdict_label
 from fencepost.analysis.verdicts import BY_NAME, INCONCLUSIVE, PASS
@@ -58,13 +57,11 @@ class MeasuredRun:
             result, problems = replace(result, verdict="inconclusive"), untried
         has_missed = any(check.id in _CHECKS_OF_MISSES and check.outcome == "unknown" for check in result.checks)
         errors = dict.fromkeys(sends.error for delay in result.delays for sends in delay.errors)
-        figures = figures_of(result, run.second_trace or run.trace)
-        counts = {Figure("checked", title): count for check in result.checks for title, count in check.counts}
         return cls(
             combination,
             result.seed,
             result.verdict,
-            replace(figures, values={**figures.values, **counts}),
+            with_checked_terms(figures_of(result, run.second_trace or run.trace), result.checks),
             "; ".join(problems),
             send_errors=tuple(errors),
             remarks=result.remarks,
@@ -82,9 +79,12 @@ class MeasuredRun:
     @property
     def conclusive_figures(self) -> Figures:
         """The figures to compare. The zeros of a run without its stated fault are unknown."""
-        if self.verdict != INCONCLUSIVE.run or not self.is_untried:
-            return self.figures
-        return replace(self.figures, values={figure: value or None for figure, value in self.figures.values.items()})
+        figures = self.figures
+        for whole, parts in waits_by_role(figures.values).items():
+            figures = figures.with_greatest(whole, parts)
+        if self.verdict == INCONCLUSIVE.run and self.is_untried:
+            return replace(figures, values={figure: value or None for figure, value in figures.values.items()})
+        return figures
 
 
 def simulate_all(sweep: SweepPlan, pool: Pool) -> Iterator[MeasuredRun]:

@@ -69,7 +69,7 @@ class StepProgress:
         for step in self._steps.values():
             if step.when is not None and step.id not in self._fired and step.id not in self._ended:
                 is_due = step.after is None or step.after.step in (self._ended if step.after.is_end else self._fired)
-                if is_due and any(text == value for text, _ in step.when.values):
+                if is_due and any(term.text == value for term in step.when.terms):
                     waiting.add(step.id)
         return waiting
 

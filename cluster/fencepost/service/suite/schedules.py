@@ -185,7 +185,7 @@ class FaultSchedule:
         plan = _plan(self.bind(service, profile))
         if plan.scenario.only and "kafka" not in plan.scenario.only:
             return f"it is for {' and '.join(plan.scenario.only)} only"
-        awaited = {text for step in plan.steps if step.when for text, _ in step.when.values}
+        awaited = {term.text for step in plan.steps if step.when for term in step.when.terms}
         if profile and profile.uses_consumer_protocol and awaited & {f"joined({SERVICE})", f"left({SERVICE})"}:
             return "on Apache Kafka, Fencepost does not see the members of a group with group.protocol=consumer"
         return next(iter(unsupported_features(plan, "kafka")), "")

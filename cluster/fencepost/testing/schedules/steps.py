@@ -19,7 +19,7 @@ _COORDINATORS = [RoleOf("leader", f"{topic}-0") for topic in COORDINATOR_TOPICS.
 
 def awaits(step: PlannedStep, term: str) -> bool:
     """Whether a step's condition has this term. For example, `lag(output-0) > 0` has `lag(output-0)`."""
-    return step.when is not None and term in dict(step.when.values)
+    return step.when is not None and any(own.text == term for own in step.when.terms)
 
 
 def awaits_service(step: PlannedStep, *functions: str) -> bool:

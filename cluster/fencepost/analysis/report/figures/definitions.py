@@ -16,7 +16,8 @@ SHARE_MIN = 0.1
 _TIME_MIN = {"s": 0.1, "ms": 2.0}
 """Smaller differences are none. The seeds of a simulation can agree to the millisecond, so their spread is no floor."""
 
-_RATIOS = ("records/s", "bytes/s", "records/batch")
+_RATIOS = ("records/s", "bytes/s", "records/batch", "number")
+_OF_ROLE = {"producer": "write", "reader": "read"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,7 +25,7 @@ class Definition:
     """One kind of figure. `title` heads its value for the whole run, and `title_of_one` that for one subject."""
 
     name: str
-    unit: Literal["records", "sends", "runs", "terms", "s", "ms", "records/s", "bytes/s", "records/batch"]
+    unit: Literal["records", "sends", "runs", "terms", "s", "ms", "records/s", "bytes/s", "records/batch", "number"]
     subject: Literal["run", "topic", "producer", "group", "client", "check"]
     title: str
     title_of_one: str
@@ -208,7 +209,15 @@ _DEFINITIONS = (
     ),
     Definition(
         "checked", "records", "check", "checked count", "{}",
-        "A `lag` or `consumed` that a check reads: its final or highest value, which only sweeps measure.",
+        "A check's `lag`, `consumed`, `errors` or `acked` of one client. Only sweeps measure a check's terms.",
+    ),
+    Definition(
+        "checked_time", "ms", "check", "checked time", "{}",
+        "A check's `latency`, `delay`, `outage` or timed `metric`.",
+    ),
+    Definition(
+        "checked_value", "number", "check", "checked value", "{}",
+        "A check's `rate`, or any other `metric`.",
     ),
 )  # fmt: skip
 
@@ -219,7 +228,10 @@ _RANKS = {name: rank for rank, name in enumerate(DEFINITIONS)}
 
 
 class Figure(NamedTuple):
-    """One figure of one subject, or of the whole run. `role` separates a producer from a reader of the same name."""
+    """One figure of one subject, or of the whole run. `role` separates a producer from a reader of the same name.
+
+    A wait with a role and no subject is the longest of all producers, or of all readers.
+    """
 
     kind: str
     subject: str = ""
@@ -249,12 +261,16 @@ class Figure(NamedTuple):
     def name(self) -> str:
         """Its name in CSV, JSON and Python, such as `lost` or `wait_s(group:billing)`."""
         name = f"{self.kind}_{self.definition.unit}" if self.is_time else self.kind
+        if self in (WRITE_WAIT, READ_WAIT):
+            return f"{_OF_ROLE[self.role]}_{name}"
         prefix = f"{self.role}:" if self.role in ("group", "consumer") else ""
         return f"{name}({prefix}{self.subject})" if self.subject else name
 
     @property
     def title(self) -> str:
         """A heading, such as `longest wait of shop`."""
+        if self in (WRITE_WAIT, READ_WAIT):
+            return f"longest {_OF_ROLE[self.role]} wait"
         if not self.subject:
             return self.definition.title
         prefix = "group " if self.role == "group" else ""
@@ -303,6 +319,7 @@ class Figure(NamedTuple):
 
 
 LOST = Figure("lost")
+WRITE_WAIT, READ_WAIT = Figure("wait", role="producer"), Figure("wait", role="reader")
 TOTALS = {total.name: total for total in map(Figure, DEFINITIONS)}
 """The figures of a whole run, by name."""
 

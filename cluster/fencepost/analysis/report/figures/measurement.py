@@ -12,9 +12,9 @@ from fencepost.analysis.outages.delay import Delay
 from fencepost.analysis.outages.outage import Outage, SubjectDowntime
 from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.analysis.outcomes.counts import GroupRecords, ShareGroupRecords
-from fencepost.analysis.report.figures.definitions import LOST, TOTALS, Figure
+from fencepost.analysis.report.figures.definitions import LOST, READ_WAIT, TOTALS, WRITE_WAIT, Figure
 from fencepost.analysis.report.figures.steady_state import RecordTimes, median_and_p99_ms, steady_state
-from fencepost.analysis.report.result import RunResult
+from fencepost.analysis.report.result import CheckResult, RunResult
 from fencepost.base.trace.events import Traced
 from fencepost.base.units import US_PER_SECOND
 
@@ -123,6 +123,27 @@ def figures_of(result: RunResult, trace: Sequence[Traced] | None = None) -> Figu
     # A count of zero is marked too: sends that the final healing rescued could still have timed out.
     lower_bounds = frozenset(figure for figure in measured if values[figure] or figure.is_count)
     return Figures(values, harmful, periods, notes, lower_bounds)
+
+
+def with_checked_terms(figures: Figures, checks: Iterable[CheckResult]) -> Figures:
+    """Add the values of the checks' terms. A time is a lower bound if it may include a wait that had not ended."""
+    values, lower_bounds = dict(figures.values), set(figures.lower_bounds)
+    unfinished = {figure._replace(role="") for figure in figures.lower_bounds}
+    for check in checks:
+        values.update(check.term_values)
+        is_final = check.window_s is not None and check.outcome == "holds"
+        if not is_final and unfinished.intersection(check.figures):
+            lower_bounds.update(figure for figure, _ in check.term_values if figure.is_time)
+    return replace(figures, values=values, lower_bounds=frozenset(lower_bounds))
+
+
+def waits_by_role(figures: Iterable[Figure]) -> dict[Figure, list[Figure]]:
+    """Return the clients' waits that make up the wait of writes, and those that make up the wait of reads."""
+    waits: dict[Figure, list[Figure]] = {WRITE_WAIT: [], READ_WAIT: []}
+    for figure in figures:
+        if figure.kind == "wait" and figure.subject:
+            waits[WRITE_WAIT if figure.role == "producer" else READ_WAIT].append(figure)
+    return waits
 
 
 def _cut_short(result: RunResult) -> Iterator[Figure]:

@@ -12,6 +12,7 @@ import math
 import re
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
+from typing import Literal
 
 from fencepost.analysis.clients import client_values
 from fencepost.analysis.clients.activity import Clients
@@ -55,7 +56,16 @@ from fencepost.scenario.language.conditions.values import (
 from fencepost.scenario.language.conditions.wait_terms import SUBJECT_KINDS, WAIT_TERMS, WaitTerm, metric_term
 from fencepost.scenario.language.programs.program import PROGRAM_VALUES
 
-__all__ = ["RATE_WINDOW_US", "Expression", "ExtraValue", "Scope", "Sensitivity", "Vocabulary", "parse_expression"]
+__all__ = [
+    "RATE_WINDOW_US",
+    "Expression",
+    "ExtraValue",
+    "Scope",
+    "Sensitivity",
+    "Term",
+    "Vocabulary",
+    "parse_expression",
+]
 
 
 @dataclass(slots=True)
@@ -120,6 +130,30 @@ class Vocabulary:
     """The nodes that are not brokers."""
 
 
+Limit = Literal["lower", "upper", ""]
+
+
+@dataclass(frozen=True, slots=True)
+class Term:
+    """A side of a condition that is not a constant, such as `latency(shop, p90)`."""
+
+    text: str
+    read: Callable[[Scope], Value]
+    function: str
+    """Such as `latency` or `lost`. It is empty for a variable and for an `ExtraValue`."""
+    subject: str
+    """Its first argument without a prefix such as `group:`. A rate has the subject of what it counts."""
+    options: tuple[str, ...]
+    subject_kind: str
+    """What the subject of an `outage()` or a `delay()` is, such as `client` or `topic`."""
+    is_duration: bool
+    """Whether it is in milliseconds."""
+    recent_us: int
+    """How far back a latency with its own window looks, or else 0."""
+    limit: Limit
+    """The limit that the comparison puts on it."""
+
+
 @dataclass(frozen=True, slots=True)
 class Sensitivity:
     """How a condition depends on one of its terms, which a longer wait would change."""
@@ -129,6 +163,7 @@ class Sensitivity:
     read: Callable[[Scope], Value]
     is_true_at: Callable[[Scope, Value], bool]
     """Evaluates the condition with another value of the term."""
+    is_duration: bool
     is_windowed: bool
     """Whether the term depends on `Scope.window`."""
 
@@ -148,7 +183,6 @@ class Expression:
     - `of_running_clients`: it can only be evaluated while clients are running.
     - `needs_insight`: it depends on node internals, which not every backend exposes.
     - `numbers`: a getter for each numeric term, which returns None while the term has no value.
-    - `values`: the text and getter of each term that is not a constant.
     """
 
     text: str
@@ -160,7 +194,7 @@ class Expression:
     variables: tuple[str, ...]
     needs_insight: bool = False
     numbers: tuple[Callable[[Scope], Value], ...] = ()
-    values: tuple[tuple[str, Callable[[Scope], Value]], ...] = ()
+    terms: tuple[Term, ...] = ()
     constants: tuple[Callable[[Scope], Value], ...] = ()
     has_rate: bool = False
     tests_absence: bool = False
@@ -171,20 +205,21 @@ class Expression:
     counts_losses: bool = False
     outages: tuple[Callable[[Scope], Longest], ...] = ()
     """A getter for each `outage()` and `delay()`."""
-    outage_subjects: tuple[tuple[str, str], ...] = ()
-    """The kind and the name of the subject of each."""
     waits: tuple[Callable[[Scope], Value], ...] = ()
     """A getter for each term that depends on `Scope.window`."""
-    failure_counts: tuple[str, ...] = ()
-    """The clients whose `failed` it reads. An empty name stands for all."""
-    timed_clients: tuple[str, ...] = ()
-    """The clients whose latency it reads."""
-    durations: frozenset[str] = frozenset()
-    """The texts of the terms that are in milliseconds."""
     sources: tuple[Source, ...] = ()
     """Empty if it needs no node's events."""
     unnoticed: tuple[Unnoticed, ...] = ()
     sensitivities: tuple[Sensitivity, ...] = ()
+
+    def subjects_of(self, *functions: str) -> list[str]:
+        """Return the subject of each term that has one of some functions. That of a total is empty."""
+        return [term.subject for term in self.terms if term.function in functions]
+
+    @property
+    def subjects(self) -> set[str]:
+        """The names in its terms, such as `p1` for `rate(acked(p1))` and `g` for `lag(group:g)`."""
+        return {term.subject for term in self.terms if term.subject}
 
     def unnoticed_failures(self, scope: Scope) -> set[str]:
         """Return the failed nodes and clients that its values still count, such as a dead member of an ISR."""
@@ -224,7 +259,7 @@ class Expression:
 
     def depends_on_uncommitted(self, scope: Scope) -> bool:
         """Whether it only limits a delay, and would change if an election dropped the uncommitted records."""
-        is_one_limit = len(self.values) == len(self.outages) == 1
+        is_one_limit = len(self.terms) == len(self.outages) == 1
         return is_one_limit and self.is_true(scope) != self.is_true(replace(scope, assumes_least=True))
 
     def lacks_waits(self, scope: Scope) -> bool:
@@ -235,7 +270,7 @@ class Expression:
         """Whether it reads `failed`, which leaves out some sends because their outcome is unknown."""
         return any(
             client_values.count(scope.view, name, "unknown") if name else client_values.total(scope.view, "unknown")
-            for name in self.failure_counts
+            for name in self.subjects_of("failed")
         )
 
     def is_vacuous(self, scope: Scope) -> bool:
@@ -256,23 +291,44 @@ class _Operand:
     is_none: bool = False
     is_number: bool = False
     needs_insight: bool = False
-    is_rate: bool = False
     in_ms: bool = False
     counts_losses: bool = False
     per_second: Callable[[Scope], Value] | None = None  # the getter for rate() of this value
     text: str = ""
     outage: Callable[[Scope], Longest] | None = None
-    subject: tuple[str, str] = ("", "")
-    is_delay: bool = False
-    timed_client: str = ""
-    counted_client: str = ""
-    has_own_window: bool = False
+    function: str = ""
+    subject: str = ""
+    options: tuple[str, ...] = ()
+    subject_kind: str = ""
+    recent_us: int = 0
+    limit: Limit = ""
     source: Source | None = None
     unnoticed: Unnoticed | None = None
     wait_term: WaitTerm | None = None
     constant: float | None = None
     definition: ValueDefinition | None = None
     sent: Callable[[Scope], Value] | None = None  # for a counter, the records that the same clients sent
+
+    @property
+    def is_constant(self) -> bool:
+        return not (self.kinds or self.variables or self.is_sampled or self.at_end_only)
+
+    @property
+    def is_windowed(self) -> bool:
+        return self.function in ("outage", "delay", "latency") and not self.recent_us
+
+    def as_term(self) -> Term:
+        return Term(
+            self.text,
+            self.value,
+            self.function,
+            self.subject,
+            self.options,
+            self.subject_kind,
+            self.in_ms,
+            self.recent_us,
+            self.limit,
+        )
 
 
 _LENGTH_MAX = 2000
@@ -285,6 +341,7 @@ _DURATION = re.compile(rf"-?{DURATION.pattern}\b")
 _SIDE = re.compile(r"\.(?!size\b)([a-z][a-z0-9-]*)")
 
 _CONSTANTS: Mapping[str, Value] = {"none": None, "true": 1, "True": 1, "TRUE": 1, "false": 0, "False": 0, "FALSE": 0}
+_LIMITS: Mapping[str, tuple[Limit, Limit]] = {"<": ("upper", "lower"), ">": ("lower", "upper")}
 _CALLED = (Argument.PARTITION, Argument.KEY, Argument.RACK, Argument.CLIENT)
 _FUNCTIONS = (
     *(name for argument in _CALLED for name in VALUES_OF[argument]),
@@ -317,6 +374,7 @@ def parse_expression(text: str, vocabulary: Vocabulary) -> Expression:
         return replace(expression, tests_absence=True)
     _check_comparable(text, left, operator[1], right)
     compare = COMPARISONS[operator[1]]
+    left.limit, right.limit = _LIMITS.get(operator[1][0], ("", ""))
     expression = _expression(text, [left, right], lambda scope: compare(left.value(scope), right.value(scope)))
     of_right = _sensitivity(right, left, lambda own, other: compare(other, own))
     return replace(expression, sensitivities=(*_sensitivity(left, right, compare), *of_right))
@@ -335,8 +393,7 @@ def _sensitivity(part: _Operand, other: _Operand, compare: Callable[[Value, Valu
             bound += 1  # for a user's producer, `sent` lacks a waiting record that no broker has seen
         return compare(value, bound)
 
-    is_windowed = bool(part.outage or part.timed_client) and not part.has_own_window
-    yield Sensitivity(part.text, term, part.value, is_true_at, is_windowed)
+    yield Sensitivity(part.text, term, part.value, is_true_at, part.in_ms, part.is_windowed)
 
 
 def _check_comparable(text: str, left: _Operand, operator: str, right: _Operand) -> None:
@@ -346,7 +403,7 @@ def _check_comparable(text: str, left: _Operand, operator: str, right: _Operand)
     if any(one.in_ms and not one.text and not other.in_ms for one, other in ((left, right), (right, left))):
         raise SelectorError(f"{text!r} compares a duration with a value that is not a latency, a delay or an outage")
     if any(
-        one.outage and not one.is_delay and 0 < (other.constant or 0) * 1000 < OUTAGE_US
+        one.function == "outage" and 0 < (other.constant or 0) * 1000 < OUTAGE_US
         for one, other in ((left, right), (right, left))
     ):
         raise SelectorError(f"{text!r}: an outage lasts at least 1s. Write a limit such as 10s, or use delay()")
@@ -371,8 +428,9 @@ def _defined(definition: ValueDefinition, *arguments: object) -> _Operand:
     read, source = definition.read, source_of(definition)
     unnoticed = UNNOTICED.get((definition.argument, definition.name))
     wait_term = WAIT_TERMS.get((definition.argument, definition.name))
-    if wait_term is not None and arguments:
-        wait_term = wait_term._replace(name=str(arguments[0]).removeprefix("group:"))
+    subject = str(arguments[0]).removeprefix("group:") if arguments else ""
+    if wait_term is not None:
+        wait_term = wait_term._replace(name=subject)
     return _Operand(
         lambda scope: read(scope.view, *arguments),
         definition.kinds,
@@ -380,6 +438,8 @@ def _defined(definition: ValueDefinition, *arguments: object) -> _Operand:
         needs_insight=definition.needs_insight,
         of_running_clients=definition.of_running_clients,
         definition=definition,
+        subject=subject,
+        options=tuple(map(str, arguments[1:])),
         wait_term=wait_term,
         source=None if source is None else lambda view, unobserved: source(view, unobserved, *arguments),
         unnoticed=None if unnoticed is None else lambda view: unnoticed(view, *arguments),
@@ -407,7 +467,14 @@ def _longest(find: Callable[[OutageTracker, str, str, int, Window], Longest], ki
 
     term = WaitTerm("outage" if find is longest_outage else "delay", SUBJECT_KINDS.get(kind, (kind,)), name)
     return _Operand(
-        read, is_sampled=True, is_number=True, in_ms=True, outage=measure, subject=(kind, name), wait_term=term
+        read,
+        is_sampled=True,
+        is_number=True,
+        in_ms=True,
+        outage=measure,
+        subject=name,
+        subject_kind=kind,
+        wait_term=term,
     )
 
 
@@ -443,8 +510,8 @@ def _expression(text: str, parts: list[_Operand], is_true: Callable[[Scope], boo
         variables=tuple(name for part in parts for name in part.variables),
         needs_insight=any(part.needs_insight for part in parts),
         numbers=tuple(part.value for part in parts if part.is_number),
-        values=tuple((part.text, part.value) for part in parts if part.text),
-        has_rate=any(part.is_rate for part in parts),
+        terms=tuple(part.as_term() for part in parts if part.text),
+        has_rate=any(part.function == "rate" for part in parts),
         names=tuple(
             part.value for part in parts if part.variables or part.definition in VALUES_OF[Argument.KEY].values()
         ),
@@ -453,14 +520,8 @@ def _expression(text: str, parts: list[_Operand], is_true: Callable[[Scope], boo
         unnoticed=tuple(part.unnoticed for part in parts if part.unnoticed),
         counts_losses=any(part.counts_losses for part in parts),
         outages=tuple(part.outage for part in parts if part.outage),
-        outage_subjects=tuple(part.subject for part in parts if part.outage),
-        waits=tuple(part.value for part in parts if (part.outage or part.timed_client) and not part.has_own_window),
-        failure_counts=tuple(
-            part.counted_client for part in parts if part.definition and part.definition.name == "failed"
-        ),
-        timed_clients=tuple(part.timed_client for part in parts if part.timed_client),
+        waits=tuple(part.value for part in parts if part.is_windowed),
         constants=tuple(part.value for part in parts if not part.text),
-        durations=frozenset(part.text for part in parts if part.in_ms),
     )
 
 
@@ -505,7 +566,7 @@ class _Parser:
             inner = part.value
             part.value = lambda scope: size_of(inner(scope))
             part.is_number = True
-        if part.kinds or part.variables or part.is_sampled or part.at_end_only:
+        if not part.is_constant:
             part.text = self.text[start : self.position].strip()
         return part
 
@@ -529,7 +590,8 @@ class _Parser:
             return _Operand(lambda scope: number, is_number=True, in_ms=duration is not None, constant=number)
         if word.startswith("$"):
             return self._variable(word[1:])
-        return self._call(word) if self.text.startswith("(", self.position) else self._name(word)
+        part = self._call(word) if self.text.startswith("(", self.position) else self._name(word)
+        return part if part.is_constant else replace(part, function=word)
 
     def _variable(self, name: str) -> _Operand:
         side = _SIDE.match(self.text, self.position)
@@ -604,7 +666,7 @@ class _Parser:
         def read(scope: Scope) -> Value:
             return None if scope.program_value is None else scope.program_value(function, name)
 
-        return _Operand(read, is_sampled=True, is_number=True)
+        return _Operand(read, is_sampled=True, is_number=True, subject=name)
 
     def _lag(self, argument: str) -> _Operand:
         words = self.vocabulary
@@ -637,9 +699,7 @@ class _Parser:
                 hint = did_you_mean(argument, words.clients)
                 raise SelectorError(f"delay({argument}): expected a client, client:ID or group:NAME{hint}")
             prefix, name = "client", argument
-        operand = _longest(longest_delay, prefix, name)
-        operand.is_delay, operand.source = True, self._source_about(prefix, name)
-        return operand
+        return replace(_longest(longest_delay, prefix, name), source=self._source_about(prefix, name))
 
     def _outage_subject(self, argument: str) -> tuple[str, str]:
         """Return the kind and the name of the subject of `outage()`."""
@@ -690,7 +750,6 @@ class _Parser:
         part.value = reading(part.value)
         part.source = self._source_about("client", client) or part.source
         if function in COUNTERS:
-            part.counted_client = client
             part.sent = lambda scope: client_values.count(scope.view, client, "sent")
         if function in ("acked", "consumed"):
             part.per_second = reading(lambda scope: client_values.rate(scope.view, client, function, scope.now_us))
@@ -710,12 +769,13 @@ class _Parser:
             raise SelectorError(f"{self.text!r}: the window must be from 1s to {TIMER_WINDOW_US_MAX // US_PER_SECOND}s")
         return _Operand(
             lambda scope: _latency_ms(scope, client, fraction, window_us),
-            has_own_window=window_us is not None,
+            recent_us=window_us or 0,
             is_sampled=True,
             is_number=True,
             in_ms=True,
             of_running_clients=window_us is not None,
-            timed_client=client,
+            subject=client,
+            options=options,
             wait_term=WaitTerm("latency", ("producer",), client),
             source=self._source_about("client", client),
         )
@@ -725,6 +785,7 @@ class _Parser:
         metric, selection = parse_metric(arguments, self.vocabulary.nodes, self.vocabulary.topics)
         part = _Operand(lambda scope: metric.value(scope.view, scope.now_us, selection), metric.kinds, is_number=True)
         part.needs_insight, part.source = bool(metric.kinds), whole_history
+        part.subject, part.options = metric.name, tuple(arguments[1:])
         part.unnoticed = UNNOTICED_IN_METRIC.get(metric.name)
         part.wait_term = metric_term(metric.name, selection)
         part.in_ms = part.of_running_clients = isinstance(metric, LatencyMetric)
@@ -752,7 +813,7 @@ class _Parser:
             rate,
             is_sampled=True,
             is_number=True,
-            is_rate=True,
+            subject=inner.subject,
             of_running_clients=True,
             needs_insight=inner.needs_insight,
             source=inner.source,
