@@ -13,8 +13,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from statistics import fmean
 
+from fencepost.analysis.outages.amount import Amount
 from fencepost.analysis.report.figures.definitions import SHARE_MIN, Figure
-from fencepost.analysis.report.figures.measurement import Figures, has_lower_bound, values_of
+from fencepost.analysis.report.figures.measurement import Figures, amounts_of, values_of
 
 RECURRENCE_SHARE = 0.25
 """A harm recurs in another run if it is at least this share of the original."""
@@ -41,22 +42,20 @@ class Baseline:
 
     def is_reduced(self, figure: Figure, changed: Sequence[Figures]) -> bool:
         """Whether the runs with a change have less of a harm. More runs can only turn this to false."""
-        before, after = sorted(values_of(figure, self.runs), reverse=True), values_of(figure, changed)
-        if len(before) < self.required or not after or len(after) < len(changed) or has_lower_bound(figure, changed):
+        before, after = sorted(values_of(figure, self.runs), reverse=True), amounts_of(figure, changed)
+        if len(before) < self.required or not after or len(after) < len(changed):
             return False
-        return figure.exceeds(before[self.required - 1], max(after))
+        return figure.is_above(Amount(before[self.required - 1]), max(after))
 
     def is_increased(self, figure: Figure, changed: Sequence[Figures]) -> bool:
         """Whether some run with a change has a harm beyond every run as written. One is enough to warn of it."""
         harmful = values_of(figure, [run for run in changed if figure in run.harmful])
-        before = values_of(figure, self.runs)
+        before, after = (Amount.greatest(amounts_of(figure, runs)) for runs in (self.runs, changed))
         if not any(figure in run.harmful for run in self.runs):
-            return bool(harmful) and figure.exceeds(max(harmful), max(before, default=0))
-        if has_lower_bound(figure, self.runs):
-            return False
-        if has_lower_bound(figure, changed):  # as written, the wait ended
-            return True
-        return len(harmful) == len(changed) and figure.exceeds(min(harmful), max(before))
+            return bool(harmful) and figure.exceeds(max(harmful), before.value)
+        if not after.is_as_exact_as(before):
+            return after > before
+        return len(harmful) == len(changed) and figure.is_above(Amount(min(harmful)), before)
 
     def reduction(self, figure: Figure, changed: Sequence[Figures]) -> float:
         """Return the share of a harm that a change removes, in steps of `SHARE_MIN`."""

@@ -8,8 +8,8 @@ from typing import Any
 
 from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.report.figures import table
-from fencepost.analysis.report.figures.definitions import AT_LEAST_LEGEND, LOST, Figure, wait_text
-from fencepost.analysis.report.figures.measurement import Figures, has_lower_bound, values_of
+from fencepost.analysis.report.figures.definitions import LOST, Figure, wait_text
+from fencepost.analysis.report.figures.measurement import Figures, bound_legend, has_lower_bound, values_of
 from fencepost.base.json_objects import JsonFields
 from fencepost.base.plain_text import shown
 from fencepost.scenario.language.document import Document
@@ -112,7 +112,7 @@ def findings_of(experiment: Experiment) -> Findings:
     columns = _columns(experiment, changes)
     cells = tuple(_cell(figure, runs) for figure in columns)
     shown_runs = [*runs, *(run for tested in changes for run in tested.harms)]
-    legend = [AT_LEAST_LEGEND] if any(has_lower_bound(figure, shown_runs) for figure in columns) else []
+    legend = bound_legend(columns, shown_runs)
     return Findings(
         heading=f"Each row is this run with one change, on {count(len(runs), 'seed')}.",
         as_written=Row("as written", "", {}, len(runs), cells[: len(experiment.studied)], cells=cells),

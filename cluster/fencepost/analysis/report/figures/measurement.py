@@ -12,7 +12,7 @@ from fencepost.analysis.outages.delay import Delay
 from fencepost.analysis.outages.outage import Outage, SubjectDowntime
 from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.analysis.outcomes.counts import GroupRecords, ShareGroupRecords
-from fencepost.analysis.report.figures.definitions import LOST, READ_WAIT, TOTALS, WRITE_WAIT, Figure
+from fencepost.analysis.report.figures.definitions import AT_LEAST_LEGEND, LOST, READ_WAIT, TOTALS, WRITE_WAIT, Figure
 from fencepost.analysis.report.figures.steady_state import RecordTimes, median_and_p99_ms, steady_state
 from fencepost.analysis.report.result import CheckResult, RunResult
 from fencepost.base.trace.events import Traced
@@ -213,6 +213,11 @@ def amounts_of(figure: Figure, runs: Iterable[Figures]) -> list[Amount]:
 def has_lower_bound(figure: Figure, runs: Iterable[Figures]) -> bool:
     """Whether a figure is only a lower bound in any run."""
     return any(figure in run.lower_bounds for run in runs)
+
+
+def bound_legend(figures: Iterable[Figure], runs: Sequence[Figures]) -> list[str]:
+    """Return the line that explains the mark of a lower bound, if any of some figures has it."""
+    return [AT_LEAST_LEGEND] if any(has_lower_bound(figure, runs) for figure in figures) else []
 
 
 def range_of(figure: Figure, runs: Sequence[Figures]) -> str:

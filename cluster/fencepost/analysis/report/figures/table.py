@@ -9,11 +9,10 @@ from itertools import groupby
 from statistics import median_high
 
 from fencepost.analysis.outages.amount import Amount
-from fencepost.analysis.report.figures.definitions import AT_LEAST_LEGEND, LOST, Figure
+from fencepost.analysis.report.figures.definitions import LOST, Figure
 from fencepost.analysis.report.figures.measurement import (
     Figures,
     amounts_of,
-    has_lower_bound,
     in_order,
     range_of,
     values_of,
@@ -42,7 +41,7 @@ class Row:
 
     def typical(self, figure: Figure) -> Amount:
         """Return the median by which rows are compared. It is a lower bound if the figure is one in any run."""
-        return Amount(self.median(figure) or 0, has_lower_bound(figure, self.runs))
+        return replace(Amount.greatest(self.amounts(figure)), value=self.median(figure) or 0)
 
     def median_text(self, figure: Figure) -> str:
         """Format the median. A lower bound above it cannot change it."""
@@ -87,12 +86,6 @@ class Table:
     def totals(self) -> list[Figure]:
         """The figure of the whole run for each kind of column."""
         return in_order({Figure(figure.kind) for figure in self.columns})
-
-    @property
-    def bound_legend(self) -> str:
-        """What the mark of a lower bound means, if any column shows one."""
-        is_shown = any(has_lower_bound(figure, row.runs) for row in self.rows for figure in self.columns)
-        return AT_LEAST_LEGEND if is_shown else ""
 
     def values(self, figure: Figure) -> list[float]:
         """Return the known values of a figure in all runs."""

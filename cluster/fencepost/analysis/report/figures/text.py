@@ -9,7 +9,7 @@ from itertools import zip_longest
 from typing import NamedTuple
 
 from fencepost.analysis.report.figures.definitions import Figure
-from fencepost.analysis.report.figures.measurement import in_order
+from fencepost.analysis.report.figures.measurement import bound_legend, in_order
 from fencepost.analysis.report.figures.table import Table
 from fencepost.analysis.report.layout import WIDTH, aligned, columns_of, shortened, wrapped
 from fencepost.base.plain_text import shown
@@ -70,7 +70,7 @@ def time_legend(table: Table, *, follows_lanes: bool = False) -> list[str]:
         kinds.add("inactive")
     meanings = [meaning for kind, meaning in _TIMES_OF_AN_OUTAGE.items() if kind in kinds]
     lines = wrapped(" ".join(meanings), 0, 0) if len(meanings) > 1 else []
-    return [*lines, table.bound_legend] if table.bound_legend else lines
+    return [*lines, *bound_legend(table.columns, table.runs)]
 
 
 def lines_by_topic(table: Table) -> list[str]:

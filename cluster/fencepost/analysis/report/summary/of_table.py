@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import replace
 from typing import Any
 
 from fencepost.analysis.report.figures.definitions import Figure
-from fencepost.analysis.report.figures.measurement import Figures, harm_amounts
+from fencepost.analysis.report.figures.measurement import Figures, bound_legend, harm_amounts
 from fencepost.analysis.report.figures.phrases import PREDICATES
 from fencepost.analysis.report.figures.table import Row, Table
 from fencepost.analysis.report.figures.text import time_legend
@@ -49,7 +48,7 @@ def table_summary(
         "columns": list(map(column, table.columns)),
         "rows": rows,
         "legend": " ".join(time_legend(table)),
-        "short_legend": replace(table, columns=list(main)).bound_legend,
+        "short_legend": " ".join(bound_legend(main, table.runs)),
     }
 
 
