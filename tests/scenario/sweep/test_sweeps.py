@@ -182,7 +182,7 @@ def test_seeds_lead_with_how_often_and_how_much(lost, headline, worst_seed):
 @pytest.mark.parametrize(
     ("vary", "seeds", "lost", "headline"),
     [
-        ("acks=0,1,all", 1, [4, 4, 0], "2 of 3 runs lost 4 records. Records lost: 0 for acks=all; 4 for acks=1."),
+        ("acks=0,1,all", 1, [4, 4, 0], "2 of 3 runs lost records, all with acks=0 or acks=1."),
         ("acks=0,1,all", 1, [4], "1 of 1 run lost 4 records."),
         ("acks=1,all", 2, [3, 0, 0, 0], "1 of 4 runs lost records, with acks=1."),
         (
@@ -195,7 +195,7 @@ def test_seeds_lead_with_how_often_and_how_much(lost, headline, worst_seed):
             "rate=1/s,2/s,3/s,4/s,5/s",
             1,
             [0, 0, 0, 4, 4],
-            "2 of 5 runs lost 4 records. Records lost: 0 for rate=1/s; 4 for rate=5/s.",
+            "2 of 5 runs lost records, all with rate=4/s or rate=5/s.",
         ),
         (
             "linger.ms=" + ",".join(map(str, range(20))),

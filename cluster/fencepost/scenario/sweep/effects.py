@@ -25,15 +25,18 @@ def effective_settings(table: Table, figure: Figure) -> set[int]:
 
 
 def shared_settings(table: Table, rows: Sequence[Row]) -> list[str]:
-    """Return the settings that some rows have in common, and that a row with finished runs lacks."""
-    if not rows:
-        return []
+    """Return the settings that some rows share and another lacks. Without any, return one like `acks=0 or acks=1`."""
     finished = [row for row in table.rows if row.runs]
-    return [
-        setting
-        for index, setting in enumerate(settings_of(table, rows[0]))
-        if len(_grouped(rows, [index])) == 1 < len(_grouped(finished, [index]))
-    ]
+    single, pairs = [], []
+    for index in range(len(table.headings)):
+        settings = list(dict.fromkeys(settings_of(table, row)[index] for row in rows))
+        if len(settings) == len(_grouped(finished, [index])):
+            continue
+        if len(settings) == 1:
+            single += settings
+        elif len(settings) == 2:
+            pairs.append(" or ".join(settings))
+    return single or pairs[:1]
 
 
 def contrast_text(table: Table, figure: Figure) -> str:
