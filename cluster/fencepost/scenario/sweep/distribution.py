@@ -51,19 +51,8 @@ class _Affected:
         return f"{statement}, {link} {listed(self.shared)}."
 
 
-def seeds_text(runs: Sequence[MeasuredRun], columns: Sequence[Figure], *, has_faults: bool) -> str:
-    """Describe the harm in the runs of one combination."""
-    table = Table((), [Row((), [run.conclusive_figures for run in runs])], columns)
-    harms = [_harm_sentence(total, harmed) for total, harmed in _harms(table, [runs]).items()]
-    sentences = [*harms, _errors_text(runs), _unknown_loss_text(table)]
-    if not any(sentences):
-        sentences.append(_no_loss_text(runs))
-    sentences += [_recovery_text(table, [runs], has_faults=has_faults), *_time_sentences(table)]
-    return " ".join(filter(None, sentences))
-
-
-def combinations_text(table: Table, runs_by_row: _RunsByRow, *, has_faults: bool) -> str:
-    """Describe the harm in a sweep, and name the settings that made a difference to its columns."""
+def headline_of(table: Table, runs_by_row: _RunsByRow, *, has_faults: bool) -> str:
+    """Describe the harm in a sweep, and name the settings that made a difference. Seeds alone have no settings."""
     runs = [run for runs in runs_by_row for run in runs]
     harms = _harms(table, runs_by_row)
     sentences = [*map(_harm_sentence, harms, harms.values()), _errors_text(runs), _unknown_loss_text(table)]
@@ -71,7 +60,7 @@ def combinations_text(table: Table, runs_by_row: _RunsByRow, *, has_faults: bool
     sentences.append(_recovery_text(table, runs_by_row, has_faults=has_faults))
     named = [total for total, harmed in harms.items() if harmed.shared]
     failed = _Affected.of(table, runs_by_row, lambda run: run.verdict == FAIL.run)
-    if 0 < len(failed.runs) < len(runs) and failed not in harms.values():
+    if failed.shared and failed not in harms.values():
         sentences.append(failed.sentence("failed a check"))
     contrasts = _contrasts(table, [figure for figure in table.columns if Figure(figure.kind) not in named])
     if LOST not in named:  # a setting that decides whether records are lost is the whole answer
@@ -123,11 +112,10 @@ def _no_loss_text(runs: Sequence[MeasuredRun]) -> str:
 
 
 def _time_sentences(table: Table) -> Iterator[str]:
-    runs = table.runs
-    if any(_WAIT in run.harmful for run in runs):
-        yield f"Longest wait: {range_of(_WAIT, runs)}."
+    if any(_WAIT in run.harmful for run in table.runs):
+        yield f"Longest wait: {range_of(_WAIT, table.runs)}."
     if any(table.values(_INACTIVE)):
-        yield f"The cluster had no active controller for {range_of(_INACTIVE, runs)}."
+        yield f"The cluster had no active controller for {range_of(_INACTIVE, table.runs)}."
 
 
 def worst_harm_text(run: MeasuredRun) -> str:

@@ -32,10 +32,6 @@ def settings_of(table: Table, row: Row) -> list[str]:
 
 
 def _rows_text(table: Table, indexes: Collection[int]) -> str:
-    return "; ".join(map(", ".join, _distinguishing_settings(table, indexes))) or "all rows"
-
-
-def _distinguishing_settings(table: Table, indexes: Collection[int]) -> list[list[str]]:
     """Name some rows by their settings, without the settings that are not needed to exclude the other rows."""
     settings = [settings_of(table, row) for row in table.rows]
     others = [set(own) for index, own in enumerate(settings) if index not in indexes]
@@ -49,4 +45,4 @@ def _distinguishing_settings(table: Table, indexes: Collection[int]) -> list[lis
             if not any(other.issuperset(fewer) for other in others):
                 needed = fewer
         names.append(needed)
-    return names
+    return "; ".join(map(", ".join, names)) or "all rows"

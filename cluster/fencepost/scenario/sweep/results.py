@@ -17,7 +17,7 @@ from fencepost.base.plain_text import shown
 from fencepost.scenario.language.document import read_value
 from fencepost.scenario.sweep.columns import with_main_columns
 from fencepost.scenario.sweep.combinations import Combination, SweepPlan
-from fencepost.scenario.sweep.distribution import combinations_text, seeds_text
+from fencepost.scenario.sweep.distribution import headline_of
 from fencepost.scenario.sweep.remarks import with_rows
 from fencepost.scenario.sweep.runs import CRASHED, MeasuredRun
 
@@ -101,13 +101,15 @@ class SweepResults:
         return table_of(["variant", *headings] if shows_variant else headings, rows)
 
     def headline(self) -> str:
-        """Return how many combinations or seeds had each harm, and how much. The seeds of each variant get a line."""
+        """Return how many runs had each harm. The seeds of each variant get a line."""
+        table, has_faults = self.table(), self.plan.has_faults
         if self.plan.variations:
-            return combinations_text(self.table(), self.by_combination(), has_faults=self.plan.has_faults)
+            return headline_of(table, self.by_combination(), has_faults=has_faults)
         lines = []
-        for runs in filter(None, self.by_combination()):
-            label = f"{shown(runs[0].combination.variant or 'as written')}: " if len(self._runs) > 1 else ""
-            lines.append(label + seeds_text(runs, self.table().columns, has_faults=self.plan.has_faults))
+        for row, runs in zip(table.rows, self.by_combination(), strict=True):
+            if runs:
+                label = f"{shown(row.labels[0])}: " if len(table.rows) > 1 else ""
+                lines.append(label + headline_of(Table((), [row], table.columns), [runs], has_faults=has_faults))
         return "\n".join(lines)
 
     def warnings(self) -> list[str]:
