@@ -94,7 +94,8 @@ def untried_fault_caveat(check: PlannedCheck, tracker: OutageTracker) -> str:
     fault_us = tracker.last_fault_us()
     if fault_us is None or check.expression is None:
         return ""
-    for kind, name in check.expression.outage_subjects:
+    for term in check.expression.terms:
+        kind, name = term.subject_kind, term.subject
         if kind in ("client", "group"):
             readers = tracker.reads.named(kind, name)
             tables = [producer.delays for producer in tracker.sends.named(name)]

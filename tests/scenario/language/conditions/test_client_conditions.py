@@ -67,7 +67,7 @@ class History:
             acknowledgements=self.ledger.acknowledgements,
             clients=self.ledger.clients,
         )
-        return [parse_expression(text, WORDS).values[0][1](scope) for text in texts]
+        return [parse_expression(text, WORDS).terms[0].read(scope) for text in texts]
 
 
 @pytest.fixture
@@ -304,3 +304,18 @@ def test_compacted_ledger_stops_growing_and_still_counts_losses(history: History
     assert history.read("lost") == [4]
     history.add("lab", events.PhaseBegan("read-back"))
     assert history.read("lost") == [5], "offset 7670 has lost its commit marker"
+
+
+@pytest.mark.parametrize(
+    ("text", "term"),
+    [
+        ("latency( client:app , p90, 5s) < 1s", ("latency", "app", ("p90", "5s"), "upper")),
+        ("5 <= rate(acked(client:app))", ("rate", "app", (), "lower")),
+        ("lag(group:a,b) == 0", ("lag", "a,b", (), "")),
+        ("outage(topic:orders) > 1s", ("outage", "orders", (), "lower")),
+        ("failed == 0", ("failed", "", (), "")),
+    ],
+)
+def test_parser_keeps_the_parts_of_each_term(text, term):
+    (parsed,) = parse_expression(text, WORDS).terms
+    assert (parsed.function, parsed.subject, parsed.options, parsed.limit) == term
