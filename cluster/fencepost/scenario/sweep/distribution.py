@@ -68,7 +68,9 @@ def headline_of(table: Table, runs_by_row: _RunsByRow, *, has_faults: bool) -> s
     if not contrasts and _have_same_outcome(table):
         limit = "before the runs ended" if any(run.figures.is_cut_short for run in runs) else "to these figures"
         sentences.insert(0, f"No setting made a clear difference {limit}.")
-    if is_harmless and (LOST in table.totals or not any(sentences)):
+    if is_harmless and not table.headings:
+        sentences.insert(0, _no_loss_text(runs))
+    elif is_harmless and (LOST in table.totals or not any(sentences)):
         sentences.append(_no_loss_text(runs))
     seeds = min(map(len, filter(None, runs_by_row)), default=0)
     if (named or contrasts or failed.shared) and seeds < _SEEDS_MIN:
