@@ -14,7 +14,7 @@ from tests.doubles.manual import FIGURES, LANES, assert_shows, blocks, session
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
 ROOT = Path(__file__).resolve().parents[2]
-SETUP, TRACE, CLUSTER, SERVICE, SWEEP, LEARN = blocks("../README.md", "console")
+SETUP, TRACE, CLUSTER, SCENARIO, SERVICE, SWEEP = blocks("../README.md", "console")
 DEMO_LOSS = """4 of 300 acknowledged records were lost. Sends of p1 waited up to 1.6 s.
 ...
 1.926s  p1 receives the acknowledgement
@@ -69,9 +69,16 @@ def test_sweep_example_prints_the_documented_output(run):
     assert_shows(shown, run(f"{command} --no-report; test $? = 1"))
 
 
-def test_lesson_example_prints_the_documented_output(run):
-    ((command, shown),) = session(LEARN)
-    assert_shows(shown, run(f"echo 2 | {command} --no-report"))
+def test_scenario_example_prints_its_loss_and_the_cure(run, tmp_path):
+    (scenario,) = blocks("../README.md", "yaml")
+    (tmp_path / "crash.yaml").write_text(scenario)
+    ((command, shown),) = session(SCENARIO)
+    assert_shows(shown, run(f"{command} --no-report; test $? = 1"))
+
+
+def test_lesson_example_asks_for_a_prediction(run):
+    command = re.search(r"`(fencepost learn .*?)`", (ROOT / "README.md").read_text())[1]
+    assert_shows("What happens to the acknowledged records?", run(f"echo 2 | {command} --no-report"))
 
 
 def test_demo_scenario_shows_a_loss_within_80_columns(run):
