@@ -125,6 +125,7 @@ bench: $(READY) ## BASELINE=/path/to/another/fencepost adds ratios against that 
 	$(BIN)/python -m tests.bench.record_cost
 	$(BIN)/python -m tests.bench.production
 	$(BIN)/python -m tests.bench.seeds
+	$(BIN)/python -m tests.bench.overtime_cost
 	$(BIN)/python -m tests.bench.search_cost
 	$(BIN)/python -m tests.bench.sweeps
 	$(BIN)/python -m tests.bench.sequence_diagrams
