@@ -91,7 +91,7 @@ class LogDirectory:
                 raise DamageDetected(
                     ErrorCode.KAFKA_STORAGE_ERROR,
                     f"{error.filename or name} cannot be read: {error.strerror}. Fix it, or move {name} out "
-                    "of the data directory: other replicas of the partition have its records",
+                    "of the data directory: its records are then copied from another replica, if there is one",
                 ) from error
         self.missing = tuple(
             key for key, offset in self.high_watermarks.items() if offset > 0 and str(key) not in names
