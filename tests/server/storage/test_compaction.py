@@ -28,6 +28,7 @@ from fencepost.server.storage.snapshots import list_snapshots
 from memory_disk import MemoryDisk
 
 FILLER = "x" * 40
+WITH_SAFEGUARDS = Configs.of({"log.cleanup.policy": "compact", SAFEGUARDS: "true"})
 
 HISTORIES = st.lists(
     st.lists(
@@ -383,7 +384,42 @@ def test_compaction_does_not_hide_a_missing_segment() -> None:
     sync_all(log, disk)
     log.close()
     disk.delete(log_files(disk)[1])
-    log = open_log(disk, Configs.of({"log.cleanup.policy": "compact", SAFEGUARDS: "true"}))
+    log = open_log(disk, WITH_SAFEGUARDS)
     compact_fully(log, disk)
     log.close()
     assert open_log(disk, COMPACTED).data_loss == log.data_loss is not None
+
+
+def log_with_missing_segment(given: Configs) -> tuple[Log, MemoryDisk]:
+    log, disk, _ = log_of(keyed(60))
+    log.close()
+    disk.delete(log_files(disk)[1])
+    return open_log(disk, given), disk
+
+
+def test_compaction_resumes_once_a_loss_is_accepted() -> None:
+    log, disk = log_with_missing_segment(WITH_SAFEGUARDS)
+    log.accept_loss()
+    before = records_of(log)
+    compact_fully(log, disk)
+    assert len(records_of(log)) < len(before)
+
+
+def test_compaction_resumes_once_the_damaged_segment_is_deleted() -> None:
+    log, disk, _ = log_of(keyed(60))
+    log.reconfigure(WITH_SAFEGUARDS)
+    disk.damage(log_files(disk)[0], 100)
+    with pytest.raises(KafkaError):
+        records_of(log)
+    log.advance_log_start_offset(log.segments[1].base_offset)
+    log.delete_old_segments()
+    before = records_of(log)
+    compact_fully(log, disk)
+    assert len(records_of(log)) < len(before)
+
+
+def test_gap_that_an_earlier_release_merged_away_is_still_a_loss() -> None:
+    log, disk = log_with_missing_segment(Configs.of({"log.cleanup.policy": "compact", SAFEGUARDS: "false"}))
+    compact_fully(log, disk)
+    log.close()
+    assert open_log(disk, WITH_SAFEGUARDS).data_loss == log.data_loss is not None

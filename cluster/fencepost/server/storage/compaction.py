@@ -114,9 +114,16 @@ def _compaction_steps(log: Log, dirty: DirtyRange, now_ms: int, kept: KeptOffset
 def dirty_range(log: Log, stable_offset: int, now_ms: int) -> DirtyRange:
     """Return the range to compact, which excludes records that are unsynced or beyond the last stable offset."""
     limit_offset = min(stable_offset, log.recovery_point)
-    if log.data_loss is not None and log.settings.has_safeguards:
+    if log.settings.has_safeguards and _has_restorable_loss(log):
         limit_offset = 0  # merging segments would hide the gap, and leave no place for a restored file
     return log.cleaning.find_dirty_range(log.settings, limit_offset, now_ms, log.log_start_offset)
+
+
+def _has_restorable_loss(log: Log) -> bool:
+    """A leader's loss stays recorded after retention or DeleteRecords has removed the damaged segment."""
+    if log.data_loss is None:
+        return False
+    return log.data_loss.offset >= min(log.log_start_offset, log.segments[0].base_offset)
 
 
 class _OffsetMap:

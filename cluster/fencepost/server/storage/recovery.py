@@ -93,6 +93,8 @@ def _is_restored(log: RecoveredLog, loss: DataLoss) -> bool:
     if any(earlier.next_offset != later.base_offset for earlier, later in pairwise(segments)):
         return False
     has_gaps = log.checkpoints.cleaned_offset is not None
+    if has_gaps and all(segment.path != loss.path for segment in log.segments):
+        return False  # releases up to 0.9.0 compacted such a log, and may have merged the segments around the loss
     return all(segment.is_intact_from(loss.offset, log.epochs, has_gaps=has_gaps) for segment in segments)
 
 
