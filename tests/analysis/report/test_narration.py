@@ -63,7 +63,12 @@ def test_votes_that_the_trace_lacks_are_not_counted():
 
 def test_network_fault_is_reported_with_its_end():
     steps = events.StepFired("cut", "isolate", ("b1",)), events.StepEnded("cut", "healed")
-    assert narrated(FAULTS, *steps) == ["Step cut: isolate b1", "Step cut: healed"]
+    assert narrated(FAULTS, *steps) == ["Step: isolate b1", "Step: isolate b1 (healed)"]
+
+
+def test_step_that_only_waits_is_reported_with_its_condition():
+    step = events.StepFired("step-2", "when", (), options="isr(t-0).size == 1")
+    assert narrated(FAULTS, step) == ["Step: isr(t-0).size == 1"]
 
 
 def test_note_cannot_control_the_terminal():

@@ -107,9 +107,9 @@ def is_routine_error(event: clients.RequestFailed) -> bool:
 
 
 def step_text(event: events.StepFired) -> str:
-    """Describe a step: `kill b1`, `partition b1 | b2, b3`, or its note if it only marks a time."""
+    """Describe a step: `kill b1`, `partition b1 | b2, b3`, or its note or condition if it only marks a time."""
     if event.action in ("when", "note"):
-        return event.note or event.step
+        return event.note or event.options or event.step
     sides = [", ".join(side) for side in sides_of(event) or [list(event.targets)]]
     return f"{event.action} {(' | ' if event.action == 'partition' else ' → ').join(sides)} {event.directory}".strip()
 

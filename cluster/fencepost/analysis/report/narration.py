@@ -31,7 +31,7 @@ class Narrator:
         self._clients = clients
         self._phase, self._began_us = "start", 0
         self._changed: list[TopicPartition] = []
-        self._shown_steps: set[str] = set()
+        self._shown_steps: dict[str, str] = {}
 
     def lines(self, traced: events.Traced) -> list[str]:
         """Return the lines about the trace's next event. Most events have none."""
@@ -86,10 +86,10 @@ class Narrator:
             case events.ControllerActivated():
                 return self._election_text(traced.node, event.epoch)
             case events.StepFired() if not _has_own_event(event):
-                self._shown_steps.add(event.step)
-                return f"Step {event.step}: {step_text(event)}"
+                self._shown_steps[event.step] = step_text(event)
+                return f"Step: {step_text(event)}"
             case events.StepEnded() if event.step in self._shown_steps:
-                return f"Step {event.step}: {event.outcome}"
+                return f"Step: {self._shown_steps[event.step]} ({event.outcome})"
         return ""
 
     def _with_roles(self, node: str) -> str:

@@ -227,6 +227,7 @@ class _StoryBuilder:
         self._observed = observed
         self._entries: list[StoryEntry] = []
         self._active_faults: dict[str, StoryEntry] = {}
+        self._fault_texts: dict[str, str] = {}
         self._readers: set[str] = set()
         self._metadata: PartitionMetadataApplied | None = None
 
@@ -271,12 +272,12 @@ class _StoryBuilder:
             kind = kind_of(event.action)
             if not (kind.spares_processes or kind.damages_disk):
                 return
-            text = f"fault {event.step} begins: {step_text(event)}"
-            entry = self._entry(traced, "fault", traced.node, text)
+            text = self._fault_texts[event.step] = step_text(event)
+            entry = self._entry(traced, "fault", traced.node, f"fault begins: {text}")
             if kind.spares_processes:
                 self._active_faults[event.step] = entry
         elif self._active_faults.pop(event.step, None):
-            entry = self._entry(traced, "healed", traced.node, f"fault {event.step} ends")
+            entry = self._entry(traced, "healed", traced.node, f"fault ends: {self._fault_texts[event.step]}")
         else:
             return
         if self._entries:

@@ -516,7 +516,10 @@ class StepFired(TraceEvent, frozen=True):
     directory: str = ""
     """The log directory to which a disk fault is limited, if any."""
     options: str = ""
-    """What a fault hits and how hard, for display, such as `apis=Fetch latency=300ms`."""
+    """What a fault hits and how hard, for display, such as `apis=Fetch latency=300ms`.
+
+    A step that only waits, and has no note, has its condition here.
+    """
 
 
 class StepEnded(TraceEvent, frozen=True):

@@ -540,6 +540,8 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
     ) -> None:
         self.fired[fault_id] = step
         action = step.verb or ("when" if step.when else "note")
+        if step.when and not step.verb and not step.note:
+            options = step.when.text
         self._target.emit(LAB, StepFired(fault_id, action, targets, step.note, sides, files, directory, options))
 
     # --- helpers -----------------------------------------------------------------------------------

@@ -47,7 +47,7 @@ class NodeFold:
         self._out = out
         self._cluster = out.cluster
         self._faults: dict[str, list[Any]] = {}
-        self._marked: set[str] = set()
+        self._marked: dict[str, str] = {}
         self._in_phase: set[str] = set()
         self._entries: dict[int, list[str]] = {}
         out.model.on_forget.append(self._forget)
@@ -231,7 +231,7 @@ class NodeFold:
         kind, text = kind_of(event.action), step_text(self._out.without_absent(event))
         if kind.spares_processes or not kind.is_lasting:  # otherwise the affected node gets the mark
             self._out.mark("fault" if kind.is_lasting else "step", text)
-            self._marked.add(event.step)
+            self._marked[event.step] = text
         if kind.is_lasting:
             self._faults[event.step] = [
                 event.step,
@@ -248,4 +248,4 @@ class NodeFold:
             return
         self._out.put("faults", list(self._faults.values()))
         if event.step in self._marked:
-            self._out.mark("heal", f"{event.step} {event.outcome}")
+            self._out.mark("heal", f"{event.outcome}: {self._marked[event.step]}")
