@@ -53,6 +53,7 @@ EXTENDED = (
     "tests/ui/test_http_api.py::test_junit_example_passes",
     # Further visits in a browser
     "tests/ui/test_assignment_page.py::test_assignment_is_solved_in_an_exported_site",
+    "tests/ui/test_one_hour_class.py",
     "tests/ui/test_playground_in_browser.py",
     "tests/ui/test_playground_start.py::test_opening_plays_without_the_simulator",
     "tests/ui/test_late_page.py::test_early_and_late_pages_list_the_clients",

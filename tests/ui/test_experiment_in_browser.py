@@ -147,7 +147,6 @@ def test_result_is_outdated_from_the_first_key_until_run(page: Page, home: str, 
 
 
 def test_yaml_survives_a_mistake_and_a_reload_and_travels_in_a_link(page: Page, home: str, folder: Path) -> None:
-    page.context.grant_permissions(["clipboard-read", "clipboard-write"])
     user, editor = opened(page, home, "own.yaml"), page.get_by_label("Scenario", exact=True)
     user.enter("seeds", "2")
     user.press("Edit as YAML")
@@ -160,10 +159,8 @@ def test_yaml_survives_a_mistake_and_a_reload_and_travels_in_a_link(page: Page, 
     editor.fill(OWN.replace("acks: all", "rate: 7/s"))
     assert "rate: 7/s" in user.download("scenario", folder)
     rows = answer(user, folder)
-    user.press("Copy link")
-    expect(page.get_by_text("The link is copied.")).to_be_visible()
-    link = page.evaluate("navigator.clipboard.readText()")
-    assert opened(page.context.new_page(), link).download("CSV", folder) == rows
+    expect(page.get_by_role("button", name="Copy link")).to_have_count(0)  # it would need the token
+    assert opened(page.context.new_page(), page.url).download("CSV", folder) == rows
 
 
 def test_large_sweep_waits_for_run_and_keeps_its_rows_when_cancelled(page: Page, home: str, folder: Path) -> None:

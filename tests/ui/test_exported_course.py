@@ -56,7 +56,7 @@ def test_custom_exercise_is_exported_with_its_file_and_notes(tmp_path: Path) -> 
     assert code == 0 and "is in the students' folder" in warning
     notes = (site / "notes.html").read_text()
     assert notes == private.read_text()
-    for said in ("Lose nothing.", "&lt;b&gt;everything", "People change the consumer", "p1: {acks: all}"):
+    for said in ("Lose nothing.", "&lt;b&gt;everything", "People change the consumer", "clients/p1/acks:</p><pre>all<"):
         assert said in notes
 
 

@@ -1,16 +1,17 @@
-"""The printable teacher's notes of an exported course: answers and common mistakes."""
+"""The printable teacher's notes of an exported course: questions, answers, common mistakes and pictures."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
 from html import escape
 from itertools import groupby
 from pathlib import Path
 from typing import Any
 
-import yaml
-
+from fencepost.analysis.report.player import asset, import_map, script_json
 from fencepost.lab.errors import USAGE, LabError
+from fencepost.scenario.language.keys.lesson import Exercise, Lesson
 
 NOTES_FILE = "notes.html"
 
@@ -19,14 +20,34 @@ _HEAD = """<!doctype html>
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <title>Notes for teachers · Fencepost</title>
-<style>
-body { max-width: 760px; margin: 0 auto; padding: 24px 20px; font: 16px/1.5 system-ui, "DejaVu Sans", sans-serif; }
-h1, h2 { font-family: Georgia, "DejaVu Serif", serif; font-weight: 400; } h3 { margin: 28px 0 4px; font-size: 17px; }
-section { break-inside: avoid; } pre { white-space: pre-wrap; } p, ul { margin: 4px 0; }
-</style>
-<h1>Notes for teachers</h1>
-<p>Have students predict before you show the run, then discuss the wrong predictions.</p>
 """
+_INTRODUCTION = """<h1>Notes for teachers</h1>
+<p>Have students predict before you show the run, then discuss the wrong predictions.</p>
+<noscript>The pictures need JavaScript.</noscript>
+"""
+_HATCH = """<svg class="unseen" aria-hidden="true">
+<pattern id="hatch" width="5" height="5" patternUnits="userSpaceOnUse" patternTransform="rotate(45)">
+<path d="M1 0v5"/></pattern></svg>
+"""
+_STYLESHEETS = ("drawing.css", "overview.css", "sequence.css", "notes.css")
+_FIRST_MOMENT_STEP = 2
+"""In the lesson guide, step 1 is the question."""
+
+
+@dataclass(frozen=True, slots=True)
+class RecordedLesson:
+    """A lesson or exercise with its `packed` run, and the `moments` that the guide shows in that run.
+
+    `solution` has the text to type into each field of an exercise.
+    """
+
+    name: str
+    position: str
+    title: str
+    lesson: Lesson
+    moments: Sequence[Mapping[str, Any]]
+    packed: str
+    solution: Mapping[str, str]
 
 
 def prepare_notes(site: Path, notes: Path | None, sources: Sequence[Path]) -> Path:
@@ -68,39 +89,70 @@ def _is_inside(path: Path, folder: Path) -> bool:
     return path.resolve().is_relative_to(folder.resolve())
 
 
-def teachers_notes(lessons: Sequence[Mapping[str, Any]]) -> str:
-    """Return the page. `lessons` are in course order."""
-    parts = [_HEAD]
-    for chapter, group in groupby(lessons, key=lambda lesson: str(lesson["chapter"])):
+def teachers_notes(lessons: Sequence[RecordedLesson]) -> str:
+    """Return the page, which needs no other file. `lessons` are in course order."""
+    parts = [_HEAD, "<style>\n", *map(asset, _STYLESHEETS), "</style>\n", _INTRODUCTION]
+    for chapter, group in groupby(lessons, key=lambda recorded: recorded.lesson.chapter):
         parts.append(f"<h2>{escape(chapter or 'More')}</h2>\n")
         parts += map(_notes, group)
+    runs = [{"source": {"scenario": one.name}, "packed": one.packed} for one in lessons if one.moments]
+    if runs:
+        data = f'<script type="application/json" id="embedded">{script_json({"runs": runs})}</script>'
+        parts += [_HATCH, import_map(), data, '<script type="module">import "notes.js";</script>']
     return "".join(parts) + "</html>\n"
 
 
-def _notes(lesson: Mapping[str, Any]) -> str:
-    exercise = lesson.get("exercise") or {}
-    number = f"{lesson['number']}. " if lesson["number"] else "Exercise. " if exercise else ""
-    parts = [f"<h3>{escape(number)}{escape(exercise.get('task') or lesson.get('predict') or lesson['name'])}</h3>"]
-    if lesson.get("answer"):
-        parts.append(f"<p><b>{escape(lesson['answer'])}</b></p>")
-    parts += [f"<p>{escape(text)}</p>" for text in (lesson.get("teaches", ""), lesson.get("explains", "")) if text]
-    parts += _listed("Common mistakes", lesson.get("mistakes", ()))
-    parts += _listed(
-        "To show in the run", [*lesson.get("observe", ()), *(moment["text"] for moment in lesson.get("moments", ()))]
-    )
-    branches = lesson.get("branches", {}).get("variants", {})
-    parts += _listed("Further questions", (f"{branch['predict']} {branch['answer']}." for branch in branches.values()))
-    changes = (f"{name}: {change}" for name, change in lesson["variants"].items() if name not in branches)
-    parts += _listed("Variants", changes)
-    parts += _listed("Hints", exercise.get("hints", ()))
-    if exercise.get("solution"):
-        solution = yaml.safe_dump(
-            exercise["solution"], sort_keys=False, width=90, allow_unicode=True, default_flow_style=None
-        )
-        parts.append(f"<p>A solution:</p><pre>{escape(solution)}</pre>")
-    return f"<section>{''.join(parts)}</section>\n"
+def _notes(recorded: RecordedLesson) -> str:
+    lesson = recorded.lesson
+    label = "Exercise:" if lesson.exercise else recorded.position
+    heading = f"{label} {recorded.title}".strip()
+    steps = [f"Step {step}: {moment['text']}" for step, moment in enumerate(recorded.moments, _FIRST_MOMENT_STEP)]
+    parts = [
+        f"<h3>{escape(heading)}</h3>",
+        _task(lesson.exercise, recorded.solution) if lesson.exercise else _question(lesson),
+        _labelled("The point", lesson.teaches),
+        _labelled("Why", lesson.explains),
+        *(_labelled("Common mistake", mistake) for mistake in lesson.mistakes),
+        _picture(recorded),
+        _listed("To show in the run", [*lesson.observe, *steps]),
+    ]
+    if lesson.change is not None:
+        parts.append(_labelled("Change one thing", f"{lesson.change.text} {lesson.change.result}"))
+    branches = (f"{branch.predict} {branch.answer}." for branch in lesson.branch_by_variant.values())
+    return f"<section>{''.join(parts)}</section>{_listed('Further questions', branches)}\n"
 
 
-def _listed(title: str, items: Iterable[str]) -> list[str]:
-    rows = "".join(f"<li>{escape(item)}</li>" for item in items)
-    return [f"<p>{title}:</p><ul>{rows}</ul>"] if rows else []
+def _question(lesson: Lesson) -> str:
+    choices = f"<ol>{_items(lesson.choices)}</ol>" if lesson.choices else ""
+    return _labelled("Question", lesson.predict) + choices + _labelled("Answer", lesson.answer)
+
+
+def _task(exercise: Exercise, solution: Mapping[str, str]) -> str:
+    parts = [_labelled("Task", exercise.task), _listed("Hints", exercise.hints)]
+    for path, text in solution.items():
+        parts.append(f"<p><b>A solution</b> for {escape(path)}:</p><pre>{escape(text or '(empty)')}</pre>")
+    return "".join(parts)
+
+
+def _picture(recorded: RecordedLesson) -> str:
+    """Return the figure in which notes.js draws the moment that decides the question, by default the last one."""
+    if not recorded.moments:
+        return ""
+    deciding = (index for index, moment in enumerate(recorded.moments) if moment.get("decides"))
+    index = next(deciding, len(recorded.moments) - 1)
+    picture = f'<div data-lesson="{escape(recorded.name)}" data-moment="{index}"></div>'
+    caption = f"<figcaption>The deciding picture: step {index + _FIRST_MOMENT_STEP}</figcaption>"
+    return f"<figure>{caption}{picture}</figure>"
+
+
+def _labelled(label: str, text: str) -> str:
+    return f"<p><b>{label}:</b> {escape(text)}</p>" if text else ""
+
+
+def _listed(title: str, texts: Iterable[str]) -> str:
+    items = _items(texts)
+    return f"<p><b>{title}:</b></p><ul>{items}</ul>" if items else ""
+
+
+def _items(texts: Iterable[str]) -> str:
+    return "".join(f"<li>{escape(text)}</li>" for text in texts)

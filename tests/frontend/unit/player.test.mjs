@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { bisect } from "../../../cluster/fencepost/ui/frontend/model/arrays.js";
 import { Player } from "../../../cluster/fencepost/ui/frontend/model/player.js";
+import { busySubject } from "../../../cluster/fencepost/ui/frontend/model/state.js";
 import { STEP_MAX, stepTime } from "../../../cluster/fencepost/ui/frontend/model/steps.js";
 
 const MS = 1000;
@@ -53,4 +54,21 @@ test("a burst of changes is one step, forward and back", () => {
 test("a step ends even if the changes never pause", () => {
   const player = playerOf(Array.from({ length: 1000 }, (_, end) => ({ end })));
   assert.equal(stepTime(player, ["end"], 1), MS + STEP_MAX);
+});
+
+test("a live page opens on the topic with a producer, or else on the longest, and stays there", () => {
+  const logs = { partitions: ["idle-0", "orders-0"], "replica/idle-0/b1/end": 900, "replica/orders-0/b1/end": 3 };
+  const writing = (name) => ({ connected: [{ role: "producer", partitions: [name] }] });
+  for (const [first, second, expected] of [
+    [writing("orders-0"), writing("idle-0"), "orders"],
+    [{ connected: [] }, writing("orders-0"), "idle"],
+  ]) {
+    const player = playerOf({ 1: { ...logs, "partition/idle-0/elected": "b1", "partition/orders-0/elected": "b1" } });
+    player.receive({ head: { target: "live" } });
+    assert.equal(busySubject(player, ["idle", "orders"], []), "idle");
+    for (const changes of [first, second]) {
+      player.receive({ steps: [{ t: 2 * MS, node: "", changes }] });
+      assert.equal(busySubject(player, ["idle", "orders"], []), expected);
+    }
+  }
 });

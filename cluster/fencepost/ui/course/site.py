@@ -3,23 +3,25 @@
 from __future__ import annotations
 
 import asyncio
+import json
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
 from fencepost.analysis.report.player import pack, standalone_page
+from fencepost.course.answers import editable_parts
 from fencepost.course.assignments.catalogue import assignment_entries
 from fencepost.course.catalogue import library_entry
 from fencepost.course.chapters import chapters
-from fencepost.course.exercises import task_text
+from fencepost.course.exercises import solved, task_text
 from fencepost.course.lookup.index import build_index
 from fencepost.course.lookup.search import for_browser
-from fencepost.course.notes import NOTES_FILE, teachers_notes
+from fencepost.course.notes import NOTES_FILE, RecordedLesson, teachers_notes
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.text_files import read_text
-from fencepost.scenario import check_schema, patch_in_words, read_document
+from fencepost.scenario import Lesson, check_schema, read_document
 from fencepost.scenario.language.solutions import without_solution
 from fencepost.scenario.library import KnownScenario, known_scenarios
 from fencepost.ui.browser.engine import engine_files, write_engine
@@ -36,6 +38,12 @@ class CourseLesson:
     name: str
     number: int = 0
     is_own: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class _Recording:
+    packed: str
+    moments: list[dict[str, Any]]
 
 
 def write_course(
@@ -64,7 +72,7 @@ def write_course(
             raise LabError(f"Two lessons are called {name}.", "Give your file another name.", USAGE)
     engine = _add_engine(directory, lessons) if playground else None  # first, because a download may fail
     (directory / "runs").mkdir(parents=True, exist_ok=True)
-    asyncio.run(_record(directory / "runs", runs, jobs, on_recorded))
+    recordings = asyncio.run(_record(directory / "runs", runs, jobs, on_recorded))
 
     by_chapter: dict[str, list[CourseLesson]] = {}
     for lesson, entry in entries.items():
@@ -73,7 +81,11 @@ def write_course(
             (directory / lesson.path.name).write_text(
                 task_text(read_document(read_text(lesson.path))), encoding="utf-8"
             )
-    texts = [_notes(lesson, solutions=solutions) for members in by_chapter.values() for lesson in members]
+    texts = [
+        _for_notes(lesson, entries[lesson], recordings[lesson.name], solutions=solutions)
+        for members in by_chapter.values()
+        for lesson in members
+    ]
     (notes or directory / NOTES_FILE).write_text(teachers_notes(texts), encoding="utf-8")
     questions = {chapter.title: chapter.question for chapter in chapters()}
     contents = [
@@ -109,7 +121,8 @@ def _add_engine(directory: Path, lessons: Sequence[CourseLesson]) -> dict[str, A
 
 async def _record(
     folder: Path, runs: Sequence[tuple[str, Path, str]], jobs: int, on_recorded: Callable[[str], None]
-) -> None:
+) -> dict[str, _Recording]:
+    recordings = {}
     slots, workers = asyncio.Semaphore(jobs), Workers(jobs)
 
     async def record(name: str, path: Path, variant: str) -> None:
@@ -118,17 +131,30 @@ async def _record(
             await workers.run_job("run", {"query": Source(scenario=str(path), variant=variant).query}, messages.append)
             packed = await asyncio.to_thread(pack, messages, 9)
         (folder / f"{name}.js").write_text(f'document.currentScript.dataset.packed = "{packed}";\n', encoding="utf-8")
+        recordings[name] = _Recording(packed, _moments(messages))
         on_recorded(name)
 
     try:
         await asyncio.gather(*(record(*run) for run in runs))
     finally:
         await workers.close()
+    return recordings
 
 
-def _notes(lesson: CourseLesson, *, solutions: bool) -> dict[str, Any]:
+def _moments(messages: Sequence[str]) -> list[dict[str, Any]]:
+    """Return a run's guided moments. Each message about them repeats the earlier ones, and frames are not decoded."""
+    lists = [json.loads(message)["moments"] for message in messages if message.startswith('{"moments"')]
+    return lists[-1] if lists else []
+
+
+def _for_notes(
+    lesson: CourseLesson, entry: Mapping[str, Any], recording: _Recording, *, solutions: bool
+) -> RecordedLesson:
     document = read_document(read_text(lesson.path))
-    scenario = check_schema(document if solutions else without_solution(document))
-    variants = {name: patch_in_words(variant.patch) for name, variant in scenario.variants.items()}
-    texts = {} if scenario.lesson is None else scenario.lesson.model_dump(by_alias=True, exclude_defaults=True)
-    return {"name": lesson.name, "number": lesson.number, "chapter": "", "variants": variants, **texts}
+    texts = check_schema(document if solutions else without_solution(document)).lesson or Lesson(teaches="")
+    exercise, solution = texts.exercise, {}
+    if exercise is not None and exercise.solution:
+        solution = editable_parts(solved(document, exercise), exercise.yours)
+    return RecordedLesson(
+        lesson.name, entry["position"], entry["title"], texts, recording.moments, recording.packed, solution
+    )

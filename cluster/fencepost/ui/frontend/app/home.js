@@ -1,4 +1,4 @@
-// The home screen: three ways in, and the chapters of the course.
+// The home screen: the ways in, and the chapters of the course.
 
 import { assignmentLink } from "../assignments/screen.js";
 import { openHandIn } from "../course/hand-in.js";
@@ -72,8 +72,7 @@ function browseScenarios({ scenarios }) {
   );
 }
 
-/** @param {Library} library */
-function experimentEntrance(library) {
+function playgroundEntrance() {
   const d = new Drawing(360);
   for (const [row, style] of ["down", "leads", ""].entries()) {
     d.node({ x: 15, y: 16 + row * 32 }, 13, `b${row + 1}`, style);
@@ -83,12 +82,27 @@ function experimentEntrance(library) {
   d.text(290, 21, "killed", "bold fault");
   d.text(224, 52, "3 records lost", "bold loss");
   return entrance(
+    "Playground",
+    "Break a running cluster by hand, or solve ten short missions.",
+    d.svg(96, { "aria-hidden": "true" }),
+    h("a.primary", linkTo({ playground: "new" }), "Open the playground"),
+    h("a", missionLink(FIRST_MISSION), "Start the missions"),
+  );
+}
+
+/** @param {Library} library */
+function experimentEntrance(library) {
+  const d = new Drawing(360);
+  for (const [row, [acks, lost]] of Object.entries({ 0: 7, 1: 3, all: 0 }).entries()) {
+    d.text(0, 21 + row * 32, `acks=${acks}`, "bold");
+    for (let i = 0; i < lost; i++) d.cell({ x: 80 + i * 22, y: 2 + row * 32, width: 22, height: 28 }, "danger");
+    d.text(88 + lost * 22, 21 + row * 32, `${lost} lost`, lost ? "bold loss" : "bold");
+  }
+  return entrance(
     "Experiment",
-    "Compare settings under faults, solve ten short missions, or break a running cluster.",
+    "Compare settings under the same faults.",
     d.svg(96, { "aria-hidden": "true" }),
     h("a.outline", linkTo({ scenario: "starter" }), "New experiment"),
-    h("a", missionLink(FIRST_MISSION), "Start the missions"),
-    h("a", linkTo({ playground: "new" }), "Open the playground"),
     !embedded && button("Browse scenarios", () => browseScenarios(library), "link"),
   );
 }
@@ -275,9 +289,10 @@ export function homeScreen(update) {
     ),
     library && [
       h(
-        "div.columns",
+        "div.entrances",
         {},
         lessons.length > 0 && learnEntrance(next, done.length > 0),
+        canSimulate && playgroundEntrance(),
         canSimulate && experimentEntrance(library),
         !embedded && clusterEntrance(library, update),
       ),

@@ -10,8 +10,9 @@ import { button, h } from "../draw/dom.js";
 import { Drawing, textWidth } from "../draw/drawing.js";
 import { outdatedNotice } from "../experiment/column.js";
 import { firstLost } from "../model/history.js";
-import { assignmentOf, nodesWith } from "../model/state.js";
+import { assignmentOf, nodesWith, partitionsOf } from "../model/state.js";
 import { rowName } from "../result/table.js";
+import { showLostRecords } from "../views/overview-logs.js";
 import { canSimulate, download, downloadScenario, embedded } from "./backend.js";
 import { comparisonHeadline, comparisonLegend, differences, panelTitle, runNames } from "./compare.js";
 import { openFaultMenu } from "./fault-menu.js";
@@ -228,11 +229,20 @@ function followLostRecord(session) {
   }
 }
 
+/** The Overview only counts lost records. A mission has no other view. @param {Scene} scene */
+function lostRecordsLink(scene) {
+  const { session, get, focus } = scene;
+  if (session.view.name !== "overview" || session.other || session.editor?.mission) return null;
+  const partitions = partitionsOf(get, focus);
+  if (!firstLost(get, partitions)) return null;
+  return button("Show the lost records", () => showLostRecords(scene, partitions), "link.loss");
+}
+
 /**
  * `actions` are the links beside the headline.
  * @param {Session} session @param {{width: number, height: number}} space @param {Child} actions
  */
-export function runScreen(session, space, actions = h("div.saves", {}, runLinks(session))) {
+export function runScreen(session, space, actions = runLinks(session)) {
   const { player, other, rate } = session;
   if (isConsoleView(session.view) && player.frames.length && !player.isComplete && !player.disconnected) {
     if (!session.following) session.follow();
@@ -291,7 +301,7 @@ export function runScreen(session, space, actions = h("div.saves", {}, runLinks(
         h("p.soft", { id: "detail", tabindex: 0 }, !(lesson?.isOpening && isConnected) && headline.detail),
         !lesson?.isOpening && headline.earlier && h("p.loss", { id: "earlier" }, headline.earlier),
       ),
-      !isGuided && actions,
+      !isGuided && h("div.saves", {}, actions, lostRecordsLink(scenes[0])),
     ),
     h(
       `div.columns.${other ? "compared" : lesson?.isOpening ? "opening" : ""}`,

@@ -28,6 +28,16 @@ export function readUrl() {
 export const queryOf = (source, changed = null) =>
   toQuery(changed ?? {}, CHANGED, toQuery(source, "", new URLSearchParams(token ? { token } : {})));
 
+/** A link to a local server works only on its computer, and only with its secret token. */
+export const canShareLinks = Boolean(embedded);
+
+/** A URL of this site for other people. @param {string | URLSearchParams} query */
+export function sharedLink(query, fragment = "") {
+  const url = new URL(`?${query}${fragment && `#${fragment}`}`, location.href);
+  if (url.searchParams.has("token")) url.searchParams.delete("token");
+  return url.href;
+}
+
 /** Opens a run, or the home screen for an empty source, as a new history entry. @param {Source} source @param {Source | null} changed */
 export function navigate(source, changed = null, fragment = "") {
   history.pushState(null, "", `?${queryOf(source, changed)}${fragment && `#${fragment}`}`);

@@ -1,7 +1,8 @@
 // The command, the link and the downloads of an experiment.
 
-import { explain, jobResult, saveFile, token } from "../app/backend.js";
+import { explain, jobResult, saveFile } from "../app/backend.js";
 import { dialog, openDialog } from "../app/help.js";
+import { canShareLinks, sharedLink } from "../app/url.js";
 import { button, h } from "../draw/dom.js";
 import { isSweep, sweep } from "./sweep.js";
 
@@ -10,8 +11,7 @@ async function copyLink(session, draft) {
   const form = await draft.settled();
   if (!form) return;
   if (!form.link) throw new Error("The scenario is too long for a link. Download it instead.");
-  const query = token ? `${new URLSearchParams({ token })}&${form.link}` : form.link;
-  const { href } = new URL(`?${query}`, location.href);
+  const href = sharedLink(form.link);
   // A site that is served without HTTPS has no clipboard.
   if (!navigator.clipboard) return openDialog("Copy this link", h("pre.card", {}, href));
   await navigator.clipboard.writeText(href);
@@ -74,7 +74,7 @@ export function sharing(session, draft, form) {
     h(
       "div.row.soft",
       {},
-      action("Copy link", () => copyLink(session, draft)),
+      canShareLinks && action("Copy link", () => copyLink(session, draft)),
       h("span.grow"),
       "Download",
       action("scenario", () => downloadScenario(draft), { "aria-label": "Download scenario" }),

@@ -333,6 +333,7 @@ const busiest = new WeakMap();
 
 /**
  * The topic, partition or group that a view opens on: the preferred one unless it is nearly idle, or else the busiest.
+ * On a live cluster, those with a producer come first, because a long log may be idle.
  * The choice is final once there is enough activity, so that the view does not switch while it is watched.
  * @param {Player} player @param {string[]} subjects @param {string[]} preferred
  */
@@ -348,12 +349,18 @@ export function busySubject(player, subjects, preferred) {
   /** @param {string} name @returns {number} */
   const score = (name) =>
     activity.get(name) ?? (player.latest(`group/${name}/members`)?.length && player.isLive ? 1 : 0);
-  const most = subjects.reduce((high, name) => Math.max(high, score(name)), 0);
+  /** @type {import("./parties.js").Connected[] | undefined} */ const connected = player.latest("connected");
+  const producers = connected?.filter(({ role }) => role === "producer") ?? [];
+  const written = new Set(producers.flatMap(({ partitions }) => [...partitions, ...partitions.map(topicOf)]));
+  const withProducer = subjects.filter((name) => written.has(name));
+  const candidates = withProducer.length ? withProducer : subjects;
+  const most = candidates.reduce((high, name) => Math.max(high, score(name)), 0);
   const best =
-    preferred.find((name) => subjects.includes(name) && score(name) * 4 >= most) ??
-    subjects.find((name) => score(name) * (player.isLive ? 1 : 4) >= most) ??
+    preferred.find((name) => candidates.includes(name) && score(name) * 4 >= most) ??
+    candidates.find((name) => score(name) * (player.isLive ? 1 : 4) >= most) ??
     "";
-  if (most >= (player.isLive ? 1 : 10) || player.isComplete) chosen?.set(subjects[0], best);
+  const isFinal = player.isLive ? most >= 1 && Boolean(connected) : most >= 10;
+  if (isFinal || player.isComplete) chosen?.set(subjects[0], best);
   return best;
 }
 

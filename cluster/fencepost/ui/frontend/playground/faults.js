@@ -24,20 +24,46 @@ function processChoices({ editor, player: { get } }, name) {
 /** @param {string} text @param {string} hint @param {string[]} act @returns {Choice} */
 const repair = (text, hint, act) => ({ text, hint, act, isRepair: true });
 
-/** @param {PlaygroundSession} session @param {string} name @returns {Choice[]} */
-function networkChoices({ player }, name) {
-  const { faults, slowFault, split } = networkOf(player.get);
-  const slow = slowFault(name);
-  const isolation = faults.find(({ verb, targets }) => verb === "isolate" && targets.includes(name));
+/** @param {Player} player */
+const producerNames = ({ head: { clients } }) => Object.keys(clients).filter((client) => clients[client].produce);
+
+/** @param {string} fault */
+const healSplit = (fault) => repair("Heal the split", "reconnect the network", ["heal", fault]);
+
+/**
+ * A leader that is cut off alone gets no records, and so loses none.
+ * @param {string} broker @param {string[]} producers @param {string[]} side Those that stay cut off.
+ * @returns {Choice}
+ */
+const cutOffWith = (broker, producers, side = []) => ({
+  text: `Cut off with ${listed(producers)}`,
+  hint: side.length ? `they join ${listed(side)}` : "they reach only each other",
+  act: ["split", ...side, broker, ...producers],
+});
+
+/** @param {Player} player @param {string} name @returns {Choice} */
+function splitChoice(player, name) {
+  const { split } = networkOf(player.get);
   const side = split?.sides[0] ?? [];
   const others = side.filter((member) => member !== name);
-  const isCutOff = others.length < side.length;
+  const isBroker = nodesWith(player.get, "broker").includes(name);
+  const companions = isBroker ? producerNames(player).slice(0, 1) : [];
+  const rest = others.filter((member) => !companions.includes(member));
+  if (split && side.includes(name))
+    return rest.length ? repair("Rejoin", "back across the split", ["split", ...others]) : healSplit(split.id);
+  if (companions.length) return cutOffWith(name, companions, rest);
+  return { ...describeFault("partition"), act: ["split", ...side, name] };
+}
+
+/** @param {PlaygroundSession} session @param {string} name @returns {Choice[]} */
+function networkChoices({ player }, name) {
+  const { faults, slowFault } = networkOf(player.get);
+  const slow = slowFault(name);
+  const isolation = faults.find(({ verb, targets }) => verb === "isolate" && targets.includes(name));
   return [
     slow ? repair("Speed up", "end the delay", ["heal", slow.id]) : choice("slow", name),
     isolation ? repair("Reconnect", "end the isolation", ["heal", isolation.id]) : choice("isolate", name),
-    split && isCutOff
-      ? repair("Rejoin", "back across the split", others.length ? ["split", ...others] : ["heal", split.id])
-      : { ...describeFault("partition"), act: ["split", ...side, name] },
+    splitChoice(player, name),
   ];
 }
 
@@ -51,14 +77,7 @@ export function faultActions(session, name) {
   const hasProcessFaults = role ? editor.shows(`${role}s`) : isConsumer && editor.shows("consumers");
   const choices = hasProcessFaults ? processChoices(session, name) : [];
   const { split, downState } = networkOf(player.get);
-  if (role === "broker" && editor.shows("split") && !downState(name)) {
-    const producers = Object.keys(player.head.clients).filter((client) => player.head.clients[client].produce);
-    const text = `Cut off with ${listed(producers)}`;
-    choices.unshift(
-      split?.sides[0].includes(name)
-        ? repair("Heal the split", "reconnect the network", ["heal", split.id])
-        : { text, hint: "they reach only each other", act: ["split", name, ...producers] },
-    );
-  }
+  if (role === "broker" && editor.shows("split") && !downState(name))
+    choices.unshift(split?.sides[0].includes(name) ? healSplit(split.id) : cutOffWith(name, producerNames(player)));
   return [...choices, ...timer].filter(({ act: [verb] }) => verb !== "power-off" && verb !== "pause");
 }

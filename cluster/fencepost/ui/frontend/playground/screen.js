@@ -4,7 +4,7 @@ import { embedded } from "../app/backend.js";
 import { dialog, openDialog } from "../app/help.js";
 import { navigation, subjectPicker } from "../app/navigation.js";
 import { runScreen } from "../app/run-screen.js";
-import { linkTo, queryOf } from "../app/url.js";
+import { canShareLinks, linkTo, queryOf, sharedLink } from "../app/url.js";
 import { button, byId, h, onSubmit } from "../draw/dom.js";
 import { capitalize, SECOND } from "../format.js";
 import { FIRST_MISSION, missionGuide, missionLink, missionList } from "./mission.js";
@@ -30,7 +30,8 @@ function openHelp(status) {
         ". Their hints follow the state of the cluster.",
       ],
       "To experiment with Raft, open Nodes, then Quorum. There you can split the controllers from each other, write a metadata change, and expire election timers. A ring shows the time left on a timer.",
-      "An action at an earlier moment replaces all later ones. Copy link shares the set-up, the seed and the actions, which replay exactly.",
+      "To lose records, set p1’s acks to 1, select b1 and choose “Cut off with p1”. Heal the split once another broker leads.",
+      `An action at an earlier moment replaces all later ones. ${canShareLinks ? "Copy link" : "Save as scenario"} shares the set-up, the seed and the actions, which replay exactly.`,
       "The count of lost records leaves out acks=0, which no broker acknowledges. A saved scenario counts those too, and heals every fault before it counts.",
       "Keyboard: Tab reaches every control, and Enter activates it. ↑ and ↓ move the line of the split. Space pauses, ← and → go to the previous and next change in the picture, and with Shift through your actions.",
       "The brokers are simulated. They run Fencepost’s broker code with Kafka’s timeouts: a silent broker is fenced after 9 s, a request times out after 30 s, and a silent consumer leaves its group after 45 s. Clients refresh their metadata every 5 s instead of every 5 minutes.",
@@ -71,7 +72,7 @@ function openSetup(session, status) {
 
 /** @param {PlaygroundSession} session */
 async function copyLink(session) {
-  const link = new URL(`?${queryOf(session.source)}#${session.fragment}`, location.href).href;
+  const link = sharedLink(queryOf(session.source), String(session.fragment));
   session.save();
   try {
     await navigator.clipboard.writeText(link);
@@ -123,8 +124,8 @@ function header(session) {
       h("a", missionLink(FIRST_MISSION), "Missions"),
       h("a", linkTo({}), "Lessons"),
       button("Help", () => openHelp(status)),
-      status && !status.mission && button("Save as scenario", () => session.saveScenario(), "outline"),
-      status && button("Copy link", () => copyLink(session), "primary"),
+      status && !status.mission && button("Save as scenario", () => session.saveScenario(), canShareLinks ? "outline" : "primary"),
+      status && canShareLinks && button("Copy link", () => copyLink(session), "primary"),
       session.player.error &&
         h("a.primary", source.scenario ? missionLink(source.scenario) : linkTo({ playground: "new" }), "Start over"),
     ),
@@ -147,11 +148,7 @@ export function playgroundScreen(session, space) {
         session,
         space,
         !status.mission &&
-          h(
-            "div.saves",
-            {},
-            button("Start over", () => openSetup(session, status), "link"),
-          ),
+button("Start over", () => openSetup(session, status), "link"),
       ),
       header: header(session),
       guide: status.mission && missionGuide(session, status.mission),

@@ -2,7 +2,7 @@
 
 import { listed, SECOND, seconds } from "../format.js";
 import { recoveryText } from "../model/restarts.js";
-import { headlineFrom } from "../model/state.js";
+import { headlineFrom, isObserver, votersOf } from "../model/state.js";
 
 /** @typedef {import("./overview-model.js").Overview} Overview */
 
@@ -15,6 +15,24 @@ function countdownText({ brokers, fencingOf, isPlain }) {
   if (!fencing) return "";
   const left = seconds(fencing.left, 1);
   return isPlain ? `If ${broker} stays silent, it is out within ${left} s.` : `${broker} is fenced within ${left} s.`;
+}
+
+/** Who replaced the active controller, and with whose votes. The next fault removes the text. @param {Player} player */
+function electionText(player) {
+  const elected = player.change("controller");
+  if (!elected?.value) return "";
+  const hasPredecessor = player.history("controller").some(({ index, value }) => value && index < elected.index);
+  const lastFault = player.marks.findLast(({ kind, index }) => kind === "fault" && index <= player.at);
+  if (!hasPredecessor || (lastFault && lastFault.index > elected.index)) return "";
+  const [winner, then] = [elected.value, player.stateAt(elected.index)];
+  const term = then(`controller/${winner}/term`);
+  /** @param {string} name */
+  const hasVoted = (name) => then(`controller/${name}/term`) === term && then(`controller/${name}/vote`) === winner;
+  const voters = votersOf(then);
+  const supporters = voters.filter((name) => !isObserver(then, name) && hasVoted(name));
+  const result = `${winner} won the controller election`;
+  if (2 * supporters.length <= voters.length) return `${result}.`; // the trace lacks some votes
+  return `${result} with ${voters.length === 1 ? "its own vote" : `the votes of ${listed(supporters)}`}.`;
 }
 
 /** What replaces the explanation of a healthy topic. @param {Overview} overview @param {Scene} scene */
@@ -33,6 +51,6 @@ export function overviewHeadline(overview, scene) {
   const { topic, isPlain, brokers } = overview;
   const headline = headlineFrom(scene.get(`topic/${topic}/${isPlain ? "plain-headline" : "headline"}`), topic);
   const hint = !isPlain && scene.get(`topic/${topic}/calm`) && hintOf(overview, scene);
-  const sentences = [recoveryText(scene, brokers), countdownText(overview), hint || headline.detail];
+  const sentences = [electionText(scene.player), recoveryText(scene, brokers), countdownText(overview), hint || headline.detail];
   return { ...headline, detail: sentences.filter(Boolean).join(" ") };
 }

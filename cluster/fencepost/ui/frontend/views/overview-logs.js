@@ -6,6 +6,8 @@ import { drawChanges } from "../draw/motion.js";
 import { offsetAxis } from "../draw/offset-axis.js";
 import { count, listed, number, shorten } from "../format.js";
 import { clamp } from "../model/arrays.js";
+import { firstLost } from "../model/history.js";
+import { placeKey } from "../model/records.js";
 import { absenceAt, epochAt, hasLostPower, isStaleLeader } from "../model/state.js";
 import { doomedCount, isLost, lostCount } from "./overview-model.js";
 import { fullRole, Labels, plainRole, removalText, roleTexts, storageText, tailOf } from "./replica-notes.js";
@@ -286,6 +288,14 @@ export function drawLogs(d, column, look) {
   return { axis, styles };
 }
 
+/** Opens the first of some partitions that has lost records, and follows its first one. @param {Scene} scene @param {string[]} partitions */
+export function showLostRecords({ session, player, get }, partitions) {
+  const lost = firstLost(get, partitions);
+  if (!lost) return;
+  session.show("partition", lost.partition);
+  session.select(player.records.at(lost)?.name ?? placeKey(lost));
+}
+
 /** Returns the styles of the records that it drew. @param {import("./overview.js").Picture} picture @param {Column} column */
 export function drawColumn({ d, scene, overview, layout, closeUp }, column) {
   const { consumers, isPlain, shows } = overview;
@@ -304,7 +314,9 @@ export function drawColumn({ d, scene, overview, layout, closeUp }, column) {
   if (hasHeading && lost && !replicas.some((replica) => doomedCount(partition, replica))) {
     const room = width - textWidth(name, 13) - 20;
     const text = fitted(room, `${count(lost, "acknowledged record")} lost`, `${number(lost)} lost`);
-    d.text(x + textWidth(name, 13) + 8, headingY, text, "small bold loss");
+    const place = { x: x + textWidth(name, 13) + 8, y: headingY };
+    const onclick = () => showLostRecords(scene, [name]);
+    d.add("text", "text", { ...place, class: "small bold loss lost-count", onclick }, text);
   }
   const { axis, styles } = drawLogs(d, column, { shows, readers, closeUp, isPlain, isBanded });
   const source = rows.find((one) => one.name === partition.leader);
