@@ -131,3 +131,8 @@ def test_unbound_variable_is_empty_in_scenario_and_error_in_manual_fault() -> No
 def test_other_name_of_a_node_suggests_that_node(text, node):
     with pytest.raises(SelectorError, match=f"did you mean {node}"):
         check_selector(parse_selector(text), ["b1", "b2", "c1"], {}, [])
+
+
+def test_single_follower_suggests_picking_one():
+    with pytest.raises(SelectorError, match=r"did you mean one\(followers\(orders-0\)\)"):
+        parse_selector("follower(orders-0)")

@@ -180,6 +180,8 @@ def _parse_term(text: str, position: int) -> tuple[Selector, int]:
     end = text.find(")", match.end())
     if end < 0:
         raise SelectorError(f"{text!r}: {name}( is not closed")
+    if name == "follower":  # the plural would select all of them
+        raise SelectorError(f"unknown selector follower(); did you mean one(followers({text[match.end() : end]}))?")
     if name not in FUNCTIONS:
         raise SelectorError(f"unknown selector {name}(){did_you_mean(name, FUNCTIONS)}")
     return RoleOf(name, text[match.end() : end].strip()), end + 1

@@ -125,7 +125,7 @@ def test_address_in_a_properties_file_is_never_replaced_by_the_running_cluster(s
 def test_added_broker_has_the_next_rack_and_is_among_the_bootstrap_servers(shell):
     advice = shell.run("up", "-n", "3").stderr
     assert "fencepost break add-broker b3\n" in advice
-    shell.run_json("break", "add-broker", "b3")
+    assert shell.run_json("break", "add-broker")["targets"] == ["b3"]
     status = shell.run_json("ps")
     brokers = [node for node in status["nodes"] if node["kafka"]]
     assert [node["rack"] for node in brokers] == ["a", "b", "a"]

@@ -54,8 +54,8 @@ def test_list_has_headings_in_a_terminal(capsys: pytest.CaptureFixture[str], mon
     monkeypatch.setattr(sys.stdout, "isatty", lambda: True)
     scenarios()
     headings = [line.split()[0] for line in capsys.readouterr().out.splitlines() if line[:1].strip()]
-    assert headings[:4] == ["Experiments", "Incidents:", "General", "Lessons"]
-    assert len(headings) == len({known.path.parent for known in known_scenarios()})
+    assert headings[:4] == ["Experiments", "Incidents:", "General", "Missions"]
+    assert len(headings) == len({known.path.parent.name for known in known_scenarios()} - {"lessons", "exercises"})
 
 
 @pytest.mark.parametrize(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from dataclasses import asdict
 from typing import Annotated, Any
 
@@ -18,6 +19,12 @@ from fencepost.lab.topic_names import topic_remedy
 
 TopicArgument = Annotated[str | None, typer.Argument(help="Topic name.")]
 TopicFlag = Annotated[str | None, typer.Option("--topic", help="Another way to give TOPIC.")]
+
+_LEGEND = """
+ISR  in-sync replicas: the leader, and the followers that keep up with it
+ELR  eligible leader replicas: outside the ISR, but with every committed record
+LEO  log end offset: the offset of the replica's next record
+HW   high watermark: the records below it are committed, and can be read"""
 
 
 def register(app: typer.Typer) -> None:
@@ -97,6 +104,8 @@ def describe(
         return
     header = ("PARTITION", "LEADER", "EPOCH", "ISR", "ELR", "REPLICA", "ROLE", "LEO", "HW")
     show_table(header, [line for row in rows for line in _lines(row)])
+    if rows and sys.stdout.isatty():
+        say(_LEGEND)
     from fencepost.cli.clusters.topic_notes import topic_notes  # the analysis would slow down the other commands
 
     for note in topic_notes(name, rows):

@@ -139,6 +139,9 @@ def _command(kind: FaultKind) -> Callable[..., None]:
 
 
 def _targets(kind: FaultKind) -> tuple[Any, Any]:
+    if kind.verb == "add-broker":
+        text = "The new broker. Default: the next free name, such as b4."
+        return Annotated[list[str] | None, typer.Argument(metavar="[BROKER]", help=text)], None
     if kind.takes == "sides":
         return Annotated[list[str], typer.Argument(help=_HELP["sides"])], inspect.Parameter.empty
     if kind.takes == "operation":
@@ -223,7 +226,16 @@ def _note_min_isr(cluster: str, keys: dict[str, Any]) -> None:
         note_capped_min_isr(keys["topic"], configs, max((len(row["replicas"]) for row in rows), default=0))
 
 
+def _next_broker(cluster: str) -> str:
+    """Return the first broker that is declared to join later, or else a new name."""
+    brokers = [node for node in send_command(cluster, "ps")["nodes"] if "broker" in node["roles"]]
+    absent = (str(node["name"]) for node in brokers if node["state"] == "absent")
+    return next(absent, f"b{len(brokers) + 1}")
+
+
 def _break(kind: FaultKind, given: dict[str, Any]) -> None:
+    if kind.verb == "add-broker" and not given["targets"]:
+        given["targets"] = [_next_broker(given["name"])]
     _require_complete(kind, given)
     argument = _argument(kind, given["targets"])
     fault = fault_request(

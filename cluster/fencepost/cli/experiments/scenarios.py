@@ -14,12 +14,12 @@ _HEADINGS = {
     "experiments": "Experiments (fencepost run NAME --sweep)",
     "incidents": "Incidents: known Kafka problems (fencepost run NAME --all-variants)",
     "scenarios": "General scenarios",
-    "lessons": "Lessons (fencepost learn)",
-    "exercises": "Exercises (fencepost learn)",
     "missions": "Missions (fencepost learn --ui)",
     "legacy": "Replication with a rule turned off",
 }
 """By folder, in the order in which a terminal shows them."""
+
+_COURSE_FOLDERS = ("lessons", "exercises")
 
 
 def register(app: typer.Typer) -> None:
@@ -27,7 +27,7 @@ def register(app: typer.Typer) -> None:
 
 
 def scenarios(as_json: JsonOption = False) -> None:
-    """List the bundled scenarios, including lessons, exercises and incidents (known Kafka problems)."""
+    """List the bundled scenarios, including incidents (known Kafka problems). A terminal omits the course."""
     from fencepost.scenario import check_schema, read_document
     from fencepost.scenario.library import known_scenarios
 
@@ -46,8 +46,12 @@ def scenarios(as_json: JsonOption = False) -> None:
     for row in rows:
         by_folder.setdefault(Path(str(row["file"])).parent.name, []).append(f"{row['name']:{width}}  {row['shows']}")
     for folder, entries in by_folder.items():
+        if is_terminal and folder in _COURSE_FOLDERS:
+            continue
         lines = entries
         if is_terminal:
             lines = [_HEADINGS.get(folder, folder), *(fitted(f"  {line}", width + 4) for line in entries), ""]
         show_lines(lines)
+    if is_terminal:
+        say("Lessons and exercises: fencepost learn")
     say("Run one: fencepost run NAME\nCopy one to change it: fencepost new FILE --from NAME")
