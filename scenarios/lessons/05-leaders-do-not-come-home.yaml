@@ -106,6 +106,21 @@ lesson:
       evidence:
         - {variant: rolling-restart, at: 8s, check: [all-partitions-led, isr(orders-0).size == 2], verdicts: {no-pause: holds, no-error: holds, durable: holds}}
         - {variant: rolling-restart, after: third.end + 7s, check: [isr-full]}
+    - ask: Which events change a leader?
+      subject: Leaders
+      answer: >-
+        Its broker shuts down or fails, or a reassignment removes its replica. A preferred election, which is periodic or
+        requested by an operator, also moves leadership. A broker's return alone does not.
+      also:
+        - When does a partition get a new leader?
+        - What causes a leader change?
+        - Why did the leader change although no broker failed?
+      view: partition
+      focus: orders-0
+      evidence:
+        - {variant: preferred-election, at: 25s, check: [leader(orders-0) == $updated, leader-epoch(orders-0) == 2]}
+        - {after: update + 2s, check: [leader(orders-0) != $updated], verdicts: {comes-home: violated}}
+        - {variant: frequent-rebalance, verdicts: {comes-home: holds}}
 cluster:
   brokers: 3
   controllers: 1

@@ -61,7 +61,7 @@ lesson:
       subject: Controllers
       answer: >-
         Existing leaders keep accepting writes. But nothing can change, so a leader that fails is not replaced until a
-        majority is back.
+        majority is back. The ISR cannot shrink either, so one dead follower blocks acks=all.
       also:
         - What happens when the KRaft quorum is lost?
         - Can I produce and consume while all controllers are down?

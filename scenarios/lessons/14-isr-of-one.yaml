@@ -82,6 +82,20 @@ lesson:
       evidence:
         - {at: 20s, check: [isr(orders-0).size == 1, rate(acked(p1)) > 8], verdicts: {durable: violated}}
         - {variant: min-isr-2, verdicts: {writable-alone: violated, durable: holds}}
+    - ask: Where is min.insync.replicas set?
+      subject: The ISR
+      answer: >-
+        On the topic, and not on the producer, which sets acks. A topic without its own value uses the cluster's, which
+        is 1 by default.
+      also:
+        - Is min.insync.replicas a topic, broker or producer config?
+        - Where do I configure the minimum ISR?
+        - What is the default of min.insync.replicas?
+      view: partition
+      focus: orders-0
+      evidence:
+        - {variant: min-isr-2, at: 20s, check: [isr(orders-0).size == 1, rate(acked(p1)) == 0], verdicts: {meets-the-minimum: violated}}
+        - {at: 20s, check: [isr(orders-0).size == 1, rate(acked(p1)) > 0], verdicts: {at-min-isr: holds}}
 cluster:
   brokers: 3
   controllers: 1

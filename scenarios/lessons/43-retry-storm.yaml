@@ -55,6 +55,20 @@ lesson:
   mistakes:
     - Lowering a timeout to recover faster. On a busy broker, that adds requests.
   read: ["Kafka documentation: Operations, Monitoring"]
+  questions:
+    - ask: Can a send time out although its record was stored?
+      subject: Acknowledgements
+      answer: >-
+        A timeout means only that no response arrived in time. The broker may have stored the record, or may still do
+        so, so treat the outcome as unknown.
+      also:
+        - Does a timeout mean that my message was not written?
+        - Why is a message in the topic although its send failed?
+        - Can a write succeed after the producer has given up?
+      view: partition
+      focus: orders-0
+      evidence:
+        - {at: 20s, check: [metric(TotalTimeMs) > 300ms, leo(orders-0) > acked]}
 cluster:
   brokers: 1
   controllers: 1

@@ -259,7 +259,8 @@ lesson:
       subject: Acknowledgements
       answer: >-
         When the leader knows that every in-sync replica has it, which it learns from each follower's next fetch. The
-        high watermark then moves past the record, and acks=all is acknowledged.
+        ISR must also have at least min.insync.replicas members. The high watermark then moves past the record, and
+        acks=all is acknowledged.
       also:
         - How does the leader know that a follower has received a message?
         - When does the high watermark advance?

@@ -1,4 +1,4 @@
-"""Measures the CPU time of terminal lessons and searches: `python -m tests.bench.lesson_cost [REPEATS]`."""
+"""Measures the CPU time of lessons, searches and the export: `python -m tests.bench.lesson_cost [REPEATS]`."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ LESSONS = ("topics-and-offsets", "rebalance-storm --variant static-members", "fi
 SEARCHES = ("NotEnoughReplicasException", "why does a follower leave the ISR")
 
 
-def _cpu_s(program: str, arguments: str, directory: str) -> float:
-    command, before = [program, "learn", *arguments.split()], os.times()
+def _cpu_s(program: str, arguments: str, directory: str, verb: str = "learn") -> float:
+    command, before = [program, verb, *arguments.split()], os.times()
     subprocess.run(
         command, cwd=directory, env=os.environ | {"FENCEPOST_HOME": directory}, capture_output=True, check=True
     )
@@ -59,6 +59,19 @@ def lookup_cost(repeats: int = 5) -> None:
     print()
 
 
+def export_cost() -> None:
+    """Print the CPU time of exporting the whole course. The target is at most 1.2 times that of a BASELINE."""
+    times = []
+    for program in programs():
+        with tempfile.TemporaryDirectory() as directory:
+            _cpu_s(program, f"first --only {LESSONS[0]} --jobs 1", directory, "export")  # fills the bytecode cache
+            times.append(_cpu_s(program, "site --jobs 1", directory, "export"))
+        print(f"Export with {program}: {times[-1]:.1f} s of CPU time", flush=True)
+    if len(times) > 1:
+        print(f"Export / baseline: {times[0] / times[1]:.2f}")
+
+
 if __name__ == "__main__":
     lookup_cost(*map(int, sys.argv[1:]))
     lesson_cost(*map(int, sys.argv[1:]))
+    export_cost()

@@ -62,10 +62,10 @@ def scenario_of(page):
     return page.link.lesson if page.link else page.name
 
 
-def run_learn(*arguments):
+def run_learn(*arguments, piped=""):
     app = typer.Typer()
     learn.register(app)
-    return CliRunner().invoke(app, arguments)
+    return CliRunner().invoke(app, arguments, input=piped)
 
 
 @pytest.mark.parametrize(("query", "name"), NAMES.items())
@@ -139,7 +139,7 @@ def test_own_lesson_is_indexed_without_wrong_choices_or_the_errors_of_its_namesa
     path.write_text("lesson: {teaches: Zebras., choices: [Okapis, Gnus], answer: Gnus}")
     index = build_index([KnownScenario(path.stem, path)])
     answer = search(index, "zebra gnu okapi")
-    assert ([page.name for page in answer.pages], answer.unknown) == ([path.stem], ["okapi"])
+    assert [page.name for page in answer.pages] == [path.stem]
     assert path.stem not in search(index, "NOT_ENOUGH_REPLICAS").definitions[0].shown_in
 
 

@@ -8,6 +8,7 @@ from tests.tidy.generate_questions import bundled_questions
 
 from fencepost.course.lookup.index import course_index
 from fencepost.course.lookup.search import search
+from fencepost.course.progress import learned
 from fencepost.course.review import review
 from fencepost.scenario import ScenarioError, make_plan, read_document
 from fencepost.scenario.language.planning.planner import check_lesson
@@ -79,8 +80,38 @@ def test_printed_command_runs_the_variant_that_shows_the_answer(tmp_path, monkey
     monkeypatch.setenv("FENCEPOST_HOME", str(tmp_path))
     question, *_, command = run_learn("is a write forwarded by a follower").stdout.split("\n\n")[0].splitlines()
     assert question == "Can a producer write to a follower?"
-    watched = run_learn(*command.removeprefix("  Watch it: fencepost learn").split(), "--answer", "1", "--no-report")
+    watched = run_learn(*command.removeprefix("  Watch it: fencepost learn").split(), "--no-report")
     assert watched.exit_code == 0 and "A producer sends each record only to" in " ".join(watched.stdout.split())
+    assert watched.stderr.count("Simulating") == 1 and learned() == {}
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("options", "piped", "runs", "is_saved"),
+    [
+        ("--question 1", "1\n", 1, False),
+        ("--variant wider", "", 1, False),
+        ("--variant wider", "1\n", 2, True),
+        ("--variant wider --answer 1", "", 2, True),
+    ],
+)
+def test_lesson_runs_and_counts_only_with_a_prediction(tmp_path, monkeypatch, *, options, piped, runs, is_saved):
+    monkeypatch.setenv("FENCEPOST_HOME", str(tmp_path))
+    quiz = "  predict: Guess\n  choices: [b1, b2]\n  answer: b1\n"
+    (tmp_path / "own.yaml").write_text(LESSON.replace("EVIDENCE", "{at: 500ms, check: isr-full}") + quiz)
+    shown = run_learn(str(tmp_path / "own.yaml"), *options.split(), "--no-report", piped=piped)
+    assert (shown.exit_code, shown.stderr.count("Simulating")) == (0, runs)
+    assert ("Guess" in shown.stdout) == any(tmp_path.glob("*.json")) == is_saved
+
+
+def test_unknown_question_is_an_error():
+    assert run_learn("4.2", "--question", "99").exception.cause == "acks-1-loses has no question 99."
+
+
+def test_every_search_ends_with_the_list_of_questions():
+    found = run_learn("is a follower able to lead").stdout
+    assert "reference/questions" in found.splitlines()[-1] and "Not found" not in found
+    assert "reference/questions" in run_learn("zebra").exception.remedy
 
 
 def test_review_names_all_evidence_that_a_run_does_not_confirm():

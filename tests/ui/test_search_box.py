@@ -51,9 +51,9 @@ def test_exported_site_is_searched_by_keyboard_and_shows_markup_as_text(tmp_path
         page.get_by_role("button", name="Search").wait_for()
         assert "scenario=own" in page.url
 
-        page.keyboard.type("/<u>okapi</u>")
+        page.keyboard.type("/<u>zebra</u>")
         expect(page.locator("dialog .found u")).to_have_count(0)
-        expect(page.locator("dialog .found")).to_contain_text("okapi")
+        expect(page.locator("dialog .found")).to_contain_text("Zebras")
         page.get_by_role("searchbox").fill("NOT_ENOUGH_REPLICAS")
         expect(page.locator("dialog .found")).to_contain_text("fencepost run site-loss")
         expect(page.locator("dialog .found a")).to_have_count(0)  # the site has none of those runs
@@ -66,3 +66,12 @@ def test_exported_site_is_searched_by_keyboard_and_shows_markup_as_text(tmp_path
         expect(page.locator("#guide")).to_contain_text("<u>Gnus</u><u>Horns</u>")
         assert page.evaluate("session.player.time - session.player.zero") == 500_000
         assert page.evaluate("session.view.name") == "partition"
+        expect(page.get_by_role("navigation")).to_have_count(0)
+        page.get_by_role("button", name="Show all controls").click()
+        expect(page.get_by_role("navigation", name="Tabs")).to_be_visible()
+
+        page.get_by_role("link", name="Fencepost").click()
+        expect(page.locator("#progress")).to_contain_text("0 of")
+        page.get_by_role("searchbox").fill("xylophone")
+        page.get_by_role("button", name="All questions with answers").click()
+        expect(page.locator("#search-results")).to_contain_text("<u>Gnus</u><u>Horns</u>")

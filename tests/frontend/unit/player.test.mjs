@@ -65,7 +65,6 @@ test("a live page opens on the topic with a producer, or else on the longest, an
   ]) {
     const player = playerOf({ 1: { ...logs, "partition/idle-0/elected": "b1", "partition/orders-0/elected": "b1" } });
     player.receive({ head: { target: "live" } });
-    assert.equal(busySubject(player, ["idle", "orders"], []), "idle");
     for (const changes of [first, second]) {
       player.receive({ steps: [{ t: 2 * MS, node: "", changes }] });
       assert.equal(busySubject(player, ["idle", "orders"], []), expected);

@@ -2,6 +2,7 @@
 
 Any scenario with a `lesson` section is a lesson. In a terminal, pages follow each other and q quits. Otherwise the
 answer comes from `--answer` or standard input, variants come from `--variant`, and all pages are printed at once.
+Without a prediction, `--question` and `--variant` show only their own run, and save no progress.
 
 The exit code is that of `fencepost run`. A wrong prediction is not a failure.
 """
@@ -30,6 +31,7 @@ if TYPE_CHECKING:
     from fencepost.analysis.report import RunResult
     from fencepost.course.moments import LocatedMoment
     from fencepost.scenario import Document, Lesson, Plan, Run
+    from fencepost.scenario.language.keys.lesson import GuidedMoment, Question
     from fencepost.scenario.library import KnownScenario
     from fencepost.scenario.run.capture import MessageStore
 
@@ -60,7 +62,13 @@ def learn(
         str | None, typer.Option(help="Your prediction by number or letter, or your file for an exercise.")
     ] = None,
     hint: Annotated[int, typer.Option(min=0, metavar="N", help="Show the first N hints of an exercise.")] = 0,
-    variant: Annotated[list[str] | None, typer.Option(help="Run this variant afterwards. Repeatable.")] = None,
+    variant: Annotated[
+        list[str] | None,
+        typer.Option(help="Run only this variant, or with --answer, run it after the lesson. Repeatable."),
+    ] = None,
+    question: Annotated[
+        int | None, typer.Option(min=1, metavar="N", help="Show the run behind an answer that a search has found.")
+    ] = None,
     seed: Annotated[int | None, typer.Option(help="Random seed. Defaults to the lesson's seed.")] = None,
     report: Annotated[
         Path | None,
@@ -72,11 +80,13 @@ def learn(
     """Learn Kafka in short lessons: predict what a fault does, run it, and then change a setting."""
     if no_report and report is not None:
         raise typer.BadParameter("--report and --no-report are mutually exclusive.")
+    if question is not None and (ui or not words):
+        raise typer.BadParameter("--question needs a lesson, and does not work with --ui.")
     lessons = find_lessons()
     which = " ".join(words) if words else None
     chosen: KnownScenario | None = None
     if which is not None:
-        needs_lesson = hint or any(option is not None for option in (answer, variant, seed, report))
+        needs_lesson = hint or any(option is not None for option in (answer, variant, question, seed, report))
         chosen = _chosen(lessons, which) if needs_lesson else _chosen_or_looked_up(lessons, which, quiet=ui)
     if ui:
         from fencepost.cli.clusters.ui import serve_page
@@ -105,7 +115,7 @@ def learn(
     with suppress(_QuitError):
         chosen = chosen or _choice(lessons, "Which number?", _first_unfinished(lessons))
         while chosen is not None:
-            session = _LessonSession(chosen, answer, variant, seed)
+            session = _LessonSession(chosen, answer, variant, seed, question)
             try:
                 session.teach(report, no_report=no_report, hints=hint)
             finally:
@@ -155,12 +165,12 @@ def _chosen_or_looked_up(lessons: Sequence[KnownScenario], words: str, *, quiet:
     """Return the lesson that the words name, or else print what a search finds. Raises LabError (usage)."""
     try:
         return _chosen(lessons, words)
-    except LabError:
-        from fencepost.cli.learning.lookup import look_up, print_answer
+    except LabError as error:
+        from fencepost.cli.learning.lookup import all_questions, look_up, print_answer
 
         answer = look_up(words)
         if answer is None:
-            raise
+            raise LabError(error.cause, f"{error.remedy} {all_questions()}", USAGE) from None
     if not quiet:
         print_answer(answer)
     return None
@@ -207,7 +217,14 @@ def _next(after: KnownScenario) -> KnownScenario | None:
 class _LessonSession:
     """One learner and one lesson."""
 
-    def __init__(self, lesson: KnownScenario, answer: str | None, variants: list[str] | None, seed: int | None) -> None:
+    def __init__(
+        self,
+        lesson: KnownScenario,
+        answer: str | None,
+        variants: list[str] | None,
+        seed: int | None,
+        question: int | None,
+    ) -> None:
         from fencepost.scenario import ScenarioError, check_schema
 
         self._file = lesson
@@ -220,16 +237,16 @@ class _LessonSession:
         self._seed = self._scenario.seed if seed is None else seed
         self._answer = answer
         self._variants = variants
+        self._question = None if question is None else self._numbered_question(question)
         self._kept: SavedRuns | None = None
         self.code = 0
-        self.is_asking = answer is None and variants is None and sys.stdin.isatty()
+        self.is_asking = answer is None and variants is None and question is None and sys.stdin.isatty()
         for name in variants or ():
             self._check_variant(name)
 
     def teach(self, report: Path | None, *, no_report: bool, hints: int) -> None:
         """Run the lesson. `code` holds the exit code of its runs so far."""
         from fencepost.analysis.verdicts import BY_EXIT_CODE
-        from fencepost.course.settings import changed_settings
         from fencepost.scenario import ScenarioError, make_plan
         from fencepost.scenario.language.planning.planner import check_lesson
 
@@ -247,21 +264,30 @@ class _LessonSession:
             check_lesson(plan)
         except ScenarioError as error:
             exit_with_problems(self._file.path, error.problems)
+        predicted = self._ask() if self._takes_lesson() else None
+        if not no_report:
+            self._kept = SavedRuns.of(report, plan, self._seed, has_variants=True)
+        if predicted is None:
+            for name in self._variants or ():
+                self._show_alone(name)
+        else:
+            first = self._watch(None)
+            self._show(lesson_pages.reasons(self._lesson, predicted))
+            self._run_variants(first)
+            for line in lesson_pages.commands(self._lesson):
+                print(line)
+        if self._question is not None:
+            evidence = self._question.evidence[0]
+            self._show_alone(evidence.variant, [self._question.moment_of(evidence)])
+        if self.code:  # a PASS would read as a grade for the prediction
+            print(BY_EXIT_CODE[self.code].closing_line("a run did not show what the lesson describes."))
+
+    @property
+    def _heading(self) -> str:
         position = self._file.position
         place = f" {position} · {self._lesson.chapter}" if position else f": {self._scenario.name}"
         title = f" · {self._lesson.title}" if self._lesson.title else ""
-        self._show(lesson_pages.question(f"Lesson{place}{title}", self._lesson, changed_settings(self._scenario)))
-        predicted = self._prediction(self._lesson.choices)
-        self._save_progress(predicted)
-        if not no_report:
-            self._kept = SavedRuns.of(report, plan, self._seed, has_variants=True)
-        first = self._watch(None)
-        self._show(lesson_pages.reasons(self._lesson, predicted))
-        self._run_variants(first)
-        for line in lesson_pages.commands(self._lesson):
-            print(line)
-        if self.code:  # a PASS would read as a grade for the prediction
-            print(BY_EXIT_CODE[self.code].closing_line("a run did not show what the lesson describes."))
+        return f"Lesson{place}{title}"
 
     def _show(self, lines: Sequence[str]) -> None:
         """Print a page. In a terminal it replaces the previous page."""
@@ -270,6 +296,27 @@ class _LessonSession:
         lesson_pages.print_page(lines)
 
     # --- the prediction ----------------------------------------------------------------------------
+
+    def _takes_lesson(self) -> bool:
+        """Whether the lesson itself runs. With `--variant`, this reads a prediction that a script pipes in."""
+        if self._answer is not None:
+            return True
+        if self._question is not None:
+            return False
+        if self._variants is None or not self._lesson.choices:
+            return True
+        if not sys.stdin.isatty():
+            self._answer = sys.stdin.readline().strip() or None
+        return self._answer is not None
+
+    def _ask(self) -> str:
+        """Show the lesson's question, then save and return the prediction."""
+        from fencepost.course.settings import changed_settings
+
+        self._show(lesson_pages.question(self._heading, self._lesson, changed_settings(self._scenario)))
+        predicted = self._prediction(self._lesson.choices)
+        self._save_progress(predicted)
+        return predicted
 
     def _prediction(self, choices: Sequence[str]) -> str:
         """Return the user's prediction. Exits with the usage code if there is no input."""
@@ -314,7 +361,20 @@ class _LessonSession:
                 _prompt("Press Enter for the answer. " if page is pages[-1] else "Press Enter to continue. ")
         return run.result
 
-    def _run(self, variant: str | None) -> tuple[Run, list[tuple[LocatedMoment, list[str]]], Path | None]:
+    def _show_alone(self, variant: str | None, moments: Sequence[GuidedMoment] | None = None) -> None:
+        """Show one run without a question, at some moments or else at its own."""
+        run, steps, address = self._run(variant, moments)
+        lines = lesson_pages.wrapped(self._heading)
+        if variant is not None:
+            lines += lesson_pages.wrapped(f"Changed: {self._change(variant)}")
+        if moments and not steps:
+            lines += lesson_pages.wrapped(f"The run with seed {self._seed} does not show the answer.")
+        pages = lesson_pages.outcome(self._lesson.of_variant(variant), steps, run.result, address)
+        self._show([*lines, "", *(line for page in pages for line in page)])
+
+    def _run(
+        self, variant: str | None, moments: Sequence[GuidedMoment] | None = None
+    ) -> tuple[Run, list[tuple[LocatedMoment, list[str]]], Path | None]:
         """Run the lesson or a variant, and return the run, its steps and the path of its report."""
         from fencepost.analysis.report import EXIT_CODES
         from fencepost.cli.runs.single_run import run_and_save, worst_exit_code
@@ -326,10 +386,11 @@ class _LessonSession:
         seconds = plan.scenario.duration / 1_000_000
         typer.echo(f"\nSimulating {seconds:.0f} s …", err=True)
         command = replay_command(Path(self._file.name), "sim", self._seed, variant, ())
-        messages = MessageStore() if any(moment.messages for moment in self._lesson.moments_of(variant)) else None
+        moments = moments or self._lesson.moments_of(variant)
+        messages = MessageStore() if any(moment.messages for moment in moments) else None
         done = run_and_save("sim", plan, self._seed, command, self._kept, capture=messages.attach if messages else None)
         self.code = worst_exit_code([self.code, EXIT_CODES[done.result.verdict]])
-        return done, _timeline(plan, done, messages), None if self._kept is None else self._kept.write()
+        return done, _timeline(plan, done, messages, moments), None if self._kept is None else self._kept.write()
 
     # --- variants ----------------------------------------------------------------------------------
 
@@ -391,6 +452,12 @@ class _LessonSession:
 
         return variant_in_words(self._scenario, name)
 
+    def _numbered_question(self, number: int) -> Question:
+        if number > len(self._lesson.questions):
+            remedy = "`fencepost learn WORDS` finds an answer, and prints the command that shows it."
+            raise LabError(f"{self._file.name} has no question {number}.", remedy, USAGE)
+        return self._lesson.questions[number - 1]
+
     def _check_variant(self, name: str) -> None:
         from fencepost.lab.selectors import did_you_mean
 
@@ -400,13 +467,15 @@ class _LessonSession:
             raise typer.Exit(USAGE)
 
 
-def _timeline(plan: Plan, run: Run, messages: MessageStore | None) -> list[tuple[LocatedMoment, list[str]]]:
+def _timeline(
+    plan: Plan, run: Run, messages: MessageStore | None, guided: Sequence[GuidedMoment]
+) -> list[tuple[LocatedMoment, list[str]]]:
     """Return the guided moments that are true of this run, each with its picture."""
     from fencepost.analysis.sequence.conversation import Conversation
     from fencepost.cli.learning.pictures.views import pictures
     from fencepost.course.moments import locate_moments
 
-    moments = [moment for moment in locate_moments(plan, run.trace) if not moment.failed]
+    moments = [moment for moment in locate_moments(plan, run.trace, guided) if not moment.failed]
     conversation = None if messages is None else Conversation(run.trace, messages)
     return list(
         zip(moments, pictures(plan, run.trace, moments, lesson_pages.picture_width(), conversation), strict=True)

@@ -6,6 +6,7 @@ import re
 import shutil
 import sys
 
+from fencepost.base.manual import manual_page
 from fencepost.cli.learning.lesson_pages import print_page, wrapped
 from fencepost.course.lookup.index import course_index
 from fencepost.course.lookup.search import Answer, search
@@ -30,10 +31,14 @@ def look_up(words: str) -> Answer | None:
     return answer if answer.definitions or answer.pages else None
 
 
+def all_questions() -> str:
+    """Return the line that ends every search, because other words may have found an answer."""
+    return f"All questions: {manual_page('reference/questions.md')}"
+
+
 def print_answer(answer: Answer) -> None:
     """Print the results, each with the command that opens it."""
-    blocks = [wrapped(f"Not found: {', '.join(answer.unknown)}.")] if answer.unknown else []
-    blocks += [
+    blocks = [
         [definition.name, *wrapped(definition.text, "  "), *wrapped(definition.remark, "  ")]
         for definition in answer.definitions
     ]
@@ -44,7 +49,8 @@ def print_answer(answer: Answer) -> None:
         remarks = filter(None, (definition.shown_in.get(page.name) for definition in answer.definitions))
         command = f"learn {page.name}" if page.kind == "lesson" else f"run {page.name} --all-variants"
         blocks.append([page.title, *wrapped(" ".join([page.summary, *remarks]), "  "), f"  $ fencepost {command}"])
+    blocks.append([all_questions()])
     for _ in answer.pages[_PAGES_MIN:]:
         if sys.stdout.isatty() and sum(len(block) + 1 for block in blocks) > shutil.get_terminal_size().lines:
-            blocks.pop()  # the definition would scroll off the screen
+            blocks.pop(-2)  # the definition would scroll off the screen
     print_page([line for block in blocks for line in ("", *block)][1:])

@@ -156,7 +156,7 @@ def question_page(lesson: KnownScenario, number: int, question: Question) -> Pag
     """Return a question as a result of the search."""
     variant, at_us = question.evidence[0].variant or "", question.evidence[0].at
     assert at_us is not None
-    command = f"fencepost learn {lesson.position or lesson.name}" + (f" --variant {variant}" if variant else "")
+    command = f"fencepost learn {lesson.position or lesson.name} --question {number}"
     link = AnswerLink(lesson.name, number, variant, at_us / US_PER_SECOND, question.view, question.focus, command)
     heading, body = _indexed([question.ask, *question.also]), _indexed([question.answer])
     return Page(f"{lesson.name}#{number}", "question", question.ask, question.answer, heading, body, link)

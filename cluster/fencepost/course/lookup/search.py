@@ -31,11 +31,10 @@ _BASIC_TERMS = (
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """The results, best first. `unknown` has the query's words that nothing in the index contains."""
+    """The results, best first."""
 
     definitions: list[Definition]
     pages: list[Page]
-    unknown: list[str]
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,8 +76,7 @@ def search(index: Index, query: str) -> Answer:
         is_answered = bool(pages) and pages[0].kind == "question"
         terms = [definition for definition in subjects if definition.name not in _BASIC_TERMS]
         subjects = [] if is_answered else terms[:1]
-    unknown = [word for word in others for stem in stems(word) if not any(_counts(index, stem))]
-    return Answer(_first_definitions(exact + subjects), pages, unknown)
+    return Answer(_first_definitions(exact + subjects), pages)
 
 
 def for_browser(index: Index) -> dict[str, Any]:

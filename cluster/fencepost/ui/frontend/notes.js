@@ -6,7 +6,7 @@ import { patch } from "./draw/dom.js";
 import { Drawing } from "./draw/drawing.js";
 
 const WIDTH = 900;
-const HEIGHT = 360;
+const HEIGHT = 440;
 
 /** @param {string | undefined} scenario @returns {Promise<Session>} */
 const loadRun = (scenario) =>

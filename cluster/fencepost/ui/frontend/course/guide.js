@@ -10,7 +10,7 @@ import { clamp } from "../model/arrays.js";
 import { branchMenu, branchPrediction, isBranch, predictBranch } from "./branches.js";
 import { exercisePanel } from "./exercise.js";
 import { choiceIn, courseOrder, entryOf, recordChoice, resultOf } from "./progress.js";
-import { answerPanel } from "./question.js";
+import { answerPanel, questionOf } from "./question.js";
 
 /** @typedef {{kind: "predict" | "moment" | "watch" | "answer" | "change" | "branches" | "finish", moment?: Moment}} Step */
 
@@ -83,13 +83,32 @@ function present(session, { view, focus }, time) {
   session.advance(0);
 }
 
+/** An answer from the search has the picture and the controls of its lesson's last moment. @param {Session} session */
+function stageAnswer(session) {
+  const question = questionOf(session);
+  if (!question || unguided.has(session)) return null;
+  const { lesson, settings = [] } = session.player.head;
+  /** @type {Moment[]} */ const moments = lesson.moments ?? [];
+  return {
+    isOpening: false,
+    isLoading: false,
+    isGuided: true,
+    hasFigures: false,
+    headline: undefined,
+    focus: question.view === session.view.name ? question.focus : undefined,
+    details: lesson.details?.concat(moments.flatMap((moment) => moment.details ?? [])),
+    marker: null,
+    settings,
+  };
+}
+
 /**
  * Moves the run to where the current step wants it, and returns what the lesson adds to the screen.
  * @param {Session} session
  */
 export function stageLesson(session) {
   const lesson = lessonOf(session);
-  if (!lesson) return null;
+  if (!lesson) return stageAnswer(session);
   const { player, other } = session;
   const { steps, index, step } = position(session);
   const isOpening = !index && !other;

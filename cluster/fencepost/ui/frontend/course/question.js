@@ -12,9 +12,13 @@ export function answerLink({ lesson, number, variant, at_s, view, focus }) {
   return linkTo({ scenario: lesson, variant }, String(fragment));
 }
 
+/** The question that is answered beside the run, if any. @param {Session} session @returns {Json} */
+export const questionOf = ({ player, question: number }) => player.head.lesson?.questions?.[number - 1];
+
 /** @param {Session} session @returns {Child} */
-export function answerPanel({ player, source, question: number }) {
-  const question = player.head.lesson?.questions?.[number - 1];
+export function answerPanel(session) {
+  const { source } = session;
+  const question = questionOf(session);
   if (!question) return null;
   return [
     h("h2.lesson-title", {}, question.ask),

@@ -3,7 +3,7 @@
 import { embedded, explain, request } from "../app/backend.js";
 import { dialog, openDialog } from "../app/help.js";
 import { linkTo } from "../app/url.js";
-import { byId, h } from "../draw/dom.js";
+import { button, byId, h } from "../draw/dom.js";
 import { count } from "../format.js";
 import { answerLink } from "./question.js";
 import { ownValue, search } from "./search.js";
@@ -45,6 +45,7 @@ class SearchBox {
   constructor(id) {
     this.id = id;
     this.query = "";
+    this.listsQuestions = false;
   }
 
   /** The arrow keys move between the box and the links. Enter moves to the first link. @param {KeyboardEvent} event */
@@ -69,6 +70,7 @@ class SearchBox {
       onkeydown: this.onKey,
       oninput: (/** @type {Event} */ event) => {
         this.query = /** @type {HTMLInputElement} */ (event.target).value;
+        this.listsQuestions = false;
         source.problem = "";
         redraw();
       },
@@ -90,11 +92,21 @@ class SearchBox {
       if (!source.isLoading && !source.problem) loadIndex(redraw);
       return section(source.problem || "Searching…");
     }
-    const { definitions, pages, unknown } = search(source.index, this.query);
+    const questions = source.index.pages.filter((page) => page.link);
+    const listQuestions = () => {
+      this.listsQuestions = true;
+      byId(this.id).focus();
+      redraw();
+    };
+    const hasMore = questions.length > 0 && !this.listsQuestions;
+    const pointer = hasMore && h("p", {}, button("All questions with answers", listQuestions, "link"));
+    const { definitions, pages } = this.listsQuestions
+      ? { definitions: [], pages: questions }
+      : search(source.index, this.query);
     const total = definitions.length + pages.length;
-    if (!total) return section(`Nothing was found for “${this.query}”. Try other words.`);
+    if (!total) return section(`Nothing was found for “${this.query}”. Try other words.`, pointer);
     return section(
-      `${count(total, "result")}.${unknown.length ? ` Not found: ${unknown.join(", ")}.` : ""}`,
+      `${count(total, this.listsQuestions ? "question" : "result")}.`,
       definitions.map(({ name, text, remark }) =>
         h("div.card", {}, h("b", {}, name), text && h("p", {}, text), remark && h("p.soft", {}, remark)),
       ),
@@ -103,6 +115,7 @@ class SearchBox {
         {},
         pages.map((page) => pageResult(page, definitions)),
       ),
+      pointer,
     );
   }
 }

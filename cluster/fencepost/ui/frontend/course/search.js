@@ -106,6 +106,5 @@ export function search(index, text) {
     const terms = mentions.filter(({ definition }) => !index.basic_terms.includes(definition.name));
     subjects = isAnswered ? [] : terms.slice(0, 1);
   }
-  const unknown = others.filter((word) => stems(index, word).some((stem) => !countsOf(index, stem).some(Boolean)));
-  return { definitions: firstDefinitions([...exactMentions, ...subjects]), pages, unknown };
+  return { definitions: firstDefinitions([...exactMentions, ...subjects]), pages };
 }

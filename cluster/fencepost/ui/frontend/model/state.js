@@ -359,8 +359,7 @@ export function busySubject(player, subjects, preferred) {
     preferred.find((name) => candidates.includes(name) && score(name) * 4 >= most) ??
     candidates.find((name) => score(name) * (player.isLive ? 1 : 4) >= most) ??
     "";
-  const isFinal = player.isLive ? most >= 1 && Boolean(connected) : most >= 10;
-  if (isFinal || player.isComplete) chosen?.set(subjects[0], best);
+  if (most >= (player.isLive ? 1 : 10) || player.isComplete) chosen?.set(subjects[0], best);
   return best;
 }
 

@@ -124,7 +124,9 @@ function header(session) {
       h("a", missionLink(FIRST_MISSION), "Missions"),
       h("a", linkTo({}), "Lessons"),
       button("Help", () => openHelp(status)),
-      status && !status.mission && button("Save as scenario", () => session.saveScenario(), canShareLinks ? "outline" : "primary"),
+      status &&
+        !status.mission &&
+        button("Save as scenario", () => session.saveScenario(), canShareLinks ? "outline" : "primary"),
       status && canShareLinks && button("Copy link", () => copyLink(session), "primary"),
       session.player.error &&
         h("a.primary", source.scenario ? missionLink(source.scenario) : linkTo({ playground: "new" }), "Start over"),
@@ -144,12 +146,7 @@ export function playgroundScreen(session, space) {
   keepFocus();
   if (status)
     return {
-      ...runScreen(
-        session,
-        space,
-        !status.mission &&
-button("Start over", () => openSetup(session, status), "link"),
-      ),
+      ...runScreen(session, space, !status.mission && button("Start over", () => openSetup(session, status), "link")),
       header: header(session),
       guide: status.mission && missionGuide(session, status.mission),
     };

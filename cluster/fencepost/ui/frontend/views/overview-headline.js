@@ -51,6 +51,11 @@ export function overviewHeadline(overview, scene) {
   const { topic, isPlain, brokers } = overview;
   const headline = headlineFrom(scene.get(`topic/${topic}/${isPlain ? "plain-headline" : "headline"}`), topic);
   const hint = !isPlain && scene.get(`topic/${topic}/calm`) && hintOf(overview, scene);
-  const sentences = [electionText(scene.player), recoveryText(scene, brokers), countdownText(overview), hint || headline.detail];
+  const sentences = [
+    electionText(scene.player),
+    recoveryText(scene, brokers),
+    countdownText(overview),
+    hint || headline.detail,
+  ];
   return { ...headline, detail: sentences.filter(Boolean).join(" ") };
 }
