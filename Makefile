@@ -135,6 +135,7 @@ bench: $(READY) ## BASELINE=/path/to/another/fencepost adds ratios against that 
 	$(BIN)/python -m tests.bench.churn
 	$(BIN)/python -m tests.bench.browser
 	$(BIN)/python -m tests.bench.page_sweep
+	$(BIN)/python -m tests.bench.incident_picture
 	$(BIN)/python tests/mutants/explore_benchmark.py
 	$(BIN)/python -m tests.bench.top_once
 

@@ -7,7 +7,10 @@ incident:
     failed one.
   metric: The consumers' lag, while OfflinePartitionsCount is 0
   fix: Keep enough spare bandwidth to serve all consumers with one broker less.
-  picture: {at: 30s, view: cluster, text: b1 and b2 also lead the partitions of b3.}
+  chart:
+    value: lag(dashboard)
+    title: Records that the consumer dashboard has yet to read (its lag)
+    steps: {crash: Broker b3 is down}
   source: https://byu-se.github.io/idb/incidents/9.html
 duration: 40s
 cluster:

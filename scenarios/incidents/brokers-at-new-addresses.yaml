@@ -9,6 +9,10 @@ incident:
   fix: >-
     Advertise stable DNS names, or let clients bootstrap again. Kafka 4.2's Java client does so by default, but may wait
     for metadata.recovery.rebootstrap.trigger.ms, five minutes.
+  chart:
+    wait: p1
+    title: How long a write waited
+    steps: {move: The brokers restart at new addresses}
   source: https://github.com/dpkp/kafka-python/issues/1683
 duration: 30s
 cluster:

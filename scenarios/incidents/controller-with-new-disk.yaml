@@ -7,6 +7,10 @@ incident:
     still names the old one, so the controller only observes, and the quorum was already one voter short.
   metric: ActiveControllerCount, which stays at 0
   fix: After replacing a controller's disk, remove the controller from the voters and add it again.
+  chart:
+    value: metric(ActiveControllerCount)
+    title: Active controllers
+    steps: {new-disk: Controller c3 gets a new disk, add: c3 is added as a voter again, crash: The active controller is killed}
   source: https://blog.schwarzeni.com/2025/12/20/kafka-raft-%E6%A8%A1%E5%BC%8F%E6%97%A0%E6%B3%95%E9%80%89%E4%B8%BB%E9%97%AE%E9%A2%98%E4%BB%8B%E7%BB%8D%E5%8F%8A%E6%AD%A2%E6%8D%9F%E6%96%B9%E5%BC%8F%E7%A0%94%E7%A9%B6
 duration: 30s
 cluster:

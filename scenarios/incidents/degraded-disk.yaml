@@ -7,7 +7,10 @@ incident:
     ISR.
   metric: IsrShrinksPerSec
   fix: Shut the broker down until its disk is repaired. The other two replicas satisfy min.insync.replicas.
-  picture: {at: 12s, view: partition, focus: orders-0}
+  chart:
+    wait: p1
+    title: How long a write waited
+    steps: {degraded: The disk of broker b3 is slow, operator: b3 is shut down}
   source: https://tools.yiteai.com/ko/books/kafka/ch32
 duration: 30s
 cluster:

@@ -5,6 +5,10 @@ incident:
   cause: Each restarted consumer leaves the group and joins as a new member, which causes two rebalances.
   metric: group-completed-rebalance-count
   fix: Give each consumer a group.instance.id, and a session timeout longer than a restart.
+  chart:
+    value: metric(group-completed-rebalance-count)
+    title: Rebalances of the consumer group so far
+    steps: {deploy: The three consumers restart in turn}
   source: https://github.com/kafkaex/kafka_ex/pull/561
 duration: 34s
 cluster:

@@ -6,6 +6,10 @@ incident:
   cause: The empty group's offsets expired after offsets.retention.minutes, so auto.offset.reset=latest applied.
   metric: The group's lag, which disappears instead of growing
   fix: Keep offsets.retention.minutes above the longest time between runs.
+  chart:
+    value: consumed(worker)
+    title: Records that the consumer has received so far
+    steps: {away: The consumer is stopped}
   source: https://github.com/Parsely/pykafka/issues/504
 duration: 90s
 cluster:

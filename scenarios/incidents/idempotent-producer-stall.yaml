@@ -9,6 +9,10 @@ incident:
   fix: >-
     Recreate the producer after this error. A request.timeout.ms longer than any outage also avoids it. The Java client
     recovers by bumping its epoch (KIP-360).
+  chart:
+    value: acked(p1)
+    title: Successful writes so far
+    steps: {outage: Broker b2 is down, operator: The producer restarts}
   source: https://github.com/aio-libs/aiokafka/issues/1017
 duration: 50s
 cluster:

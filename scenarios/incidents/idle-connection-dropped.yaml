@@ -5,6 +5,10 @@ incident:
   cause: A load balancer or NAT gateway dropped the idle connection without notifying either side.
   metric: The producer's latency, while TotalTimeMs on the broker stays low
   fix: Set the client's connections.max.idle.ms below the load balancer's idle timeout.
+  chart:
+    wait: p1
+    title: How long a write waited
+    steps: {dropped: Idle connections are dropped}
   source: https://github.com/confluentinc/librdkafka/issues/2845
 duration: 24s
 cluster: {brokers: 1, controllers: 1, topics: {orders: {partitions: 1}}}

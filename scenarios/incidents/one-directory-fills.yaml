@@ -5,7 +5,10 @@ incident:
   cause: A new replica goes to the directory with the fewest partitions, whatever their size and its free space.
   metric: OfflineLogDirectoryCount
   fix: Choose the directory of each large replica, with log_dirs in the reassignment plan.
-  picture: {at: 10s, view: cluster}
+  chart:
+    wait: shop
+    title: How long a write to broker b2 waited
+    steps: {rebalance: Another topic is moved to b2}
   source: https://github.com/cruise-control-for-kafka/cruise-control/issues/1590
 # The report shows the symptom. The cause is Kafka's placement rule, which KIP-178 describes.
 duration: 20s

@@ -7,6 +7,9 @@ incident:
     again.
   metric: The group's lag
   fix: Catch the error, set the record aside (for example in a dead-letter topic), and continue.
+  chart:
+    value: metric(lag, group:g1)
+    title: Records that the consumer group has yet to process (its lag)
   source: https://github.com/IBMStreams/streamsx.kafka/issues/65
 duration: 22s
 cluster:

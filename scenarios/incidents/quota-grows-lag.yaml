@@ -7,7 +7,10 @@ incident:
     client, not by returning an error.
   metric: The group's lag, while BytesOutPerSec stays at the quota
   fix: Raise consumer_byte_rate above the write rate, with headroom for catching up.
-  picture: {at: 31500ms, view: metrics, focus: BytesOutPerSec, text: The quota has limited reads since 2 s.}
+  chart:
+    value: metric(lag, group:g1)
+    title: Records that the consumer group has yet to process (its lag)
+    steps: {limit: A quota limits the consumer, raise: The quota is raised}
   source: https://github.com/apache/kafka/pull/19456
 duration: 40s
 cluster:

@@ -5,6 +5,9 @@ incident:
   cause: A batch takes longer than max.poll.interval.ms, so each member leaves the group before it can commit.
   metric: group-completed-rebalance-count
   fix: Lower max.poll.records, so that a batch finishes in time.
+  chart:
+    value: metric(group-completed-rebalance-count)
+    title: Rebalances of the consumer group so far
   source: https://www.arika.dev/series/kafka-in-production/10-incident-library/
 duration: 50s
 cluster:

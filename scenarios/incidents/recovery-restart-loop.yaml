@@ -7,7 +7,10 @@ incident:
     restarted it for not responding, and each restart began the recovery again.
   metric: UnderReplicatedPartitions
   fix: Do not restart a broker that is recovering its logs. Strimzi now reads the broker's state, and waits.
-  picture: {at: 58s, view: partition, focus: orders-0, text: b3 is recovering its log for the third time.}
+  chart:
+    value: isr(orders-0).size
+    title: Replicas that are in sync
+    steps: {crash: Broker b3 crashes, operator: b3 is restarted (only without the fix)}
   source: https://github.com/strimzi/strimzi-kafka-operator/issues/5263
 duration: 75s
 cluster:

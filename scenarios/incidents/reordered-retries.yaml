@@ -5,7 +5,7 @@ incident:
   cause: Several requests are in flight without idempotence. One fails and is retried after later ones have succeeded.
   metric: ErrorsPerSec for Produce
   fix: Enable idempotence, which keeps the order with up to five requests in flight.
-  picture: {at: 1700ms, view: records, focus: orders, text: "A retried record follows later ones. # is the order of sending."}
+  picture: {at: 1700ms, view: records, focus: orders, text: "The retried record #26 follows #30. # is the order of sending."}
   source: https://github.com/IBM/sarama/issues/2860
 duration: 10s
 cluster: {brokers: 1, controllers: 1, topics: {orders: {partitions: 1}}}

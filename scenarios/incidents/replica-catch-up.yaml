@@ -7,7 +7,10 @@ incident:
     for which acks=all waits. No reassignment is running, so no throttle is set.
   metric: RemoteTimeMs for Produce, while UnderReplicatedPartitions is above 0
   fix: Set a replication throttle before the broker returns. It needs both the rate and the list of replicas.
-  picture: {at: 25s, view: partition, focus: archive-0, text: b3 is copying all of archive-0 from b1.}
+  chart:
+    wait: p1
+    title: How long a write waited
+    steps: {replace: Broker b3 is replaced by an empty one}
   source: https://github.com/DataDog/kafka-kit/pull/430
 duration: 35s
 cluster:

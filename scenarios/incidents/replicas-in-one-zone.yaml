@@ -7,7 +7,10 @@ incident:
     assignments against broker.rack.
   metric: OfflinePartitionsCount
   fix: Place the replicas of each partition in separate zones.
-  picture: {at: 18s, view: cluster}
+  chart:
+    wait: p1
+    title: How long a write waited
+    steps: {outage: Zone a is down}
   source: https://github.com/pinterest/DoctorK/issues/115
 duration: 26s
 cluster:

@@ -5,6 +5,10 @@ incident:
   cause: Retention deleted the records at its committed offset. The client silently applied auto.offset.reset.
   metric: LogStartOffset above the group's committed offset
   fix: Keep retention.ms above the longest consumer outage. auto.offset.reset=none turns the gap into an error.
+  chart:
+    value: consumed(worker)
+    title: Records that the consumer has received so far, of 150
+    steps: {away: The consumer is stopped}
   source: https://github.com/confluentinc/confluent-kafka-dotnet/issues/2009
 duration: 36s
 cluster:

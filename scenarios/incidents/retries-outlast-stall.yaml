@@ -7,7 +7,10 @@ incident:
     alone keep the queue time above the timeout.
   metric: RequestHandlerAvgIdlePercent, which stays near 0
   fix: Let clients wait for their responses instead of retrying.
-  picture: {at: 35s, view: metrics, focus: RequestQueueTimeMs}
+  chart:
+    wait: p1
+    title: How long a write waited
+    steps: {stall: The broker stalls}
   source: https://github.com/tulios/kafkajs/issues/1324
 duration: 40s
 cluster:

@@ -7,6 +7,10 @@ incident:
   fix: >-
     Lower min.insync.replicas until the site returns, and accept that new records exist in only one site. This needs a
     majority of controllers, so one of them must be in a third location.
+  chart:
+    wait: p1
+    title: How long a write waited
+    steps: {outage: The east site is down, operator: min.insync.replicas is lowered}
   source: https://github.com/Dabz/kafka-boom-boom/issues/7
 duration: 36s
 cluster:

@@ -5,7 +5,10 @@ incident:
   cause: One busy topic has no size limit and fills the disk that all topics share.
   metric: Size of each log
   fix: Set retention.bytes on the topic. It applies per partition, and deletes only whole segments.
-  picture: {at: 9s, view: metrics, focus: Size, text: The logs have almost filled the disk of 5 MB.}
+  chart:
+    wait: shop
+    title: How long a write to the small topic waited
+    steps: {small-disk: The broker's disk holds 5 MB}
   source: https://github.com/getsentry/self-hosted/issues/3691
 duration: 20s
 cluster:

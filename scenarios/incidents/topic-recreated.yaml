@@ -7,7 +7,10 @@ incident:
     the consumer continues there without an error.
   metric: LogEndOffset, which goes down
   fix: Stop the consumers while recreating a topic, and start them with auto.offset.reset=earliest.
-  picture: {at: 1s, view: partition, focus: orders-0, text: r1 is at offset 20 of the old topic. It will resume there in the new one.}
+  chart:
+    value: consumed(r1)
+    title: Records that the consumer has received so far, of 50
+    steps: {delete: The topic is deleted, create: It is created again, refill: 30 new records are written}
   source: https://github.com/confluentinc/librdkafka/issues/3255
 duration: 22s
 cluster:

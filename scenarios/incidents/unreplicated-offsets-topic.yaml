@@ -5,7 +5,10 @@ incident:
   cause: __consumer_offsets was created with one replica, so no other broker can become the group's coordinator.
   metric: OfflinePartitionsCount
   fix: Replicate __consumer_offsets. The config applies only when the topic is created; reassign an existing one.
-  picture: {at: 20s, view: partition, focus: __consumer_offsets-0}
+  chart:
+    wait: group:g1
+    title: How long a record waited for the consumer group
+    steps: {outage: The broker that coordinates the group is down}
   source: https://github.com/confluentinc/librdkafka/issues/2275
 duration: 40s
 cluster:

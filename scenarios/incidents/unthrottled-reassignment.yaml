@@ -5,7 +5,10 @@ incident:
   cause: Copying the moved partition saturates the link that ordinary replication needs, and acks=all waits behind it.
   metric: RemoteTimeMs for Produce, while ReassigningPartitions is above 0
   fix: Throttle the reassignment well below the link's bandwidth. The move takes longer.
-  picture: {at: 10s, view: partition, focus: archive-0, text: b2 is copying archive-0 over the link that orders-0 needs.}
+  chart:
+    wait: p1
+    title: How long a write waited
+    steps: {move: Another topic starts moving to broker b2}
   source: https://github.com/cruise-control-for-kafka/cruise-control/issues/150
 duration: 20s
 cluster:

@@ -81,6 +81,8 @@ def test_scenarios(name, check_results, pytestconfig):
         else:
             run = run_in_simulation(plan, plan.scenario.seed, "")
         assert run.result.verdict == "as-expected", terminal_text(run.result)
+        if known.is_incident and plan.variant in (None, "fix"):
+            assert run.result.incident.curve or plan.scenario.incident.picture, run.result.incident.chart_problem
         results.append(run.result)
         errors[plan.variant or ""] = errors_in(run.trace)
     check_results(f"scenarios/{name}", results)

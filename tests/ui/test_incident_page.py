@@ -1,7 +1,9 @@
-"""The Result page of an incident."""
+"""An incident on the Result page, in its report and in the terminal."""
 
 from __future__ import annotations
 
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -9,15 +11,99 @@ from playwright.sync_api import expect
 from tests.ui.exported_site import CHROMIUM, browser_page
 from tests.ui.test_page_in_browser import served
 
+pytestmark = [
+    pytest.mark.live,
+    pytest.mark.thorough,
+    pytest.mark.skipif(CHROMIUM is None, reason="no Chromium on PATH"),
+]
 
-@pytest.mark.live
-@pytest.mark.thorough
-@pytest.mark.skipif(CHROMIUM is None, reason="no Chromium on PATH")
-def test_incident_shows_its_cause_and_runs_beside_its_fix(tmp_path: Path) -> None:
-    with served(tmp_path) as url, browser_page() as page:
-        page.goto(f"{url}&scenario=replicas-in-one-zone")
-        expect(page.locator("#incident")).to_contain_text("A reassignment ignored racks")
-        expect(page.locator("#moment-title")).to_contain_text("Rack a is down")
-        page.get_by_role("button", name="Compare with the fix").click()
-        expect(page.locator("#results")).to_contain_text("passed")
-        expect(page.locator("#incident")).to_contain_text("Fix in this run")
+SYMPTOM = "Writes <b>stall</b>."
+CHART = """  chart: {wait: p1, title: "p1's </script> wait"}\n"""
+INCIDENT = f"""
+lab: v2
+name: stall
+incident:
+  symptom: {SYMPTOM}
+  cause: The broker pauses.
+  metric: None
+  fix: Shorten the pause.
+{CHART}
+duration: 5s
+cluster: {{brokers: 1, controllers: 1, topics: {{orders: {{partitions: 1}}}}}}
+clients: {{p1: {{produce: orders, rate: 5/s}}}}
+steps: [{{id: stall, at: 1s, pause: b1, for: 3s}}]
+expect: [{{id: prompt, finally: delay(p1) < 1s, verdict: violated}}]
+variants: {{fix: {{patch: {{steps: {{stall: {{for: 500ms}}}}}}, verdicts: {{prompt: holds}}}}}}
+"""
+FILES = {
+    "chart": INCIDENT,
+    "drawing": INCIDENT.replace(CHART, ""),
+    "useless-fix": INCIDENT.replace("500ms", "2s"),
+}
+
+
+@pytest.fixture(scope="module")
+def here(tmp_path_factory) -> Path:
+    here = tmp_path_factory.mktemp("incidents")
+    for name, text in FILES.items():
+        (here / f"{name}.yaml").write_text(text.replace("name: stall", f"name: {name}"))
+    return here
+
+
+@pytest.fixture(scope="module")
+def url(here):
+    with served(here) as url:
+        yield url
+
+
+@pytest.fixture(scope="module")
+def page():
+    with browser_page() as page:
+        yield page
+
+
+def run_all_variants(here: Path, name: str) -> tuple[list[str], Path]:
+    """Return the printed lines and the report."""
+    command = [sys.executable, "-m", "fencepost", "run", f"{name}.yaml", "--all-variants", "--jobs", "1"]
+    printed = subprocess.run(command, cwd=here, stdout=subprocess.PIPE, text=True, check=False).stdout
+    return printed.splitlines(), next(here.glob(f"runs/{name}/*/report.html"))
+
+
+def assert_symptom_and_both_runs(page) -> None:
+    page.get_by_text("With the fix", exact=True).wait_for()
+    expect(page.locator("h1:visible")).to_have_text(SYMPTOM)
+    for text in ("The incident", "The broker pauses.", "Shorten the pause."):
+        expect(page.get_by_text(text, exact=True)).to_be_in_viewport()
+    assert "PASS" not in page.locator("main").inner_text()
+
+
+def test_fix_joins_without_a_click_and_the_rest_opens_on_request(page, url):
+    page.goto(f"{url}&scenario=chart.yaml")
+    assert_symptom_and_both_runs(page)
+    expect(page.locator("#experiment")).to_have_count(0)
+    page.get_by_role("button", name="Change the experiment").click()
+    expect(page.locator("#experiment")).to_be_visible()
+    page.get_by_text("Details: ").click()
+    expect(page.locator(".verdict")).to_be_visible()
+    page.get_by_role("button", name="Compare all figures with the fix").click()
+    expect(page.locator("#results")).to_contain_text("passed")
+    expect(page.locator("#selected-run")).to_contain_text("Fix in this run")
+
+
+@pytest.mark.parametrize(("name", "picture"), [("chart", "p1's </script> wait"), ("drawing", "Partition view")])
+def test_saved_runs_start_with_the_symptom(page, url, here, name, picture):
+    lines, report = run_all_variants(here, name)
+    assert lines[0].startswith("FAIL-AS-EXPECTED")
+    assert lines[1] == f"  Symptom: {SYMPTOM}"
+    for address in (report.as_uri(), f"{url}&run={report.parent}"):
+        page.goto(address)
+        assert_symptom_and_both_runs(page)
+        expect(page.get_by_role("img", name=picture).first).to_be_visible()
+
+
+def test_unexpected_verdict_of_the_fix_is_not_folded_away(page, url, here):
+    _, report = run_all_variants(here, "useless-fix")
+    for address in (report.as_uri(), f"{url}&scenario=useless-fix.yaml"):
+        page.goto(address)
+        expect(page.get_by_text("FAIL: ").first).to_be_in_viewport()
+        expect(page.get_by_text("With the fix", exact=True)).to_have_count(0)

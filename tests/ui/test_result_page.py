@@ -43,7 +43,7 @@ steps: [{at: 2s, stop: b2}]
 expect: [{id: copies, always: isr(orders-0).size == 2}]
 """
 COMMANDS = {
-    "poison": ["poison-record"],
+    "poison": ["poison-record", "--set", "duration=22s"],  # a changed incident has the page of an experiment
     "fails": ["fails.yaml"],
     "variants": ["demo", "--all-variants"],
     "runs/demo/sweep": ["demo", "--vary", "acks=all,1", "--seeds", "2"],

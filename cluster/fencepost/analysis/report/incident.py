@@ -1,10 +1,26 @@
-"""What the author of an incident wrote about a run. Unlike the rest of a result, it is not measured."""
+"""What the author of an incident wrote about a run, and the measured curve of its symptom."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 
 from fencepost.analysis.report.layout import wrapped
+from fencepost.analysis.report.timeline import StepLane
+
+ChartPoint = tuple[float, float | None]
+"""The seconds since the faults began, and the value then, if it was known."""
+
+
+@dataclass(frozen=True, slots=True)
+class SymptomCurve:
+    """One run's part of an incident's chart. Durations are in seconds. `figure` is its label, such as `up to 5 s`."""
+
+    title: str
+    is_duration: bool
+    length_s: float
+    points: tuple[ChartPoint, ...]
+    figure: str
+    steps: tuple[StepLane, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -18,9 +34,21 @@ class IncidentStory:
     """The bundled incident that the run repeats. A saved run has no variants of its own."""
     picture: tuple[str, str, int, str] | None = None
     """The view, its focus, the microseconds since the faults began, and a caption."""
+    is_fixed: bool = False
+    curve: SymptomCurve | None = None
+    chart_problem: str = ""
+    """Why there is no curve, although the file has a chart."""
+
+    @property
+    def symptom(self) -> str:
+        """The written symptom."""
+        return self.paragraphs[0][1]
 
     def text(self, *, offers_fix: bool) -> str:
-        """Return the story for a terminal."""
-        lines = [line for label, text in self.paragraphs for line in wrapped(f"{label}: {text}", 0, 2)]
+        """Return the story for a terminal. A run without the fix has already begun with its symptom."""
+        paragraphs = self.paragraphs if self.is_fixed else self.paragraphs[1:]
+        lines = [line for label, text in paragraphs for line in wrapped(f"{label}: {text}", 0, 2)]
+        if self.chart_problem:
+            lines += wrapped(f"○ {self.chart_problem}", 0, 2)
         offer = [f"Compare with the fix: {self.fix_command}"] if offers_fix and self.fix_command else []
         return "\n".join([*lines, *offer])

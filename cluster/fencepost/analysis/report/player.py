@@ -85,6 +85,7 @@ def head_of(scenario: Mapping[str, Any], *, variant: str | None, seed: int, targ
         "run": "",
         "clients": workloads_of(scenario),
         "lesson": {},
+        "is_incident": bool(scenario.get("incident")),
         "racks": {broker.get("id"): broker.get("rack") for broker in named},  # older traces have no racks
         "model": model_version(),
     }

@@ -6,7 +6,8 @@ import json
 from dataclasses import dataclass, field
 
 from fencepost.analysis.report import RunResult, terminal_text, variants_text
-from fencepost.analysis.report.terminal import closing_line
+from fencepost.analysis.report.layout import wrapped
+from fencepost.analysis.report.terminal import closing_line, heading
 from fencepost.cli.runs.saved_runs import SavedRuns
 from fencepost.cli.runs.screen import shown
 from fencepost.cli.runs.variant_pool import Finished
@@ -28,7 +29,17 @@ class ResultOutput:
         if self.as_json:
             print(json.dumps(result.to_json()), flush=True)
         else:
-            print(shown(terminal_text(result, verbose=self.verbose)), end="\n\n" if self.runs > 1 else "\n", flush=True)
+            print(shown(self._text(result)), end="\n\n" if self.runs > 1 else "\n", flush=True)
+
+    def _text(self, result: RunResult) -> str:
+        """An incident begins with its symptom. Only the line with the verdict, which scripts read, comes before it."""
+        text = terminal_text(result, verbose=self.verbose)
+        if result.incident is None or result.incident.is_fixed:
+            return text
+        lines = text.split("\n")
+        heading_end = len(list(wrapped(heading(result), 0)))
+        symptom = wrapped(f"Symptom: {result.incident.symptom}", 2, 2)
+        return "\n".join([*lines[:heading_end], *symptom, "", *lines[heading_end:]])
 
     def finish(self, saved: SavedRuns | None) -> None:
         """Print what the runs show together. After an interrupt or an error, some are missing."""

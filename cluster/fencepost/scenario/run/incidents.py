@@ -13,18 +13,25 @@ from fencepost.scenario.language.keys.lesson import Incident
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.library import known_scenarios
+from fencepost.scenario.run.incident_chart import ChartRecorder
 
 _FIX_VARIANT = "fix"
 _METRIC_CHECK = "metric"
 
 
-def with_incident(result: RunResult, plan: Plan) -> RunResult:
+def with_incident(result: RunResult, plan: Plan, chart: ChartRecorder | None = None) -> RunResult:
     """Return the result with its story, and with a mark on the check whose failure means that the incident is gone."""
     if (incident := plan.scenario.incident) is None:
         return result
     checks = tuple(replace(check, detects_incident=check.id == _METRIC_CHECK) for check in result.checks)
     is_as_written = result.verdict == "as-expected" and not plan.is_overridden
-    return replace(result, checks=checks, incident=_story(incident, plan, result) if is_as_written else None)
+    story = _story(incident, plan, result) if is_as_written else None
+    if story and chart:
+        try:
+            story = replace(story, curve=chart.curve(result))
+        except ValueError as error:
+            story = replace(story, chart_problem=f"incident/chart is not drawn: {error}")
+    return replace(result, checks=checks, incident=story)
 
 
 def _story(incident: Incident, plan: Plan, result: RunResult) -> IncidentStory | None:
@@ -37,7 +44,8 @@ def _story(incident: Incident, plan: Plan, result: RunResult) -> IncidentStory |
 
     cause = "Cause", incident.cause
     if is_run_of(_FIX_VARIANT):
-        return IncidentStory((("Without the fix", incident.symptom), cause, ("Fix in this run", incident.fix)))
+        paragraphs = ("Without the fix", incident.symptom), cause, ("Fix in this run", incident.fix)
+        return IncidentStory(paragraphs, is_fixed=True)
     if not is_run_of(None):
         return None
     has_own_fix = _FIX_VARIANT in plan.scenario.variants and plan.variant is None

@@ -62,6 +62,8 @@ class Observer:
         self.trace = panel.trace
         self.phase = ""
         self.phases: dict[str, int] = {}
+        self.on_sample: Callable[[Scope], None] | None = None
+        """Called with each periodic sample of the fault phase."""
         self._panel = panel
         panel.model.subscribe(self.moments.handlers)
         panel.model.subscribe(dict.fromkeys(_SCHEDULE_KINDS, self._on_schedule))
@@ -171,6 +173,8 @@ class Observer:
         for watch in self._watches:
             if (watch.expression.is_sampled or watch.evaluations == 0) and self.phase == "faults":
                 watch.evaluate(self.scope, self.moments)
+        if self.on_sample is not None and self.phase == "faults":
+            self.on_sample(self.scope)
 
     async def until(self, expression: Expression, timeout_us: int) -> bool:
         """Wait until a condition is true. Return False on timeout."""

@@ -44,6 +44,7 @@ from fencepost.scenario.run.evaluation import SAMPLE_US, Evaluation
 from fencepost.scenario.run.external_programs import programs_of
 from fencepost.scenario.run.fault_durations import FaultDurations, unreached_settings, unreached_starts
 from fencepost.scenario.run.guarantees import setting_of
+from fencepost.scenario.run.incident_chart import ChartRecorder
 from fencepost.scenario.run.incidents import with_incident
 from fencepost.scenario.run.lab import Lab
 from fencepost.scenario.run.overtime import REAL_S_MAX, SIMULATED_S_MAX, let_waits_end, may_delay_healing
@@ -142,6 +143,7 @@ class _Runner:
         self._target = target
         self._seed = seed
         self._replay = replay
+        self._charts: dict[Evaluation, ChartRecorder] = {}
         self._evaluation = self._new_evaluation(
             plan.checks, sees_inside=target.sees_inside, keeps_details=keeps_details
         )
@@ -172,7 +174,7 @@ class _Runner:
         self, checks: Sequence[PlannedCheck], *, sees_inside: bool, keeps_details: bool = True
     ) -> Evaluation:
         plan = self._plan
-        return Evaluation(
+        evaluation = Evaluation(
             plan.cluster,
             setting_of(plan),
             checks if keeps_details else (),
@@ -183,6 +185,11 @@ class _Runner:
             has_capacity=plan.scenario.cluster.capacity.rule is not None,
             keeps_details=keeps_details,
         )
+        incident = plan.scenario.incident
+        if keeps_details and incident and incident.chart:
+            self._charts[evaluation] = ChartRecorder(incident.chart, plan, sees_inside=sees_inside)
+            evaluation.observer.on_sample = self._charts[evaluation].sample
+        return evaluation
 
     async def close(self) -> None:
         try:
@@ -482,4 +489,4 @@ class _Runner:
             replay=self._replay,
             virtual_s=round(self._target.now_us() / US_PER_SECOND, 3),
         )
-        return with_incident(result, self._plan)
+        return with_incident(result, self._plan, self._charts.get(self._evaluation))

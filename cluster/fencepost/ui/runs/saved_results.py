@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
+from fencepost.analysis.report.html.overview import TONES
 from fencepost.analysis.report.summary.of_run import run_summary
 from fencepost.analysis.report.summary.of_table import comparison_summary
 from fencepost.base.release import __version__
@@ -50,12 +51,25 @@ def saved_comparison(folder: Path) -> dict[str, Any] | None:
             # A sweep keeps no traces, so its runs are simulated from the scenario in its folder.
             subfolder = run["source"].get("run")
             run["source"] |= {"run": str(folder / subfolder)} if subfolder else {"run": "", "scenario": str(folder)}
+    if not is_sweep_folder(folder) and _starts_with_incident(comparison):
+        comparison["worst_row"] = 0  # the fix may have the longer wait, but the page is about the incident
     return comparison
+
+
+def _starts_with_incident(comparison: dict[str, Any]) -> bool:
+    """Whether all runs of a folder went as expected, and the first is of an incident."""
+    if comparison["tone"] in TONES.values():
+        return False
+    first = comparison["rows"][0]["runs"][0]["source"]["run"]
+    return bool(_saved(Path(first)).get("summary", {}).get("incident"))
 
 
 def saved_summary(folder: Path) -> dict[str, Any]:
     """Return the summary of a single run."""
-    return _saved(folder).get("summary") or run_summary(restored_result(folder))
+    summary: dict[str, Any] = _saved(folder).get("summary") or run_summary(restored_result(folder))
+    if story := summary.get("incident"):  # up to 0.9.0, only the first label told the run of a fix apart
+        story.setdefault("is_fixed", story["paragraphs"][0][0] == "Without the fix")
+    return summary
 
 
 def sweep_scenario(folder: Path) -> str:

@@ -43,6 +43,7 @@ from fencepost.analysis.sequence.conversation import Conversation
 from fencepost.analysis.sequence.stored_names import StoredNames
 from fencepost.base.fault_catalogue import kind_of
 from fencepost.base.ids import TopicPartition
+from fencepost.base.json_objects import with_all_fields
 from fencepost.base.trace.events import (
     NodeStarted,
     RecordAcknowledged,
@@ -172,12 +173,23 @@ def render_page(
         lesson=_lesson(scenario),
         runs=runs,
         compared=comparison_view([run.result for run in runs]) if len(runs) > 1 else None,
+        incident=_incident_runs(runs),
         findings=Markup(findings),
         style=Markup(templates.source("report.css")),
         drawing_style=Markup(asset("drawing.css")),
         modules=Markup(import_map()),
         player=Markup(script_json(page_shell())),
     )
+
+
+def _incident_runs(runs: Sequence[RunPage]) -> list[dict[str, Any]]:
+    """Return the number and the story of an incident's first run, and then of its fix's, as far as there are any."""
+    by_is_fixed: dict[bool, dict[str, Any]] = {}
+    for number, run in enumerate(runs, 1):
+        story = run.result.incident
+        if story and run.result.target == runs[0].result.target:
+            by_is_fixed.setdefault(story.is_fixed, {"number": number, "story": with_all_fields(story)})
+    return [by_is_fixed[is_fixed] for is_fixed in sorted(by_is_fixed)]
 
 
 def _compiled_template(cache: _MemcachedClient | None) -> Template:

@@ -7,20 +7,25 @@ from typing import Any
 
 from fencepost.analysis.outages.outage import duration_text
 from fencepost.analysis.report.figures.measurement import client_outages, figures_of
+from fencepost.analysis.report.harm import harms
 from fencepost.analysis.report.html.overview import overview
 from fencepost.analysis.report.leading_check import leading_check
 from fencepost.analysis.report.result import RunResult
 from fencepost.analysis.report.summary.of_table import stored_run
 from fencepost.analysis.report.terminal import (
     check_text,
+    checks_text,
     closing_line,
     counts_line,
+    headline,
     record_sentences,
     steady_state_sentences,
+    unchecked_loss,
 )
 from fencepost.analysis.report.variants import ComparedRun
 from fencepost.analysis.report.worst_harm import worst_harm
 from fencepost.analysis.sequence.harm import Harm
+from fencepost.analysis.verdicts import PASS
 from fencepost.base.json_objects import with_all_fields
 
 
@@ -45,11 +50,25 @@ def run_summary(result: RunResult) -> dict[str, Any]:
         "outcomes": list(record_sentences(result)),
         "obstacles": result.obstacles,
         "closing": closing_line([result]),
+        "short_sentences": _short_sentences(result),
+        "short_closing": _short_closing(result),
         "checks": checks,
         "harm": harm and _located(harm, result),
         "compared": stored_run(ComparedRun.of(result)),
     }
     return {name: with_all_fields(value) for name, value in summary.items()}
+
+
+def _short_sentences(result: RunResult) -> list[str]:
+    """Return the headline for a page whose verdict, just below it, names the undecided checks."""
+    if result.verdict == "inconclusive":
+        return harms(result) or headline(result)
+    return headline(result)
+
+
+def _short_closing(result: RunResult) -> str:
+    """Return the verdict for a page whose headline, just above it, has stated the loss."""
+    return PASS.closing_line(checks_text(result)) if unchecked_loss(result) else closing_line([result])
 
 
 def _recovery_sentence(result: RunResult) -> str:

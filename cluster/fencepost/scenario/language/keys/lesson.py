@@ -398,6 +398,22 @@ class IncidentPicture(Strict):
     """Replaces the view's headline."""
 
 
+class IncidentChart(Strict):
+    """The graph of an incident's symptom: the `wait` of a client or of `group:NAME`, or a `value` of conditions."""
+
+    wait: str = ""
+    value: str = ""
+    title: str = ""
+    steps: dict[str, str] | None = None
+    """The label of each step to mark, by its ID. By default, all are marked with what they did."""
+
+    @model_validator(mode="after")
+    def _has_one_curve(self) -> Self:
+        if bool(self.wait) == bool(self.value):
+            raise ValueError("use either wait, such as p1, or value, such as lag(group:g1)")
+        return self
+
+
 class Incident(Strict):
     """A production incident that the scenario reproduces. The variant `fix` applies the remedy."""
 
@@ -405,5 +421,12 @@ class Incident(Strict):
     cause: str
     metric: str
     fix: str
+    chart: IncidentChart | None = None
     picture: IncidentPicture | None = None
     source: TextList = Field(default_factory=list)
+
+    @model_validator(mode="after")
+    def _has_one_picture(self) -> Self:
+        if self.chart is not None and self.picture is not None:
+            raise ValueError("use either chart or picture, not both")
+        return self

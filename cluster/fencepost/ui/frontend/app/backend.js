@@ -289,7 +289,11 @@ function loadScript({ scenario, variant }) {
 async function unpack(source) {
   const included = embedded?.runs?.find((run) => String(toQuery(run.source)) === String(toQuery(source)));
   const isServed = () => location.protocol !== "file:";
-  const packed = included?.packed ?? (await retrying(() => loadScript(source), isServed));
+  return unpackMessages(included?.packed ?? (await retrying(() => loadScript(source), isServed)));
+}
+
+/** @param {string} packed @returns {Promise<Json[]>} */
+export async function unpackMessages(packed) {
   const bytes = Uint8Array.from(atob(packed), (char) => char.charCodeAt(0));
   const text = await new Response(new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip"))).text();
   return text

@@ -60,6 +60,7 @@ export class Session {
   #stopRow = () => {};
   #stop = () => {};
   #stopOther = () => {};
+  /** By their queries. @type {Map<string, {player: Player, stop: () => void}>} */ #backgroundRuns = new Map();
 
   /** @param {Source} source @param {(isUrgent?: boolean) => void} update Schedules a redraw. */
   constructor(source, update) {
@@ -154,6 +155,21 @@ export class Session {
     this.#stopRow = watch(source, (message) => this.#receive(message));
   }
 
+  /** A run that only the Result page draws, such as an incident's fix. The first call starts it. @param {Source} source */
+  backgroundRun(source) {
+    const query = String(toQuery(source));
+    const started = this.#backgroundRuns.get(query);
+    if (started) return started.player;
+    const run = { player: new Player(), stop: () => {} };
+    this.#backgroundRuns.set(query, run);
+    run.stop = watch(source, (message) => {
+      if (message.head) run.player = new Player();
+      run.player.receive(message);
+      if (!message.steps) this.update();
+    });
+    return run.player;
+  }
+
   showResult() {
     this.pause();
     this.following = this.isOnResult = true;
@@ -200,6 +216,7 @@ export class Session {
   }
 
   close() {
+    for (const run of this.#backgroundRuns.values()) run.stop();
     this.#stopRow();
     this.#stop();
     this.#stopOther();

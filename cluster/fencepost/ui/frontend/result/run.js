@@ -33,18 +33,14 @@ const NARROW = 720;
 /** These are stated above the picture. */
 export const FIRST_OBSTACLES = 2;
 
-/** @param {Session} session @param {Player} player @param {number} width */
-export function momentPicture(session, player, width) {
-  const cause = causeMoment(player);
-  const moment = cause ?? worstMoment(player);
-  const view = VIEWS.find(({ name }) => name === moment?.view);
-  const harm = cause ? null : player.summary?.harm;
-  if (!moment || !view) return null;
+/** @param {Session} session @param {Player} player @param {import("./moment.js").WorstMoment} moment @param {number} width @param {string} [onlyClient] */
+export function drawMoment(session, player, moment, width, onlyClient) {
+  const view = VIEWS.find(({ name }) => name === moment.view);
+  if (!view) return null;
   player.seek(moment.at);
   const focus = moment.focus || (view.subjects(player, false)[0] ?? "");
   if (view.empty && !focus) return null;
-  if (cause?.focus && !view.subjects(player, true).includes(focus))
-    return h("p.warning", {}, `○ incident/picture/focus: the ${view.title} view has no ${focus}.`);
+  if (moment.focus && view.empty && !view.subjects(player, true).includes(focus)) return null;
   const scene = { session, player, get: player.get, focus, width, height: VIEW_HEIGHT, narrow: width < NARROW };
   const look = {
     marker: null,
@@ -52,7 +48,7 @@ export function momentPicture(session, player, width) {
     isStill: true,
     lessonDetails: DETAILS,
     isExcerpt: true,
-    onlyClient: harm?.client,
+    onlyClient,
   };
   let d = new Drawing(width);
   let { height, headline } = view.render(d, { ...scene, ...look });
@@ -61,39 +57,35 @@ export function momentPicture(session, player, width) {
     height = drawReplicas(d, partitionOf(player.get, focus));
   }
   const isWorking = view.name === "partition" && partitionOf(player.get, focus).condition >= FIRST_WORKING_CONDITION;
-  const caption = harm && isWorking && (moment.lost || !headline.tone) ? harm.summary : headline.text;
+  const props = { role: "img", "aria-label": `${view.title} view. ${headline.detail}` };
+  return { headline, isWorking, props, picture: h("div", { inert: true }, d.svg(height)) };
+}
+
+/** @param {Session} session @param {Player} player @param {number} width */
+export function momentPicture(session, player, width) {
+  const cause = causeMoment(player);
+  const moment = cause ?? worstMoment(player);
+  const view = VIEWS.find(({ name }) => name === moment?.view);
+  const harm = cause ? null : player.summary?.harm;
+  if (!moment || !view) return null;
+  player.seek(moment.at);
+  if (cause?.focus && !view.subjects(player, true).includes(cause.focus))
+    return h("p.warning", {}, `○ incident/picture/focus: the ${view.title} view has no ${cause.focus}.`);
+  const drawn = drawMoment(session, player, moment, width, harm?.client);
+  if (!drawn) return null;
+  const { headline, isWorking, props, picture } = drawn;
+  // The page's headline has the harm, so a partition that reports no other trouble is only named.
+  const isOnlyNamed = harm && isWorking && (moment.lost || !headline.tone);
+  const caption = moment.caption || (isOnlyNamed ? `the replicas of ${moment.focus}` : headline.text);
   const occasion = harm ? `${OCCASIONS[harm.kind] ?? "The worst moment"}, at` : "At";
-  const picture = { id: "moment", role: "img", "aria-label": `${view.title} view. ${headline.detail}` };
   return [
-    h(
-      "h2",
-      { id: "moment-title" },
-      `${occasion} ${seconds(player.time - player.zero, 1)} s: ${moment.caption || caption}`,
-    ),
-    h("div", picture, h("div", { inert: true }, d.svg(height))),
+    h("h2", { id: "moment-title" }, `${occasion} ${seconds(player.time - player.zero, 1)} s: ${caption}`),
+    h("div", { ...props, id: "moment" }, picture),
   ];
 }
 
-/** @param {Session} session @param {Player} player */
-function fixOffer(session, { summary, head }) {
-  const { fix_command: command, fix_scenario: scenario } = summary?.incident ?? {};
-  const hasOwnFix = !session.source.run && "fix" in (head.changes ?? {});
-  if (!session.isChangeable || !(hasOwnFix || scenario)) return command && h("code", {}, command);
-  const source = hasOwnFix ? session.source : { scenario, seed: String(head.seed) };
-  return button("Compare with the fix", () => session.compare({ ...source, variant: "fix" }), "primary");
-}
-
-/** What an incident's file says about this run. @param {Session} session @param {Player} player */
-export function incidentStory(session, player) {
-  const paragraphs = player.summary?.incident?.paragraphs;
-  if (!paragraphs) return null;
-  const rows = paragraphs.map(([label, text]) => [h("dt.bold", {}, label), h("dd", {}, text)]);
-  const isAlone = !session.other && !session.comparison;
-  return h("div.row", { id: "incident" }, h("dl", {}, rows), isAlone && fixOffer(session, player));
-}
-
 /** @param {Session} session @param {Player} player @param {Child} links */
-export function runButtons(session, player, links) {
+export function runButtons(session, player, links, hasWatch = true) {
   const { harm } = player.summary ?? {};
   const lost = worstMoment(player)?.lost;
   const source = (player === session.other && session.changed) || session.source;
@@ -105,7 +97,7 @@ export function runButtons(session, player, links) {
   return h(
     "div.row.next-steps",
     {},
-    button(harm ? "Watch from just before" : "Watch", () => session.watch(), "primary", { id: "watch" }),
+    hasWatch && button(harm ? "Watch from just before" : "Watch", () => session.watch(), "primary", { id: "watch" }),
     lost && button("Follow a lost record", () => follow(lost), "outline"),
     !lost &&
       harm &&

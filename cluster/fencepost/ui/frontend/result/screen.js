@@ -3,7 +3,8 @@
 import { header, noticeOf, runLinks } from "../app/run-screen.js";
 import { h } from "../draw/dom.js";
 import { withExperiment } from "../experiment/column.js";
-import { checkLine, FIRST_OBSTACLES, incidentStory, momentPicture, runButtons, runDetails } from "./run.js";
+import { hidesSettings, incidentPage, leadingStory } from "./incident.js";
+import { checkLine, FIRST_OBSTACLES, momentPicture, runButtons, runDetails } from "./run.js";
 import { comparisonTable, rowName, sweepPlots } from "./table.js";
 import { whatIfComparison } from "./what-if.js";
 
@@ -48,10 +49,9 @@ function singleRun(session, width) {
   const { summary } = player;
   if (!summary) return heading(pendingHeadline(session));
   return [
-    headingOf(summary),
+    headingOf({ ...summary, sentences: summary.short_sentences ?? summary.sentences }),
     h("div", { id: "recovery" }, summary.recovery),
-    incidentStory(session, player),
-    verdict(summary),
+    verdict({ ...summary, closing: summary.short_closing ?? summary.closing }),
     h("div", {}, runFindings(session, player, width)),
     runDetails(session, summary),
   ];
@@ -93,7 +93,7 @@ function selectedRun(session, comparison, width) {
     problem && isUnexplained && h("p.loss", {}, `In the sweep: ${problem}`),
     comparison.rerun_note && h("p.warning", {}, `○ ${comparison.rerun_note}`),
     summary && verdict({ ...summary, closing: "" }, comparison.warnings),
-    incidentStory(session, player),
+    summary?.incident?.paragraphs.map(([label, text]) => h("p", {}, h("b", {}, `${label}: `), text)),
     runFindings(session, player, width),
   );
 }
@@ -122,12 +122,33 @@ function severalRuns(session, comparison, width) {
   ];
 }
 
+/** What an incident's page folds away. @param {Session} session @param {RunSummary} summary */
+function incidentDetails(session, summary) {
+  const { player, comparison, row } = session;
+  const { sentences, recovery, throughput, obstacles } = summary;
+  const lines = [sentences.join(" "), recovery, ...throughput, ...obstacles.slice(0, FIRST_OBSTACLES)];
+  return [
+    comparison && comparisonTable(comparison, row, (chosen) => session.openRow(chosen), session.update),
+    lines.map((line) => h("p", {}, line)),
+    verdict(summary),
+    h("div", {}, player.end && runButtons(session, player, runLinks(session), false)),
+    runDetails(session, summary),
+  ];
+}
+
+/** @param {Session} session @param {number} width */
+function resultOf(session, width) {
+  const { player, other } = session;
+  const story = leadingStory(session);
+  if (story && player.summary) return incidentPage(session, story, width, incidentDetails(session, player.summary));
+  const comparison = other && !player.error ? whatIfComparison(session, other) : session.comparison;
+  return comparison ? severalRuns(session, comparison, width) : singleRun(session, width);
+}
+
 /** @param {Session} session @param {{width: number}} space */
 export function resultScreen(session, { width }) {
-  const { player, other } = session;
-  const comparison = other && !player.error ? whatIfComparison(session, other) : session.comparison;
-  const content = comparison ? severalRuns(session, comparison, width) : singleRun(session, width);
-  const { main, guide } = withExperiment(session, h("div", { id: "result" }, content));
+  const result = h("div", { id: "result" }, resultOf(session, width));
+  const { main, guide } = hidesSettings(session) ? { main: result, guide: null } : withExperiment(session, result);
   return {
     header: header(session),
     main: [main, noticeOf(session)],

@@ -43,6 +43,23 @@ type LaneChart = {
   }[];
   hidden: number;
 };
+type SymptomCurve = {
+  title: string;
+  is_duration: boolean;
+  length_s: number;
+  points: [seconds: number, value: number | null][];
+  figure: string;
+  steps: { name: string; text: string; periods: [number, number][] }[];
+};
+type IncidentStory = {
+  paragraphs: [label: string, text: string][];
+  fix_command: string;
+  fix_scenario: string;
+  picture: [view: string, focus: string, atUs: number, caption: string] | null;
+  is_fixed?: boolean;
+  curve?: SymptomCurve | null;
+  chart_problem?: string;
+};
 type Findings = {
   sentences: string[];
   closing: string;
@@ -52,6 +69,9 @@ type Findings = {
 };
 type RunSummary = Findings & {
   title: string;
+  /** These two do not repeat each other. Runs of earlier releases lack them. */
+  short_sentences?: string[];
+  short_closing?: string;
   recovery?: string;
   counts: string[];
   throughput: string[];
@@ -63,12 +83,7 @@ type RunSummary = Findings & {
   events: ObservedEvent[];
   suggested_check: string;
   harm: Harm | null;
-  incident?: {
-    paragraphs: [label: string, text: string][];
-    fix_command: string;
-    fix_scenario: string;
-    picture: [view: string, focus: string, atUs: number, caption: string] | null;
-  } | null;
+  incident?: IncidentStory | null;
   compared: Json;
 };
 

@@ -20,7 +20,9 @@ const BAND_HEIGHT = 68;
 const STACKED_SIDE = 280;
 export const NAME_WIDTH = 76;
 /** A close-up has two lines of notes below each log, and the followers' links left of the brokers' names. */
-export const CLOSE_UP_HEIGHT = 86;
+const CLOSE_UP_HEIGHT = 86;
+/** A result can scroll, so its close-up also has margins around the notes. */
+export const EXCERPT_HEIGHT = 100;
 const CLOSE_UP_TOP = 28;
 const LINKS_WIDTH = 28;
 const ERROR_HEIGHT = 28;
@@ -96,7 +98,7 @@ export function zoomOf({ session, get, width, height }) {
 }
 
 /** @param {import("./overview-model.js").Overview} overview @param {Scene} scene */
-export function layoutOf(overview, { session, width, height }) {
+export function layoutOf(overview, { session, width, height, isExcerpt }) {
   const { brokers, producers, partitions, consumers, isPlain, isCloseUp, editor } = overview;
   const showsControllers = !isPlain || editor?.mission?.picture === "controllers";
   const hasSide = showsControllers || consumers.length > 0;
@@ -133,6 +135,7 @@ export function layoutOf(overview, { session, width, height }) {
   const hasManyNotes = isCloseUp && overview.shows("page-cache");
   const pitch = Math.max(
     (hasManyNotes ? CLOSE_UP_HEIGHT : bands * BAND_HEIGHT) + GAP + (isPlain ? 8 : 0),
+    isCloseUp && isExcerpt ? EXCERPT_HEIGHT + GAP : 0,
     Math.min(free || 0, isCloseUp ? 140 : 170),
   );
   /** @param {number} row */
