@@ -39,6 +39,7 @@ lesson:
         heartbeat: A periodic request that shows that a process is alive.
       check: [leader(orders-0) == none, rate(acked(p1)) == 0, metric(FencedBrokerCount) == 0]
     - after: elected + 2s
+      decides: true
       view: partition
       details: [epochs]
       focus: orders-0

@@ -31,6 +31,7 @@ lesson:
           request.
       check: [isr(orders-0).size == 3]
     - after: settled + 1s
+      decides: true
       view: partition
       focus: orders-0
       point: high-watermark

@@ -24,6 +24,7 @@ lesson:
       check: ["latency(p1, p50, 2s) < 10ms"]
     - after: slow-link + 5250ms
       when: hw(orders-0) < leo(orders-0)
+      decides: true
       view: partition
       focus: orders-0
       point: high-watermark

@@ -23,6 +23,7 @@ lesson:
       text: Everything is healthy, but the ISR is already at its minimum of three.
       check: [isr(orders-0).size == 3, metric(AtMinIsrPartitionCount) == 1]
     - after: freeze + 15s
+      decides: true
       view: partition
       details: [elr]
       focus: orders-0

@@ -34,6 +34,7 @@ lesson:
         quorum: The controllers together. They use the Raft protocol, in which every decision needs a majority.
       check: [controller-epoch > 1, majority-elects]
     - after: split + 8s
+      decides: true
       view: quorum
       text: The old active controller has resigned, because it can no longer reach a majority.
       check: [metric(ActiveControllerCount) == 1, active-controller in $side.main]

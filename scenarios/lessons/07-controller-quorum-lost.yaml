@@ -22,6 +22,7 @@ lesson:
       text: There is no active controller, yet records are acknowledged at the usual rate.
       check: [active-controller == none, rate(acked(p1)) > 3]
     - after: crash + 18s
+      decides: true
       view: partition
       focus: orders-0
       text: The leader crashed 18 seconds ago. Neither follower can replace it, because an election needs the quorum.

@@ -27,6 +27,7 @@ lesson:
         acknowledged.
       check: [view(b1).leo(orders-0) > view(b1).hw(orders-0), rate(acked(p-cut)) == 0]
     - after: split + 34s
+      decides: true
       view: partition
       focus: orders-0
       point: b1

@@ -26,6 +26,7 @@ lesson:
       text: The leader is alone in the ISR. It acknowledges records that neither follower has.
       check: [isr(orders-0).size == 1, rate(acked(p1)) > 0]
     - after: heal + 15s
+      decides: true
       view: partition
       focus: orders-0
       text: The leader has crashed. Two followers are running, but neither may be elected, so the partition is offline.

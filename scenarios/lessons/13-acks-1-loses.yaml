@@ -25,6 +25,7 @@ lesson:
       text: The leader has acknowledged records that the followers have not fetched yet.
       check: [acked(p1) > hw(orders-0)]
     - after: elected
+      decides: true
       view: partition
       focus: orders-0
       point: leader

@@ -28,6 +28,7 @@ lesson:
       text: The followers are disconnected but still in the ISR, so acks=all waits for them.
       check: [isr(orders-0).size == 3, rate(acked(p1)) == 0]
     - after: alone + 8s
+      decides: true
       view: partition
       focus: orders-0
       point: page-cache

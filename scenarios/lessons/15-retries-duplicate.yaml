@@ -27,6 +27,7 @@ lesson:
       check: [leo(orders-0) <= sent(p1), isr-full]
     - after: lost-responses
       when: hw(orders-0) > sent(p1)
+      decides: true
       view: partition
       focus: orders-0
       text: A response was lost, so the producer resent the batch. The log now holds the same record more than once.

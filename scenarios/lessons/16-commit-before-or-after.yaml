@@ -33,6 +33,7 @@ lesson:
       check: [committed(g1) == 20, consumed(worker) == 30]
     - after: half-done.end
       when: consumed(worker) == 40
+      decides: true
       view: group
       focus: g1
       point: worker

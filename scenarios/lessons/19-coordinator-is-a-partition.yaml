@@ -30,6 +30,7 @@ lesson:
       text: One broker is down. orders accepts writes, but the only partition of __consumer_offsets is offline.
       check: [metric(OfflinePartitionsCount) == 1, leader(__consumer_offsets-0) == none, rate(acked(p1)) > 2]
     - after: crash + 25s
+      decides: true
       view: group
       focus: g1
       point: worker

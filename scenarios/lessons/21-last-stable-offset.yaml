@@ -29,6 +29,7 @@ lesson:
         last stable offset: The first offset of the oldest open transaction, or the high watermark if none is open.
       check: [txn-state(slow) == Ongoing, lso(orders-0) < hw(orders-0)]
     - after: cut + 20s
+      decides: true
       view: transactions
       focus: orders-0
       point: r-committed

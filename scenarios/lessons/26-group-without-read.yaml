@@ -25,6 +25,7 @@ lesson:
       text: The consumer may use both the topic and the group, and keeps up.
       check: [rate(consumed(r1)) > 1]
     - after: refused
+      decides: true
       view: cluster
       focus: orders
       point: r1

@@ -27,6 +27,7 @@ lesson:
       text: The password has changed, but the producer's open connections still work.
       check: [rate(acked(p1)) > 1, metric(failed-authentication-total) == 0]
     - after: later
+      decides: true
       view: cluster
       focus: orders
       point: p1

@@ -26,6 +26,7 @@ lesson:
   answer-check: [shipping-gets-all]
   moments:
     - when: consumed(Shipping) == 3
+      decides: true
       view: records
       focus: orders
       point: Shipping

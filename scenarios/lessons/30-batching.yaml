@@ -30,6 +30,7 @@ lesson:
       text: Eight records are waiting in the producer's batch. The broker has received nothing.
       check: [leo(orders-0) == 0]
     - when: acked(p1) > 0
+      decides: true
       view: topic
       focus: orders
       point: orders-0

@@ -29,6 +29,7 @@ lesson:
         follower: A replica that copies the leader's log.
       check: [replicas(orders-0).size == 1, acked(p1) > 0]
     - after: crash + 13s
+      decides: true
       view: overview
       details: [controllers]
       focus: orders

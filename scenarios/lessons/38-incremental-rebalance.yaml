@@ -27,6 +27,7 @@ lesson:
         assignor: The algorithm that divides the partitions among the members.
       check: [assigned(w1) == 3, assigned(w2) == 3]
     - after: freeze + 13s
+      decides: true
       view: group
       focus: g1
       point: w3

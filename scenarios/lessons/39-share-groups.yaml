@@ -24,6 +24,7 @@ lesson:
   answer-check: [second-works, third-works]
   moments:
     - at: 17250ms
+      decides: true
       view: group
       focus: workers
       text: All three workers read jobs-0. The broker gives each record to one of them, with an acquisition lock.

@@ -20,6 +20,7 @@ lesson:
   answer-check: [b1-keeps-leading, orders-1-fails-over]
   moments:
     - after: fails + 1s
+      decides: true
       view: cluster
       focus: orders-1
       point: b1

@@ -23,6 +23,7 @@ lesson:
       check: [view(c1).uncommitted == 1, view(c1).copies == 1, leader(invoices-0) == none]
     - after: create
       when: leader(invoices-0) != none
+      decides: true
       view: quorum
       messages: nodes=c1,c2 apis=AppendEntries from=2.3s
       text: >-

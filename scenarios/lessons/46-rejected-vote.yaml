@@ -22,6 +22,7 @@ lesson:
       text: The entry does not reach c3. c1 and c2 are a majority, so it is committed.
       check: [view(c3).last-index < view(c2).commit-index, leader(invoices-0) != none]
     - after: c3-asks + 10ms
+      decides: true
       view: quorum
       messages: nodes=c2,c3 from=4.6s
       text: >-

@@ -31,6 +31,7 @@ lesson:
         replica: A copy of a partition on one broker.
       check: [leo(orders-0) == 1, view(b2).leo(orders-0) == 0, view(b3).leo(orders-0) == 0, acked(p1) == 0]
     - after: fetched
+      decides: true
       view: partition
       focus: orders-0
       point: b2

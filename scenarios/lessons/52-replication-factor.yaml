@@ -25,6 +25,7 @@ lesson:
       text: The replication factor is the length of a partition's replica list. Here, the list has only b1.
       check: [replicas(orders-0) == b1, acked(p1) > 0]
     - after: grow + 1500ms
+      decides: true
       view: partition
       focus: orders-0
       point: b2

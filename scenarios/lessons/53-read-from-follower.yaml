@@ -27,6 +27,7 @@ lesson:
       check: [leader(orders-0) == b1, consumed(r1) > 0, "metric(BytesOutPerSec, b3) > 0", "metric(BytesOutPerSec, b1) == 0"]
     - after: slow-link + 1s
       when: view(b3).hw(orders-0) < acked(p1)
+      decides: true
       view: partition
       focus: orders-0
       point: b3

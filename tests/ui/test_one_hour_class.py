@@ -40,6 +40,7 @@ def teach(page, notes, title, step):
     """Answer from the notes, which must agree with the site and the plan."""
     section = notes.locator("section", has=notes.get_by_role("heading", name=title, exact=True))
     expect(section.locator("figure svg").first).to_contain_text(re.compile("[bc]2"))
+    expect(section.locator("figcaption")).to_contain_text(f"step {step}")
     open_part(page, title)
     expect(page.locator(".choice")).to_have_text(section.locator("ol > li").all_inner_texts())
     press(page, re.search("Answer: (.+)", section.inner_text())[1])

@@ -40,6 +40,7 @@ class LocatedMoment:
     messages: str = ""
     """The query for the messages that are drawn beside the view, if any."""
     details: tuple[Detail, ...] = DETAILS
+    decides: bool = False
 
 
 class MomentLocator:
@@ -122,6 +123,7 @@ class MomentLocator:
             source.terms,
             self._message_query(moment),
             DETAILS if lesson is None else lesson.of_variant(self._plan.variant).details_at(source),
+            source.decides,
         )
 
     def _message_query(self, moment: PlannedMoment) -> str:

@@ -138,7 +138,7 @@ def _picture(recorded: RecordedLesson) -> str:
     """Return the figure in which notes.js draws the moment that decides the question, by default the last one."""
     if not recorded.moments:
         return ""
-    deciding = (index for index, moment in enumerate(recorded.moments) if moment.get("decides"))
+    deciding = (index for index, moment in enumerate(recorded.moments) if moment["decides"])
     index = next(deciding, len(recorded.moments) - 1)
     picture = f'<div data-lesson="{escape(recorded.name)}" data-moment="{index}"></div>'
     caption = f"<figcaption>The deciding picture: step {index + _FIRST_MOMENT_STEP}</figcaption>"

@@ -157,6 +157,8 @@ class GuidedMoment(_Pause):
     view: View
     text: str
     terms: dict[str, str] = Field(default_factory=dict)
+    decides: Flag = False
+    """Whether the teacher's notes print this moment's picture. By default, they print the last one."""
 
     @model_validator(mode="after")
     def _has_trigger(self) -> Self:
