@@ -274,9 +274,9 @@ def test_empty_broker_starts_no_cluster_beside_a_survivor_while_zookeeper_is_dow
 
 
 def test_one_of_two_separate_controllers_exits_when_zookeeper_appears(project):
-    for node in (0, 1):
-        project.start(node, ZOOKEEPER_CONNECT=project.kafka(3), OFFSETS_TOPIC_REPLICATION_FACTOR=1)
-        project.wait_for_brokers(node)
+    for node, node_id in enumerate((-1, 1)):  # with these IDs, neither waits for ZooKeeper
+        project.start(node, NODE_ID=node_id, ZOOKEEPER_CONNECT=project.kafka(3), OFFSETS_TOPIC_REPLICATION_FACTOR=1)
+        eventually(lambda node=node: "Kafka Server started" in project.log(node))
         assert "Warning: ZooKeeper does not respond" in project.log(node)
         assert "KAFKA_CONTROLLER_QUORUM_VOTERS" in project.log(node)
     with zookeeper(project.addresses[3].kafka_port):

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import socket
 from contextlib import ExitStack
-from unittest.mock import Mock
+from itertools import chain, repeat
+from unittest.mock import DEFAULT, Mock
 
 import pytest
 from tests.cli.servers.kafka_image.zookeeper_server import zookeeper as zookeeper_server
@@ -97,6 +98,33 @@ def test_only_a_single_broker_does_not_wait_for_zookeeper_on_loopback(monkeypatc
     monkeypatch.setattr(zookeeper.ZooKeeper, "_request", Mock(side_effect=[None, Roster({}, "", 0), 1002]))
     variables = {"KAFKA_ZOOKEEPER_CONNECT": "127.0.0.1", "KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR": replicas}
     assert zookeeper.ZooKeeper(settings.of_container(variables)).generate_id("a:1") == (1002 if waits else 1001)
+
+
+def with_late_zookeeper(brokers, monkeypatch, node_id):
+    """Configure a broker for one replica, and let its first request to ZooKeeper fail."""
+    monkeypatch.setattr(zookeeper, "_POLL_S", 0)
+    variables = {
+        "KAFKA_BROKER_ID": str(node_id),
+        "KAFKA_ZOOKEEPER_CONNECT": f"127.0.0.1:{brokers.server.server_address[1]}",
+        "KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR": "1",
+    }
+    late = brokers.zookeeper = zookeeper.ZooKeeper(settings.of_container(variables))
+    late._request = Mock(wraps=late._request, side_effect=chain([None], repeat(DEFAULT)))
+    return late
+
+
+@pytest.mark.parametrize(("node_id", "origin"), [(1, "new1"), (2, "old")])
+def test_empty_broker_with_one_replica_waits_unless_its_id_is_1(brokers, monkeypatch, node_id, origin):
+    brokers.form_cluster(running={1, 2, 3} - {node_id})
+    with_late_zookeeper(brokers, monkeypatch, node_id)
+    assert brokers.start_empty(node_id).origin == origin
+
+
+@pytest.mark.parametrize("node_id", [1, 2])
+def test_broker_with_data_and_one_replica_does_not_wait(brokers, monkeypatch, node_id):
+    late, address = with_late_zookeeper(brokers, monkeypatch, node_id), brokers.address(node_id)
+    late.resume(Registration(address, "new"), Membership("old-id", node_id, (address,), "old"))
+    assert late._request.call_count == 1
 
 
 def test_broker_that_needs_others_exits_without_zookeeper(brokers, monkeypatch):

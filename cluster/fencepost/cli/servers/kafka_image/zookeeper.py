@@ -33,6 +33,7 @@ from fencepost.server.node.config import Voter
 FIRST_GENERATED_ID = NodeId(1001)
 
 _PORT = 2181
+_EMBEDDED_IDS = ("1", "-1")  # that of Testcontainers, or none
 _CONNECT_S = 18.0  # Kafka's default
 _RESOLVE_S = 2.0
 _PROBE_S = 1.0
@@ -93,7 +94,9 @@ class ZooKeeper:
     def resume(self, own: Registration, previous: Membership) -> Membership:
         """Register a broker that has data. It needs no ZooKeeper unless the addresses of the others have changed."""
         own = replace(own, origin=previous.origin or legacy_origin(previous.voters[0]))
-        if self._responds:
+        # An empty peer that looks embedded does not wait. It would take over ZooKeeper unless this broker runs by then.
+        may_have_embedded_peer = self._is_local_and_unreplicated() and not self._is_embedded()
+        if may_have_embedded_peer or self._responds:
             self.refresh(own)
         return _membership(own, previous.voters)
 
@@ -172,7 +175,14 @@ class ZooKeeper:
             time.sleep(_POLL_S)
 
     def _is_embedded(self) -> bool:
-        """Whether this is a single broker whose own container was meant to run ZooKeeper, as with Testcontainers."""
+        """Whether this is a single broker whose own container was meant to run ZooKeeper, as with Testcontainers.
+
+        The first of several brokers can look the same. The others wait for ZooKeeper, and find it there.
+        """
+        has_embedded_id = self._settings.take("node.id", "broker.id", default="-1") in _EMBEDDED_IDS
+        return has_embedded_id and self._is_local_and_unreplicated()
+
+    def _is_local_and_unreplicated(self) -> bool:
         states_one_replica = max(self._replica_counts.values(), default=0) == 1
         return states_one_replica and all(is_loopback(host) for host, _ in self._servers)
 

@@ -22,7 +22,7 @@ from fencepost.server.node.node import Node
 
 _POLL_MS = 200
 _REFRESH_S = 5.0
-_LEADERLESS_REFRESH_S = 1.0
+_URGENT_REFRESH_S = 1.0
 
 
 async def run_member(settings: Settings, directory: Path, node: RunningNode) -> None:
@@ -88,6 +88,8 @@ class _Member:
             while True:
                 self._refresh_due.clear()
                 self._roster = self._zookeeper.refresh(self._own)
-                self._refresh_due.wait(_LEADERLESS_REFRESH_S if self._node.active_controller == NO_NODE else _REFRESH_S)
+                # Once ZooKeeper responds, an empty broker soon founds a cluster unless this one has registered.
+                is_urgent = self._roster is None or self._node.active_controller == NO_NODE
+                self._refresh_due.wait(_URGENT_REFRESH_S if is_urgent else _REFRESH_S)
         except LabError as conflict:
             self._conflict = conflict
