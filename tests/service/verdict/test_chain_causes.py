@@ -63,6 +63,13 @@ def test_loss_is_attributed_to_a_dependency_that_failed_before_the_commit(events
     assert cause_of(tracker_of([0, 1]), events, {"input": "in"}) == code
 
 
+def test_proof_has_the_crash_of_the_process_that_committed_and_not_a_later_restart():
+    activity = with_db([RESTART[1], DOWN, FETCH, COMMIT, CRASH, RESTART[1], UP, *RESTART])
+    cause = loss_cause(activity, tracker_of([0, 1]), input="in", results=["ids"])
+    assert cause.code == "commit-before-write"
+    assert [line.text for line in cause.proof if line.kind == "ProcessEnded"] == ["Process 1 exits with status 1."]
+
+
 @pytest.mark.parametrize(
     ("acknowledged_us", "keys", "code"),
     [(2, HTTP, "acknowledged-early"), (9, HTTP, "not-resent"), (2, {"feed": {"run": ["insert"]}}, "not-resent")],

@@ -428,7 +428,10 @@ class _Loss:
             return causes.explain_unsent(error, *self._failed_writes[-1:], ended)
         if commit is None or self._was_rejected_for_good(commit):
             return None
-        proof = *self._failed_writes[-1:], *self._failed_sends[-1:], commit, ended
+        # The process that committed may have crashed before the test restarted its successor.
+        exits = self._timeline.select(facts.ProcessEnded, commit.time_us, ended.time_us)
+        own_exit = next((each for each in exits if each.process == commit.process), ended)
+        proof = *self._failed_writes[-1:], *self._failed_sends[-1:], commit, own_exit
         stops = self._timeline.select(facts.StopRequested, self._last_fetch_us, commit.time_us)
         # A process that the signal itself ends has no shutdown code, so that commit was already on its way.
         has_shutdown_code = ended.event.status != -signal.SIGTERM
