@@ -241,7 +241,7 @@ class ServiceResult:
     """In a baseline, the service's exits, reads, writes and commits."""
 
     rejected_topics: tuple[str, ...] = ()
-    """The topics to which one of the service's writes failed."""
+    """The topics to which one of the service's writes failed. A retriable error counts only in a named topic."""
 
     @property
     def facts_of_failure(self) -> str:

@@ -3,7 +3,7 @@
 import pytest
 from tests.service.simulated_services import simulate
 
-from fencepost.base.trace.clients import OffsetListed
+from fencepost.base.trace.clients import OffsetListed, ProduceCompleted
 from fencepost.base.trace.events import Traced
 
 ABORTED = {"inject": "aborted", "may-read-aborted": True}
@@ -46,3 +46,18 @@ def test_empty_via_topic_must_be_one_that_the_service_reads(via, status):
 
 def test_fault_on_dead_letters_that_meets_none_is_skipped():
     assert simulate("copy").result(needs=["dead-letters"]).status == "skip"
+
+
+@pytest.mark.parametrize(
+    ("error", "via", "tested"),
+    [
+        ("NOT_ENOUGH_REPLICAS", [], ()),
+        ("NOT_ENOUGH_REPLICAS", ["retry"], ("retry",)),
+        ("TOPIC_AUTHORIZATION_FAILED", [], ("retry",)),
+    ],
+)
+def test_retriable_error_does_not_test_a_topic_that_the_user_has_not_named(error, via, tested):
+    run = simulate("copy")
+    rejection = ProduceCompleted("app", "retry", 0, -1, 1, -1, -1, error=error)
+    run.events.append(Traced(run.events[-1].time_us, "b1", rejection))
+    assert run.result(via=via).rejected_topics == tested

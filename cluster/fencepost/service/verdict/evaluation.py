@@ -21,6 +21,7 @@ from functools import cache
 
 from fencepost.base.trace.clients import RequestFailed
 from fencepost.base.units import US_PER_SECOND
+from fencepost.client.errors import RETRIABLE
 from fencepost.scenario.language.programs.contract import RESULTS, Contract
 from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.recording import Recording
@@ -246,8 +247,18 @@ class _Evaluation:
             unreturned_errors=unreturned_errors(recording.retriable_apis, self._activity.events(RequestFailed)),
             withholds_errors=recording.withholds_errors,
             observed=observed if self._verify.is_baseline else "",
-            rejected_topics=tuple(sorted(self._activity.rejected_topics())),
+            rejected_topics=tuple(sorted(self._tested_topics())),
         )
+
+    def _tested_topics(self) -> set[str]:
+        """Return the topics whose failed writes the summary need not list as unchecked.
+
+        A producer hides a retriable error from the service's code. That is not enough for a topic that the user has not
+        named, because only a named one gets its own schedule with an error that is not retried.
+        """
+        retriable = {code.name for code in RETRIABLE}
+        denied = {event.topic for _, event in self._activity.rejections() if event.error not in retriable}
+        return self._activity.rejected_topics() & {*denied, *self._verify.output, *self._verify.via}
 
     def _skip_reason(self) -> str:
         """Return why the run tested nothing: a fault on the dead-letter topic needs a dead letter to hit."""
