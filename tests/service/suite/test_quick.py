@@ -73,9 +73,12 @@ def test_quick_schedules_cover_three_quarters_of_the_broken_programs(suite):
     assert len(missed) <= len(CAUGHT_BY) / 4
 
 
-@pytest.mark.parametrize(("guarantee", "is_quick"), [("at-least-once", False), ("exactly-once", True)])
-def test_aborted_input_is_quick_only_under_exactly_once(suite, guarantee, is_quick):
-    assert bool(quick_names([suite["aborted-input"]], {"guarantee": guarantee})) == is_quick
+@pytest.mark.parametrize(
+    ("verify", "is_quick"),
+    [({"guarantee": "at-least-once"}, False), ({"guarantee": "exactly-once"}, True), ({"strict": True}, True)],
+)
+def test_aborted_input_is_quick_only_if_it_can_fail(suite, verify, is_quick):
+    assert bool(quick_names([suite["aborted-input"]], verify)) == is_quick
 
 
 @pytest.mark.parametrize(
