@@ -56,7 +56,7 @@ def test_outage_that_never_ends_decides_the_checks_that_depend_on_it():
         "never: outage(orders) > 1m": "violated",
         "finally: outage(b2) < 1m": "violated",
         "finally: outage(b2) < 150s": "violated",
-        "finally: outage(shop) < 1h": "unknown",
+        "finally: outage(shop) < 1h": "violated",
         "finally: delay(reader) < 1m": "violated",
         "finally: 'latency(shop, p99) < 1m'": "violated",
         "always: delay(shop) < 1m, within: 3s, of: crash": "violated",
@@ -139,7 +139,7 @@ def test_failover_after_the_duration_is_measured_to_its_end(config):
     outcomes = {
         "finally: outage(shop) < 15s": "holds",
         "finally: outage(shop) < 5s": "violated",
-        "finally: failed(shop) <= 4": "holds",
+        "always: failed(shop) <= 4": "holds",  # the final count also has the sends that test the healed cluster
         "eventually: all-partitions-led, within: 15s, of: crash": "holds",
         "eventually: all-partitions-led, within: 5s, of: crash": "violated",
     }
@@ -166,7 +166,8 @@ def test_wait_too_young_to_be_an_outage_is_followed():
 )
 def test_fault_on_a_client_just_before_the_end_breaks_only_its_limits(fault):
     outcomes = {"finally: outage(shop) < 1m": "violated", "finally: outage(logger) < 1m": "holds"}
-    run(f"{SHOP}, {LOGGER}", f"{{at: 7300ms, {fault}}}", outcomes)
+    result = run(f"{SHOP}, {LOGGER}", f"{{at: 7300ms, {fault}}}", outcomes)
+    assert "Service did not recover by itself." in harm.summary(result)
 
 
 @pytest.mark.thorough
@@ -217,10 +218,24 @@ def test_headline_and_overtime_for_a_waiting_reader(fault, headline, until_s):
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("keys", ["acks: all", "acks: 1", "count: 1"])
-def test_limit_on_a_producer_that_sent_nothing_under_the_fault_says_so(keys):
-    result = run(f"shop: {{produce: orders, rate: 6/m, {keys}}}", CRASH, {"finally: outage(shop) < 1m": "holds"})
-    assert "does not cover that fault" in result.caveats["c0"]
+@pytest.mark.parametrize(("keys", "outcome"), [("acks: all", "violated"), ("acks: 1", "holds"), ("count: 1", "holds")])
+def test_next_record_decides_a_limit_on_a_producer_that_sent_nothing_under_the_fault(keys, outcome):
+    result = run(f"shop: {{produce: orders, rate: 6/m, {keys}}}", CRASH, {"finally: outage(shop) < 1m": outcome})
+    assert ("does not cover that fault" in result.caveats.get("c0", "")) == (keys == "count: 1")
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("fault", "outcome"), [("isolate: shop", "violated"), ("kill: b3", "holds")])
+def test_fault_after_the_last_record_is_tried(fault, outcome):
+    limits = ("always: delay(shop) < 5s, between: [2s, end]", "finally: 'latency(shop, max) < 5s'")
+    run(SHOP, f"{{at: 7990ms, {fault}}}", dict.fromkeys(limits, outcome) | {"finally: failed(shop) == 0": "holds"})
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("lasts", "outcome"), [("", "violated"), (", for: 20s", "holds"), (", for: 30m", "unknown")])
+def test_fault_that_would_end_later_is_not_taken_for_permanent(lasts, outcome):
+    outcomes = dict.fromkeys(("finally: outage(reader) < 1h", "finally: consumed(reader) > 4"), outcome)
+    run(f"{SHOP}, reader: {{consume: orders}}", f"{{at: 2s, pause: reader{lasts}}}", outcomes)
 
 
 @pytest.mark.thorough
@@ -243,29 +258,29 @@ def test_producer_finishes_its_long_transaction(duration_s):
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    ("group", "count", "steps", "is_untried"),
+    ("group", "count", "steps", "outcome", "is_untried"),
     [
-        ("", 9, "{at: 11s, kill: reader}", True),
-        ("group: g", 9, "{at: 11s, kill: reader}", True),
-        ("group: g", 9, "{at: 11s, pause: reader}", True),
-        ("", 2, "{at: 11s, kill: reader}", True),
-        ("", 9, "{at: 11s, kill: reader, for: 1s}", False),
-        ("", 9, "{at: 11s, kill: reader}, {at: 12s, stop: shop}", True),
+        ("", 9, "{at: 11s, kill: reader}", "violated", False),
+        ("group: g", 9, "{at: 11s, kill: reader}", "violated", False),
+        ("group: g", 9, "{at: 11s, pause: reader}", "violated", False),
+        ("", 2, "{at: 11s, kill: reader}", "holds", True),
+        ("", 9, "{at: 11s, kill: reader, for: 1s}", "holds", False),
+        ("", 9, "{at: 11s, kill: reader}, {at: 12s, stop: shop}", "holds", True),
     ],
 )
-def test_limit_on_a_consumer_that_is_stopped_after_its_last_record_says_so(group, count, steps, is_untried):
+def test_limit_on_a_consumer_that_is_stopped_between_records(group, count, steps, outcome, is_untried):
     shop = f"shop: {{produce: orders, rate: 6/m, count: {count}}}"
-    outcomes = dict.fromkeys(("finally: delay(reader) < 1m", "finally: outage(reader) < 1m"), "holds")
+    outcomes = dict.fromkeys(("finally: delay(reader) < 1m", "finally: outage(reader) < 1m"), outcome)
     result = run(f"{shop}, reader: {{consume: orders, {group}}}", steps, outcomes, duration_s=14)
     assert ("does not cover that fault" in result.caveats.get("c0", "")) == is_untried
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("verb", ["kill", "stop"])
-def test_idle_group_does_not_wait_for_its_stopped_member(verb):
+def test_idle_group_gets_its_next_record_without_its_stopped_member(verb):
     clients = members().replace("4/s", "3/m")
     result = run(clients, f"{{at: 8s, {verb}: w2}}", {"finally: delay(group:billing) < 1m": "holds"}, duration_s=16)
-    assert list(result.caveats) == ["c0"]
+    assert not result.caveats
 
 
 @pytest.mark.thorough

@@ -386,6 +386,13 @@ def test_sweep_without_clients_leads_with_the_controllers():
     assert results.headline() == "The cluster had no active controller for 312 ms."
 
 
+def test_sweep_does_not_deny_a_loss_in_overtime():
+    results, figures = results_with(planned(), []), Figures({LOST: 0, Figure("acked"): 9})
+    results.add(MeasuredRun(*next(iter(results.plan.runs())), "as-expected", figures, has_lost_in_overtime=True))
+    assert "lost records when the faults stayed beyond the duration" in results.headline()
+    assert "No acknowledged record was lost" not in results.headline()
+
+
 def test_sweep_without_acknowledged_records_does_not_claim_that_they_survived():
     results = results_with(planned(), [])
     results.add(MeasuredRun(*next(iter(results.plan.runs())), "as-expected", Figures({LOST: 0, Figure("acked"): 0})))

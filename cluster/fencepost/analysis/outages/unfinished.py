@@ -70,6 +70,22 @@ def unfinished_waits(tracker: OutageTracker, now_us: int) -> list[UnfinishedWait
     return [*filter(None, [*of_producers.values(), *of_readers]), *_of_cluster(tracker, now_us)]
 
 
+def untried_clients(tracker: OutageTracker, now_us: int) -> Iterator[UnfinishedWait]:
+    """Yield each client with more records to come, and a partition that has not served it under the last fault."""
+    clients, now = _ClientWaits(tracker, now_us), Period(now_us, now_us)
+    running = (
+        producer for producer in tracker.sends.producers.values() if producer.name not in tracker.faulted_clients
+    )
+    sending = [producer for producer in running if producer.topic and producer.unsent.has_more]
+    for producer in sending:
+        if not clients.was_served_under_faults(producer):
+            yield UnfinishedWait("producer", producer.name, now, producer.names)
+    for reader in tracker.reads.readers():
+        has_input = any(producer.topic in reader.topics for producer in sending)
+        if has_input and not clients.was_served_under_faults(reader):
+            yield UnfinishedWait(reader.kind, reader.name, now, reader.names)
+
+
 def waiting_now(tracker: OutageTracker, now_us: int) -> Iterator[UnfinishedWait]:
     """Yield each client with a record that is not served yet, however young, and what is out of service."""
     now = Period(now_us, now_us)
@@ -184,12 +200,12 @@ class _ClientWaits:
         age_us, configured_us = self._end_us - oldest.began_us, overdue_us - OUTAGE_US
         if age_us < configured_us + HANDOVER_US:
             return None
-        is_served = self._was_served_under_faults(client)
+        is_served = self.was_served_under_faults(client)
         if is_served and age_us < overdue_us:
             return None
         return UnfinishedWait(kind, client.name, oldest, client.names, is_backlog=is_served)
 
-    def _was_served_under_faults(self, client: ProducerWaits | Reader) -> bool:
+    def was_served_under_faults(self, client: ProducerWaits | Reader) -> bool:
         """Whether each of a client's partitions has served a record that was sent after the last active fault began."""
         fault_us = self._tracker.last_fault_us()
         if fault_us is None:

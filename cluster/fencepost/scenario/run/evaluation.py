@@ -24,7 +24,7 @@ from fencepost.analysis.outages.outage import CLIENT_KINDS
 from fencepost.analysis.outages.saturation import overloads_at_healing
 from fencepost.analysis.outages.topics import downtimes
 from fencepost.analysis.outages.tracker import OutageTracker
-from fencepost.analysis.outages.unfinished import UnfinishedWait, unfinished_waits
+from fencepost.analysis.outages.unfinished import UnfinishedWait, unfinished_waits, untried_clients
 from fencepost.analysis.outcomes.checker import HistoryOperation
 from fencepost.analysis.outcomes.evidence import Evidence, ReplicaLog
 from fencepost.analysis.report import CheckResult, Outcome, RunResult, TopicResult, given_up, verdict_of
@@ -175,6 +175,8 @@ class Evaluation:
         self.was_waiting = False
         self.open_checks: set[str] = set()
         """The checks that more time under the faults could change. `result` completes this and `was_waiting`."""
+        self._has_cut_fault_short = False
+        """Whether the final healing ended a single fault before its `for` did."""
         self._lags_at_healing: list[UnfinishedWait] = []
         self._counts_at_healing: dict[str, Value] = {}
         self._presets = spec.presets
@@ -215,6 +217,11 @@ class Evaluation:
     def has_watches(self) -> bool:
         """Whether any check is a condition over time."""
         return bool(self.watches)
+
+    @property
+    def checks_of_waits(self) -> set[str]:
+        """The IDs of the checks on an outage, a delay or a latency."""
+        return {check.id for check in self.checks if check.expression and check.expression.waits}
 
     def expect(self, check: PlannedCheck, now_us: int | None = None) -> None:
         """Add a check. An invariant also covers the past. Raises ScenarioError for an ID that is in use."""
@@ -292,7 +299,7 @@ class Evaluation:
         overloads = self._overloads(unfinished, end_us)
         lags = self._lags_at_healing if "heal" in observer.phases else growing_lags(self.outages, evidence.time_us)
         undecided = self._undecided(checks, [*unfinished, *lags], overloads)
-        self.open_checks.update(undecided)
+        self.open_checks.update(undecided, self._untried_limits(checks, evidence.time_us))
         if overloads:  # catching up without load would show nothing about these
             self.open_checks -= {check.id for check in self.checks if _is_about_recovery(check)}
         checks = [self._withdrawn(check, undecided[check.id]) if check.id in undecided else check for check in checks]
@@ -414,6 +421,8 @@ class Evaluation:
     def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
         if event.phase == "heal":
             self.open_checks = self.awaits_failure_detection()
+            timed = (step for step in self._steps if step.lasts_us is not None and step.every is None)
+            self._has_cut_fault_short = any(step.id in self.outages.state.active_steps for step in timed)
             self._lags_at_healing = list(growing_lags(self.outages, traced.time_us))
             sides = (side for check in self.checks if check.expression for side in check.expression.sensitivities)
             scope = self.observer.scope
@@ -438,13 +447,25 @@ class Evaluation:
                 undecided[check.id] = wait
         return undecided
 
+    def _untried_limits(self, results: Sequence[CheckResult], now_us: int) -> set[str]:
+        """Return the IDs of the limits on waits that a client's first record under the last fault could break."""
+        limits = self.checks_of_waits
+        if not (limits and self.has_duration):
+            return set()
+        return limits.intersection(self._undecided(results, list(untried_clients(self.outages, now_us)), ()))
+
     def _withdrawn(self, result: CheckResult, wait: UnfinishedWait) -> CheckResult:
-        """Make a result unknown because of an unfinished wait, or violated if only the healing reached its count."""
+        """Make a result unknown because of an unfinished wait, or violated if it needs one that never ended."""
         condition = next(check.expression for check in self.checks if check.id == result.id)
         sides = condition.sensitivities if condition else ()
-        if self.has_outlasted_timeouts and sides and all(side.term.is_progress for side in sides):
+        is_permanent = self.has_outlasted_timeouts and not self._has_cut_fault_short
+        if is_permanent and sides and all(side.term.is_progress for side in sides):
             counts = "; ".join(f"{side.text} was {self._counts_at_healing[side.text]}" for side in sides)
             return replace(result, outcome="violated", detail=f"{counts}, and {wait.clause}")
+        is_limit = result.outcome == "holds" and len(sides) == 1 and sides[0].term.measure in ("outage", "delay")
+        spans_overtime = wait.period.began_us <= (self.load_ended_us or 0)
+        if is_permanent and is_limit and spans_overtime and not wait.is_backlog:
+            return replace(result, outcome="violated", detail=f"{wait.clause} after the timeouts had passed")
         is_running = "heal" not in self.observer.phases
         if self._has_capacity and (wait.overload or wait.is_backlog) and not wait.is_first_transaction:
             detail = f"{wait.clause} {_CAPACITY_LIFTED}. Lower the load"

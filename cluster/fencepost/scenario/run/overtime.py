@@ -25,6 +25,7 @@ SIMULATED_S_MAX = 900.0
 REAL_S_MAX = 5.0
 
 _POLL_S = 0.5
+_NEXT_RECORD_S_MAX = 300.0
 _LIBRDKAFKA_DELIVERY_TIMEOUT_MS = 300_000
 _REACTION_S = 10
 """The time that a run leaves after a timeout, for the election, rebalance or retry that follows it."""
@@ -39,6 +40,20 @@ def may_delay_healing(plan: Plan) -> bool:
         return False
     final = (check.expression for check in plan.checks if check.expression and check.kind == "finally")
     return not any(side.term.measure in ("lag", "reads") for condition in final for side in condition.sensitivities)
+
+
+async def try_last_fault(evaluation: Evaluation, try_fault: Callable[[int], float]) -> float:
+    """Wait until the producers have sent under the last fault, if a check limits waits. Return the seconds taken.
+
+    Otherwise, a limit would hold only because the run ended between two records.
+    """
+    fault_us = evaluation.outages.last_fault_us()
+    if fault_us is None or not evaluation.checks_of_waits:
+        return 0.0
+    due_s = min(try_fault(fault_us), _NEXT_RECORD_S_MAX)
+    if due_s:
+        await asyncio.sleep(due_s)
+    return due_s
 
 
 async def let_waits_end(plan: Plan, evaluation: Evaluation, now_us: Callable[[], int], limit_s: float) -> bool:

@@ -47,7 +47,13 @@ from fencepost.scenario.run.guarantees import setting_of
 from fencepost.scenario.run.incident_chart import ChartRecorder
 from fencepost.scenario.run.incidents import with_incident
 from fencepost.scenario.run.lab import Lab
-from fencepost.scenario.run.overtime import REAL_S_MAX, SIMULATED_S_MAX, let_waits_end, may_delay_healing
+from fencepost.scenario.run.overtime import (
+    REAL_S_MAX,
+    SIMULATED_S_MAX,
+    let_waits_end,
+    may_delay_healing,
+    try_last_fault,
+)
 from fencepost.scenario.run.read_back import RECOVERY_US_MAX, ReadBack
 from fencepost.scenario.run.replay import Replay, feed_trace
 from fencepost.scenario.run.rolling_restarts import rejoin_warnings
@@ -357,6 +363,8 @@ class _Runner:
             return
         self._workloads.stop_load()
         evaluation.stop_load(now_us())
+        if self._target.kind == "sim":
+            limit_s -= await try_last_fault(evaluation, self._workloads.try_fault)
         evaluation.has_outlasted_timeouts = await let_waits_end(self._plan, evaluation, now_us, limit_s)
 
     async def _sample(self) -> None:

@@ -120,7 +120,9 @@ def _with_ended_waits(first: RunResult, second: RunResult) -> RunResult:
     delays = {_subject(delay): delay for delay in second.delays}
     topics = {topic.topic: topic for topic in second.topics}
     services = {_subject(client): client for client in second.clients}
-    stuck = _cut_short(first) & _cut_short(second)
+    out_only_later = _cut_short(second.outages) - _cut_short(first.outages)
+    stuck = _cut_short([*first.delays, *first.outages]) & _cut_short([*second.delays, *second.outages])
+    stuck -= out_only_later
     outages = _merged(first.outages, second.outages, lambda outage: _subject(outage) in stuck)
     stuck_lanes = {name for kind, name in stuck if kind not in CLIENT_KINDS}
     states = _merged(first.timeline.states, second.timeline.states, lambda lane: lane.name in stuck_lanes)
@@ -130,7 +132,7 @@ def _with_ended_waits(first: RunResult, second: RunResult) -> RunResult:
         first,
         outages=tuple(_with_events_of(first, outage) for outage in sorted(outages, key=outage_rank)),
         downtimes=_merged(first.downtimes, second.downtimes, lambda downtime: _subject(downtime) in stuck),
-        delays=tuple(_delay(delay, delays.get(_subject(delay), delay)) for delay in first.delays),
+        delays=tuple(_delay(delay, delays.get(_subject(delay), delay), stuck) for delay in first.delays),
         topics=tuple(_topic(topic, topics.get(topic.topic, topic)) for topic in first.topics),
         clients=tuple(own if _subject(own) in stuck else services.get(_subject(own), own) for own in first.clients),
         timeline=replace(first.timeline, states=states),
@@ -139,8 +141,7 @@ def _with_ended_waits(first: RunResult, second: RunResult) -> RunResult:
     )
 
 
-def _cut_short(result: RunResult) -> set[tuple[str, str]]:
-    waits: list[Delay | Outage] = [*result.delays, *result.outages]
+def _cut_short(waits: Iterable[Delay | Outage]) -> set[tuple[str, str]]:
     return {(wait.kind, wait.name) for wait in waits if wait.is_lower_bound}
 
 
@@ -168,8 +169,8 @@ def _with_events_of(result: RunResult, outage: Outage) -> Outage:
     return replace(outage, events=tuple(events))
 
 
-def _delay(first: Delay, second: Delay) -> Delay:
-    if first.is_lower_bound and second.is_lower_bound:
+def _delay(first: Delay, second: Delay, stuck: set[tuple[str, str]]) -> Delay:
+    if _subject(first) in stuck and first.is_lower_bound and second.is_lower_bound:
         return first
     return replace(
         first,

@@ -44,6 +44,7 @@ class MeasuredRun:
     has_outlasted_timeouts: bool = False
     had_backlog: bool = False
     """Whether a client caught up only after the load had stopped."""
+    has_lost_in_overtime: bool = False
 
     @classmethod
     def of(cls, combination: Combination, run: Run) -> MeasuredRun:
@@ -68,6 +69,7 @@ class MeasuredRun:
             qualified_label=verdict_label(result),
             is_untried=has_missed or bool(untried),
             had_backlog=result.overtime is not None and result.overtime.backlog_s > 0,
+            has_lost_in_overtime=result.overtime is not None and result.overtime.lost > 0,
             has_outlasted_timeouts=result.has_outlasted_timeouts,
         )
 

@@ -77,6 +77,10 @@ class Workload(CoroutineClient, ABC):
         if self._is_reported_running:
             self.emit(started(self.name, client))
 
+    def try_fault(self, fault_us: int) -> float:
+        """Make sure that a record meets a fault, although the load is over. Return the most seconds until it does."""
+        return 0.0
+
     def fail(self, problem: str) -> None:
         """Record and trace why the client is not working."""
         self.problem = problem

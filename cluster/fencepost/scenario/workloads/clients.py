@@ -68,6 +68,10 @@ class Workloads:
         for workload in self.controls.values():
             workload.is_load_over = True
 
+    def try_fault(self, fault_us: int) -> float:
+        """Have the producers send where they have not since a fault. Return the most seconds until they do."""
+        return max((workload.try_fault(fault_us) for workload in self.controls.values()), default=0.0)
+
     def stop_sending(self) -> None:
         """Let every client finish its outstanding work and begin nothing new."""
         for workload in self.controls.values():

@@ -42,6 +42,8 @@ class ProducerWorkload(Workload):
         self._pending: dict[str, RecordSent] = {}
         self._errors: dict[int, BaseException] = {}  # by partition, until a later record is delivered
         self._unserved: set[int] = set()  # the same, and also after a rejection
+        self._untried: set[int] = set()
+        self._last_sent_us: dict[int, int] = {}  # by partition
         self._partitions = next((topic.partitions for topic in target.spec.topics if topic.name == client.topic), 1)
         self._unpaced_count = 0
         self.uses_current_acks = asyncio.Event()
@@ -59,6 +61,11 @@ class ProducerWorkload(Workload):
             self.uses_current_acks.clear()
         super().reconfigure(client)
         self._records.reconfigure(client)
+
+    def try_fault(self, fault_us: int) -> float:
+        """Send one more record to each partition that has had none since a fault, when the next record is due."""
+        self._untried = {partition for partition, sent_us in self._last_sent_us.items() if sent_us <= fault_us}
+        return 1 / self.client.rate if self._untried and self._may_send() else 0.0
 
     def warnings(self) -> list[str]:
         """Report the probes that exceeded `count`, because the totals include them."""
@@ -138,9 +145,10 @@ class ProducerWorkload(Workload):
                 due_s = loop.time()
 
     async def _try_unserved(self, producer: Any) -> None:
-        """Send one record to each partition whose last one failed. Only a success can end that outage."""
+        """Send one record to each partition that is untried or whose last one failed. Only a success ends an outage."""
         busy = {sent.partition for sent in self._pending.values()}
-        partitions = sorted(self._unserved - busy)
+        partitions = sorted((self._unserved - busy) | self._untried)
+        self._untried.clear()
         for partition in partitions:
             if self._may_send():
                 self._unserved.discard(partition)
@@ -187,6 +195,7 @@ class ProducerWorkload(Workload):
             # The partition count changed, so this partition gets no more records.
             self._errors.pop(partition or 0, None)
         self._pending[record.event.value] = record.event
+        self._last_sent_us[record.event.partition] = self.target.now_us()
         self.emit(record.event)
         return record
 
