@@ -44,6 +44,7 @@ expect: [{id: copies, always: isr(orders-0).size == 2}]
 """
 COMMANDS = {
     "poison": ["poison-record", "--set", "duration=22s"],  # a changed incident has the page of an experiment
+    "incident": ["topic-recreated"],
     "fails": ["fails.yaml"],
     "variants": ["demo", "--all-variants"],
     "runs/demo/sweep": ["demo", "--vary", "acks=all,1", "--seeds", "2"],
@@ -87,7 +88,7 @@ def clock_s(page):
     return float(page.locator("#clock").inner_text().split()[0])
 
 
-@pytest.mark.parametrize("folder", COMMANDS)
+@pytest.mark.parametrize("folder", [folder for folder in COMMANDS if folder != "incident"])
 def test_first_screen_states_what_the_terminal_states(visit, here, folder):
     page = visit(f"run={folder}")
     for line in (page.locator("#headline"), page.locator(".verdict").first):
@@ -180,7 +181,7 @@ def test_downloaded_comparison_has_the_same_headline_and_figures(visit, tmp_path
 
 
 def test_messages_open_on_the_failed_check(visit):
-    page = visit("scenario=deployment-rebalances")
+    page = visit("scenario=deployment-rebalances&set=duration=34s")  # changed, so that it has no chart
     expect(page.locator("#moment")).to_contain_text("w2")
     click(page, "Follow the messages")
     page.wait_for_selector(".sequence-picture")
@@ -202,7 +203,7 @@ def test_values_of_a_sweep_stay_text(visit):
 
 
 @pytest.mark.skipif(not AXE.exists(), reason="tests/frontend/install installs axe-core")
-@pytest.mark.parametrize("folder", ["poison", "fails", "runs/demo/sweep"])
+@pytest.mark.parametrize("folder", ["poison", "incident", "fails", "runs/demo/sweep"])
 def test_axe_finds_nothing_and_a_phone_needs_no_sideways_scrolling(visit, folder):
     page = visit(f"run={folder}")
     page.evaluate(AXE.read_text())
