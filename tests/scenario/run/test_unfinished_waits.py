@@ -401,3 +401,10 @@ def test_simulated_test_may_end_at_the_moment_of_a_failover(subject):
         sim.check(f"outage({subject}) < 1m")
 
     test()
+
+
+@pytest.mark.thorough
+def test_failover_that_outlasts_the_load_is_no_backlog():
+    result = run("shop: {produce: orders, rate: 2/s, acks: 1}", "{at: 2s, kill: b1, for: 1s}", {}, duration_s=4)
+    assert result.overtime.backlog_s > 5
+    assert "backlog" not in " ".join(harm.summary(result))

@@ -190,7 +190,8 @@ def _overtime(result: RunResult, _figures: Figures) -> Iterator[str]:
     """Say what happened after the duration, in the run that kept the faults."""
     if (overtime := result.overtime) is None:
         return
-    if overtime.backlog_s >= NOTABLE_WAIT_S and any(delay.unusual_s for delay in result.delays):
+    catching_up_s = overtime.backlog_s - _remaining_outage_s(result)
+    if catching_up_s >= NOTABLE_WAIT_S and any(delay.unusual_s for delay in result.delays):
         yield f"After the load had stopped, the backlog took {wait_text(overtime.backlog_s)} to clear."
     consequences = []
     if overtime.lost:
@@ -201,6 +202,14 @@ def _overtime(result: RunResult, _figures: Figures) -> Iterator[str]:
         consequences.append(f"added {_counted(overtime.duplicates, 'duplicate')}")
     if consequences:
         yield f"Keeping the faults until {overtime.until_s:,.0f} s also {listed(consequences)}."
+
+
+def _remaining_outage_s(result: RunResult) -> float:
+    """Return how long partitions stayed unavailable after the load had stopped. That time is no sign of a backlog."""
+    stop_s = result.healing_s or 0.0
+    ongoing = [outage for outage in result.outages if outage.start_s <= stop_s < outage.end_s]
+    ends_s = [outage.end_s for outage in ongoing if outage.kind == "partition" and not outage.is_lower_bound]
+    return max(ends_s, default=stop_s) - stop_s
 
 
 def _actions(outages: Sequence[Outage]) -> str:
