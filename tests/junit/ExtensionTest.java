@@ -86,13 +86,12 @@ class ExtensionTest {
     }
 
     @Test
-    void outageThatGoesOnLeavesItsLimitsOpen() {
+    void outageThatGoesOnLeavesOnlyItsLengthOpen() {
         String limit = "metric(FailedProduceRequestsPerSec, lossy) < 100";
         cluster.check(limit);
         try (Fault pause = cluster.pause("brokers")) {
-            for (String check : List.of("outage(lossy) < 10m", limit)) {
-                assertThrows(Inconclusive.class, () -> cluster.check(List.of(check), Duration.ofSeconds(1)));
-            }
+            assertThrows(Inconclusive.class, () -> cluster.check(List.of("outage(lossy) < 10m"), Duration.ofSeconds(1)));
+            cluster.check(List.of(limit), Duration.ofSeconds(1)); // a count describes the present
         }
     }
 

@@ -56,9 +56,10 @@ def test_examples_pass_with_maven(tmp_path):
     done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
     reports = (copy / "examples/target/surefire-reports").glob("TEST-*.xml")
-    assert sum(len(ElementTree.parse(report).findall("testcase")) for report in reports) == 28
+    assert sum(len(ElementTree.parse(report).findall("testcase")) for report in reports) == 29
     outputs = (copy / "examples/target/surefire-reports").glob("*-output.txt")
     printed = "".join(output.read_text() for output in outputs)
     assert "num.network.threads=9 is ignored" in printed and "num.replica.fetchers=2 is ignored" in printed
     assert printed.count("[WARNING] Fencepost: segment.jitter.ms=7 is ignored") == 1
     assert re.search(r"\[WARNING\] Fencepost: b1 was fenced .* no fault caused that.*steady", printed)
+    assert "a send of waiter was still waiting" in printed

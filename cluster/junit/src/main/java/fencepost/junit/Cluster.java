@@ -207,6 +207,7 @@ public final class Cluster extends FaultMethods {
 
     /** Prints the checked counts that a waiting send could still change. Healing would end that send's wait. */
     void printUndecidedCounts() {
+        Thread.interrupted(); // as in recover()
         histories.awaitSent();
         api.getList("undecided-counts").forEach(Cluster::warn);
     }
