@@ -86,7 +86,7 @@ def _changed_items(old, new, path):
         return
     if all("id" in item for item in old + new):
         yield from _changed_fields({item["id"]: item for item in old}, {item["id"]: item for item in new}, path)
-    elif "seed" in old[0]:
+    elif "seed" in old[0] and not path.endswith(".points[]"):  # a page may choose other plots
         if len(new) != len(old):
             yield f"{path} has {len(new)} runs instead of {len(old)}"
         for old_run, new_run in zip(old, new, strict=False):
