@@ -76,3 +76,14 @@ test("an axis fits its cells and shows the most important offset", () => {
     }
   }
 });
+
+test("a record is lost only once, although the lost range grows", () => {
+  const records = new Records();
+  records.add(["t-0", 0, 1, 0, "", "store"], 1, 0, "b1");
+  records.add(["t-0", 0, 1, 0, "", "lose"], 2, 0, "b2");
+  records.add(["t-0", 0, 2, 0, "", "lose"], 3, 0, "p1");
+  records.add(["t-0", 0, 2, 0, "", "truncate"], 4, 0, "b1");
+  const frames = (offset) => records.touches(place(offset)).map(({ index }) => index);
+  assert.deepEqual(frames(0), [1, 2, 4]);
+  assert.deepEqual(frames(1), [3, 4]);
+});

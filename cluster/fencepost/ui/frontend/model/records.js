@@ -152,9 +152,12 @@ export class Records {
 
   /** What brokers did with the record at a place. @param {Place} place */
   touches({ partition, offset, epoch }) {
-    return listAt(this.#touches, partition).filter(
+    const touches = listAt(this.#touches, partition).filter(
       (one) => one.epoch === epoch && one.first <= offset && offset < one.end,
     );
+    // Each further loss in the partition repeats the earlier ones.
+    const loss = touches.find(({ action }) => action === "lose");
+    return touches.filter((one) => one.action !== "lose" || one === loss);
   }
 
   /** The earlier places at which this record was stored too. @param {Place} place */
