@@ -110,7 +110,8 @@ lesson:
       subject: Leaders
       answer: >-
         Its broker shuts down or fails, or a reassignment removes its replica. A preferred election, which is periodic or
-        requested by an operator, also moves leadership. A broker's return alone does not.
+        requested by an operator, also moves leadership. A broker's return alone does not, unless the partition has no
+        leader.
       also:
         - When does a partition get a new leader?
         - What causes a leader change?
