@@ -7,7 +7,10 @@ incident:
     it halfway. Before KIP-890, a request does not say which transaction it ends.
   metric: ErrorsPerSec with error=INVALID_TXN_STATE
   fix: Use transaction.version=2 with Java clients of Kafka 4.0 or later. Each transaction then has its own epoch.
-  picture: {at: 12500ms, view: transactions, focus: orders-0, text: The late request has committed half a transaction.}
+  chart:
+    value: unknown(p1)
+    title: Writes with an unknown outcome, because only part of their transaction was committed
+    steps: {delayed: The next commit request is delayed}
   source: https://jepsen.io/analyses/bufstream-0.1.0
 duration: 26s
 cluster:
