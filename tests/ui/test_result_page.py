@@ -44,7 +44,7 @@ expect: [{id: copies, always: isr(orders-0).size == 2}]
 """
 COMMANDS = {
     "poison": ["poison-record", "--set", "duration=22s"],  # a changed incident has the page of an experiment
-    "incident": ["topic-recreated"],
+    "incident": ["poison-record"],
     "fails": ["fails.yaml"],
     "variants": ["demo", "--all-variants"],
     "runs/demo/sweep": ["demo", "--vary", "acks=all,1", "--seeds", "2"],
@@ -219,7 +219,7 @@ def without_summaries(folder, copy):
     return shutil.copytree(folder, copy / "saved", ignore=shutil.ignore_patterns(SUMMARY_FILE))
 
 
-@pytest.mark.parametrize("folder", ["poison", "fails"])
+@pytest.mark.parametrize("folder", ["poison", "incident", "fails"])
 def test_run_without_a_summary_gets_the_same_one(here, tmp_path, folder):
     restored = saved_summary(without_summaries(here / folder, tmp_path))
     assert json.loads(json.dumps(restored)) | {"compared": None} == saved_summary(here / folder) | {"compared": None}

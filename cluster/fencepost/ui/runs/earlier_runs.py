@@ -1,12 +1,13 @@
 """Restores the result of a run that was saved without a summary.
 
 Its verdict, checks and counts are those of result.json. That file lacks the lanes, and does not say which waits were
-unusual, so waits and outages are measured from the saved trace.
+unusual, so waits, outages and an incident's chart are measured from the saved trace.
 """
 
 from __future__ import annotations
 
 import json
+from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -20,13 +21,15 @@ from fencepost.analysis.report.figures.definitions import figure_named
 from fencepost.analysis.report.figures.steady_state import SteadyState
 from fencepost.analysis.report.remarks import Remark, remarks_of
 from fencepost.analysis.views.frames import read_trace
-from fencepost.base.trace.events import NodeStarted
+from fencepost.base.trace.events import NodeStarted, Traced
 from fencepost.lab.text_files import file_lines, plain_or_gzipped, read_text
 from fencepost.scenario import Plan, ScenarioError, make_plan, read_document
 from fencepost.scenario.run.checked_figures import with_subjects
-from fencepost.scenario.run.evaluation import Evaluation
+from fencepost.scenario.run.evaluation import SAMPLE_US, Evaluation
 from fencepost.scenario.run.guarantees import setting_of
+from fencepost.scenario.run.incident_chart import ChartRecorder
 from fencepost.scenario.run.incidents import with_incident
+from fencepost.scenario.run.observer import Observer
 
 _MEASURED = ("outages", "downtimes", "elections", "clients", "delays", "timeline", "healing_s")
 
@@ -41,10 +44,11 @@ def restored_result(folder: Path) -> RunResult:
             f"waits, failed sends and outages are not shown: the scenario is no longer valid ({error.problems[0]})"
         )
         return replace(stored, run_remarks=(*stored.run_remarks, Remark("unobserved", warning)))
-    measured = _measured(plan, folder)
+    measured, chart = _measured(plan, folder)
     stated = {check.id: check for check in plan.checks}
     checks = tuple(with_subjects(check, stated[check.id]) if check.id in stated else check for check in stored.checks)
-    return with_incident(replace(stored, checks=checks, **{name: getattr(measured, name) for name in _MEASURED}), plan)
+    result = replace(stored, checks=checks, **{name: getattr(measured, name) for name in _MEASURED})
+    return with_incident(result, plan, chart)
 
 
 def _stored_result(stored: dict[str, Any]) -> RunResult:
@@ -72,7 +76,7 @@ def _stored_remarks(stored: dict[str, Any]) -> tuple[Remark, ...]:
     return *remarks_of("unfired", stored.get("unfired", ())), *remarks_of("unobserved", stored.get("warnings", ()))
 
 
-def _measured(plan: Plan, folder: Path) -> RunResult:
+def _measured(plan: Plan, folder: Path) -> tuple[RunResult, ChartRecorder | None]:
     trace = list(read_trace(file_lines(plain_or_gzipped(folder / "events.jsonl"))))
     evaluation = Evaluation(
         plan.cluster,
@@ -85,6 +89,19 @@ def _measured(plan: Plan, folder: Path) -> RunResult:
     )
     if plan.scenario.measure is not None:
         evaluation.warm_up_us = plan.scenario.measure.from_ or 0
+    incident, chart = plan.scenario.incident, None
+    if incident and incident.chart:
+        chart = ChartRecorder(incident.chart, plan, sees_inside=evaluation.sees_inside)
+        evaluation.observer.on_sample = chart.sample
+    _replay(trace, evaluation.observer)
+    return evaluation.result(Evidence(trace[-1].time_us)), chart
+
+
+def _replay(trace: Sequence[Traced], observer: Observer) -> None:
+    """Pass on the events, with the periodic samples that a run takes during its faults."""
+    due_us = SAMPLE_US
     for traced in trace:
-        evaluation.observer.on_event(traced)
-    return evaluation.result(Evidence(trace[-1].time_us))
+        while observer.phase == "faults" and observer.scope.began_us + due_us < traced.time_us:
+            observer.sample(observer.scope.began_us + due_us)
+            due_us += SAMPLE_US
+        observer.on_event(traced)
