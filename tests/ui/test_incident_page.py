@@ -101,6 +101,15 @@ def test_saved_runs_start_with_the_symptom(page, url, here, name, picture):
         expect(page.get_by_role("img", name=picture).first).to_be_visible()
 
 
+def test_site_without_a_simulator_draws_the_recorded_fix(page, here):
+    command = [sys.executable, "-m", "fencepost", "export", "site", "chart.yaml", "--only", "none", "--jobs", "1"]
+    subprocess.run(command, cwd=here, check=True)
+    for query in ("scenario=chart", "scenario=chart&variant=fix"):
+        page.goto(f"{(here / 'site/index.html').as_uri()}?{query}")
+        for name in ("The incident", "With the fix"):
+            expect(page.get_by_text(name, exact=True)).to_be_visible()
+
+
 def test_unexpected_verdict_of_the_fix_is_not_folded_away(page, url, here):
     _, report = run_all_variants(here, "useless-fix")
     for address in (report.as_uri(), f"{url}&scenario=useless-fix.yaml"):

@@ -244,7 +244,7 @@ export async function downloadScenario(source, name) {
 }
 
 /** Whether an exported course has a recording of a source. @param {Source} source */
-function isRecorded({ scenario, variant, seed, set, steps, answer, grade }) {
+export function isRecorded({ scenario, variant, seed, set, steps, answer, grade }) {
   const entry = embedded?.library?.scenarios.find(({ name }) => name === scenario);
   const isChanged = seed || set?.length || steps?.length || answer || grade;
   return entry && !isChanged && (!variant || entry.variants.includes(variant));

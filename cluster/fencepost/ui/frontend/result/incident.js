@@ -1,6 +1,6 @@
 // The Result page of an incident: its symptom, one picture with and without the fix, the cause and the fix.
 
-import { canSimulate } from "../app/backend.js";
+import { canSimulate, isRecorded } from "../app/backend.js";
 import { button, h } from "../draw/dom.js";
 import { count } from "../format.js";
 import { incidentPicture } from "./incident-picture.js";
@@ -30,7 +30,7 @@ export function hidesSettings(session) {
 
 /** The run with the fix, or the one without it if this has it. @param {Session} session @param {IncidentStory} story @returns {Source | null} */
 function counterpartSource({ source, player: { head }, isChangeable }, story) {
-  if (!isChangeable) return null;
+  if (!isChangeable && !isRecorded({ ...source, variant: "fix" })) return null;
   if (story.is_fixed) return source.variant === "fix" ? { ...source, variant: "" } : null;
   if (!source.run && "fix" in (head.changes ?? {})) return { ...source, variant: "fix" };
   return story.fix_scenario ? { scenario: story.fix_scenario, seed: String(head.seed), variant: "fix" } : null;
@@ -74,6 +74,7 @@ export function incidentPage(session, story, width, details) {
   if (story.is_fixed) runs.reverse();
   const source = !session.comparison && counterpartSource(session, story);
   const command = !source && !session.comparison && story.fix_command;
+  const canCompare = source && canSimulate && !story.is_fixed;
   const notes = player.summary?.warnings.length;
   const openSettings = () => {
     edited = session.name;
@@ -110,7 +111,7 @@ export function incidentPage(session, story, width, details) {
         notes ? `Details: checks, figures and ${count(notes, "note")}` : "Details: checks and figures",
       ),
       details,
-      source && !story.is_fixed && button("Compare all figures with the fix", () => session.compare(source), "link"),
+      canCompare && button("Compare all figures with the fix", () => session.compare(source), "link"),
     ),
   );
 }
