@@ -205,6 +205,9 @@ class Profile:
     committing_groups: dict[str, int] = field(default_factory=dict)
     """By partition of the input and of `via`, how many groups committed there while the service ran."""
 
+    replicated_topics: dict[str, int] = field(default_factory=dict)
+    """The partition counts of the written topics that have more than one replica."""
+
 
 @dataclass(frozen=True, slots=True)
 class ServiceResult:

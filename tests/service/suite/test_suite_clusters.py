@@ -8,6 +8,7 @@ import pytest
 
 from fencepost.lab.errors import LabError
 from fencepost.lab.targets.kafka import distribution
+from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.service.result import Profile, ServiceResult
 from fencepost.service.suite.output_schedules import output_schedules
@@ -40,6 +41,33 @@ def test_leader_loss_stalls_the_writes_that_can_be_lost_and_none_that_would_bloc
     led = [f"{name}-{at}" for name in topics for at, each in enumerate(topics[name]["replicas"]) if each[0] == "b2"]
     assert led == stalled
     assert f"lag({stalled[0]}) > 0" in [step.when.text for step in make_plan(document).steps if step.when]
+
+
+def test_leader_loss_moves_unnamed_topics_with_acks_all_before_the_stall(suite):
+    profile = Profile(replicated_topics={"a": 1, "retry": 2, "output": 1, "weak": 1}, weak_outputs=("weak",))
+    document = suite["leader-loss"].bind(SERVICE, profile)
+    moves = [step["reassign"] for step in document["steps"] if "reassign" in step]
+    assert moves == [{"partition": name, "to": ["b1", "b3"]} for name in ("output-0", "retry-0", "retry-1")]
+    assert "retry" not in document["cluster"]["topics"]
+    steps = {step.id: step for step in make_plan(document).steps}
+    assert steps[steps["spare-1"].after.step].when.text == "leo(a-0) > 0"
+    assert steps[steps["stall"].after.step].after.step == "spare-3"
+    assert not suite["leader-loss"].kafka_obstacle(ON_KAFKA, profile)
+
+
+@pytest.mark.parametrize(("name", "topic"), [("leader-loss", "b"), ("sigkill-after-write", "retry")])
+def test_named_topics_and_other_schedules_get_no_moves(suite, name, topic):
+    assert suite[name].bind(SERVICE, Profile(replicated_topics={topic: 1})) == suite[name].bind(SERVICE, Profile())
+
+
+@pytest.mark.parametrize(
+    ("partition", "is_optional", "error"), [("retry-0", False, "unknown topic"), ("a-9", True, "there is no a-9")]
+)
+def test_move_of_an_unknown_partition_is_rejected_if_required_or_in_a_known_topic(suite, partition, is_optional, error):
+    document = suite["leader-loss"].bind(SERVICE)
+    document["steps"].append({"at": "1s", "reassign": {"partition": partition, "to": ["b1"]}, "optional": is_optional})
+    with pytest.raises(ScenarioError, match=error):
+        make_plan(document)
 
 
 def test_each_of_several_outputs_has_a_schedule_that_rejects_only_its_writes(suite):

@@ -6,6 +6,7 @@ from contextlib import suppress
 
 import psutil
 
+from fencepost.base.trace.events import PartitionMetadataApplied
 from fencepost.base.trace.groups import ConsumerAssigned, GroupAssigned, JoinRequested, TxnOffsetCommitted
 from fencepost.base.units import US_PER_SECOND
 from fencepost.scenario.language.programs.program import Capability
@@ -63,4 +64,14 @@ def measure_profile(seen: Assessment, activity: LiveActivity, deployment: Deploy
         written_topics=tuple(sorted(activity.written_topics())),
         committing_groups=activity.committing_groups([*verify.input_topics, *verify.via]),
         other_servers=() if deployment.program.compose else tuple(deployment.other_servers()),
+        replicated_topics=_replicated_topics(activity),
     )
+
+
+def _replicated_topics(activity: LiveActivity) -> dict[str, int]:
+    written = activity.written_topics()
+    counts: dict[str, int] = {}
+    for event in activity.events(PartitionMetadataApplied):
+        if event.topic in written and len(event.replicas) > 1:
+            counts[event.topic] = max(counts.get(event.topic, 0), event.partition + 1)
+    return counts

@@ -228,11 +228,14 @@ class FaultSchedule:
             topic["partitions"] = count
             if replicas := topic.get("replicas"):
                 topic["replicas"] = [list(replicas[number % len(replicas)]) for number in range(count)]
-        if any(_AWAITS_LAG.search(step.get("when", "")) for step in document.get("steps", ())):
+        awaits_lag = any(_AWAITS_LAG.search(step.get("when", "")) for step in document.get("steps", ()))
+        if awaits_lag:
             _spare_blocking_outputs(topics, names["output"], layouts["input"], profile or Profile())
         renamed = {role: (names[role] or [*names["input"], *names["output"], role])[0] for role in _ROLES}
         for section in ("steps", "expect"):
             document[section] = _rename_topics(document.get(section, []), renamed)
+        if awaits_lag and profile is not None:
+            _spare_unnamed_topics(document, renamed["output"], layouts["input"], profile)
         for step in document["steps"]:
             _adapt_waits(step, service, profile or Profile())
         return document
@@ -291,6 +294,29 @@ def _spare_blocking_outputs(topics: Document, outputs: Sequence[str], layout: Do
                 *kept,
                 *([*spared, *filling][: len(replicas[0])] for _ in replicas[len(kept) :]),
             ]
+
+
+def _spare_unnamed_topics(document: Document, output: str, layout: Document, profile: Profile) -> None:
+    """Before the stall, move the other topics that the service writes with acks=all to the input's replicas.
+
+    A stalled retry topic would keep records from reaching `output`. Such a topic is not created in advance, because
+    the service or its setup command may create it, with configs of its own.
+    """
+    steps, counts = document["steps"], profile.replicated_topics
+    unnamed = sorted(set(counts).difference(document["cluster"]["topics"], profile.weak_outputs))
+    stall = next((step for step in steps if "hold" in step and "after" in step), None)
+    if not unnamed or stall is None or not layout.get("replicas"):
+        return
+    # Once the output has a record, the topics on the way to it exist. Others may not, so the moves are optional.
+    added = [{"id": "topics-exist", "after": stall["after"], "when": f"leo({output}-0) > 0", "timeout": "90s"}]
+    for topic in unnamed:
+        for number in range(counts[topic]):
+            move = {"partition": f"{topic}-{number}", "to": list(layout["replicas"][0])}
+            added.append({"id": f"spare-{len(added)}", "after": "topics-exist", "reassign": move, "optional": True})
+    added.append({"id": "topics-spared", "after": added[-1]["id"], "when": f"working({SERVICE})", "timeout": "10m"})
+    stall["after"] = "topics-spared"
+    position = steps.index(stall)
+    steps[position:position] = added
 
 
 def learned_keys(profile: Profile) -> Document:

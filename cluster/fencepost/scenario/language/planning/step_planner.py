@@ -8,9 +8,10 @@ from dataclasses import replace
 
 from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.base.features import DEFAULT_VERSION
+from fencepost.base.ids import TopicPartition
 from fencepost.lab.faults.actions import FaultAction, check_action, parse_action, split_targets
 from fencepost.lab.faults.topic_scope import topic_scope
-from fencepost.lab.operations.models import ConfigChange, MoveReplica, Quota
+from fencepost.lab.operations.models import ConfigChange, MoveReplica, Quota, Reassign
 from fencepost.lab.operations.validation import check_known, check_operation, check_voter_change, topics_after
 from fencepost.lab.quantities import parse_duration_us
 from fencepost.lab.selectors import (
@@ -84,7 +85,7 @@ class StepPlanner:
         words = self.vocabulary
         if kind.takes == "operation":
             users = words.clients if words.is_secured else None
-            check_operation(argument, words.nodes, words.topics, users, self._release)
+            check_operation(argument, words.nodes, self._topics_for(step, argument), users, self._release)
             check_voter_change(argument, words.dynamic_controllers, "give the cluster voters: [c1, c2, c3]")
             if isinstance(argument, MoveReplica) and argument.broker in words.dedicated_controllers:
                 raise ValueError(f"{argument.broker} is a controller, so it has no replicas: name a broker")
@@ -111,6 +112,14 @@ class StepPlanner:
         for name in action.variables:
             self._check_bound(name)
         return action
+
+    def _topics_for(self, step: Step, operation: object) -> Mapping[str, int]:
+        """Return the topics that an operation may name. An optional move may name one that a program creates."""
+        words = self.vocabulary
+        if isinstance(operation, Reassign) and step.optional and words.programs:
+            partition = TopicPartition.parse(operation.partition)
+            return {partition.topic: partition.partition + 1, **words.topics}
+        return words.topics
 
     def expression(self, text: str, *, at_end: bool = False) -> Expression:
         """Parse a condition and check its names. Raises SelectorError, also for end-of-run values unless `at_end`."""
