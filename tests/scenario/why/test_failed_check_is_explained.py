@@ -93,15 +93,24 @@ def test_limit_with_a_window_is_not_explained_by_a_longer_wait_outside_it():
     assert worst_harm(result).start_s == pytest.approx(8, abs=0.5)
 
 
-def test_change_that_only_hides_the_fault_from_a_check_says_so():
+@pytest.mark.parametrize(
+    ("setting", "outcome"),
+    [
+        ("cluster/profile=kafka", "violated"),
+        ("steps/crash={at: null, when: acked > 999, optional: true}", "unknown"),
+    ],
+    ids=["noticed in overtime", "never fired"],
+)
+def test_change_that_only_hides_the_fault_from_a_check_fails_it_or_says_so(setting, outcome):
     check = "{id: full, eventually: isr(orders-0).size == 2, within: 2s, of: crash}"
     plan = make_plan(read_document(f"{MANY_HARMS}expect: [{check}]"))
     experiment = Experiment(plan, run_in_simulation(plan, 1, "").result, seeds=1)
-    slow_to_notice = make_plan(plan.document, None, ("cluster/profile=kafka",))
-    experiment.tested[0].runs.append(observe(slow_to_notice.document, 1))
+    changed = make_plan(plan.document, None, (setting,))
+    assert run_in_simulation(changed, 1, "").result.checks[0].outcome == outcome
+    experiment.tested[0].runs.append(observe(changed.document, 1))
     findings = findings_of(experiment)
     (row,) = (*findings.changes, *findings.others)
-    assert any(remark.startswith("check full: ") for remark in row.remarks)
+    assert any(remark.startswith("check full: ") for remark in row.remarks) == (outcome == "unknown")
 
 
 def test_outage_of_rejected_sends_is_not_explained_by_a_usual_wait():
