@@ -27,6 +27,15 @@ def programs() -> list[str]:
     return [FENCEPOST, os.path.abspath(path)]
 
 
+def without_workers(program: str) -> list[str]:
+    """Return the command that runs an installation in one process. The CPU time of workers would not be counted."""
+    code = (
+        "from fencepost.scenario.explore import process_pool; process_pool._IS_IN_PROCESS = True;"
+        "from fencepost.cli import main; main()"
+    )
+    return [str(Path(program).with_name("python")), "-c", code]
+
+
 def in_turn(count: int, repeat: int) -> list[int]:
     """Return the indexes of the things to compare, reversed in every other repeat so that none is always first."""
     return list(range(count))[:: -1 if repeat % 2 else 1]

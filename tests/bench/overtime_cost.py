@@ -10,14 +10,15 @@ import subprocess
 import sys
 import tempfile
 
-from tests.bench.baseline import in_turn, programs
+from tests.bench.baseline import in_turn, programs, without_workers
 
 from fencepost.scenario.library import known_scenarios
 
 
 def _run(program: str, scenario: str, directory: str) -> tuple[float, bool]:
     """Return the CPU time of all variants, and whether any had overtime."""
-    command, before = [program, "run", scenario, "--all-variants", "--json", "--no-report"], os.times()
+    command = [*without_workers(program), "run", scenario, "--all-variants", "--json", "--no-report"]
+    before = os.times()
     environment = os.environ | {"FENCEPOST_HOME": directory}
     output = subprocess.run(command, cwd=directory, env=environment, capture_output=True, check=True).stdout
     after = os.times()

@@ -16,7 +16,7 @@ from statistics import median
 from typing import Any, NamedTuple
 
 import yaml
-from tests.bench.baseline import programs
+from tests.bench.baseline import programs, without_workers
 from tests.bench.experiments import measure
 
 STARTER = Path(__file__).resolve().parents[2] / "scenarios" / "starter.yaml"
@@ -28,11 +28,6 @@ FAULTS = {
     "killed-consumer": {"kill": "billing"},
     "slow-leader": {"slow": "leader(orders-0)", "latency": "500ms"},
 }
-
-_WITHOUT_WORKERS = (  # so that all CPU time is counted
-    "from fencepost.scenario.explore import process_pool; process_pool._IS_IN_PROCESS = True;"
-    "from fencepost.cli import main; main()"
-)
 
 
 class Explained(NamedTuple):
@@ -52,11 +47,10 @@ class Explained(NamedTuple):
 def explain(program: str, fault: str) -> Explained:
     scenario = yaml.safe_load(STARTER.read_text())
     scenario["steps"] = [{"id": "fault", "at": "5s", "for": "15s", **FAULTS[fault]}]
-    python = str(Path(program).with_name("python"))
     with tempfile.TemporaryDirectory() as folder:
         Path(folder, "fault.yaml").write_text(yaml.safe_dump(scenario, sort_keys=False))
         arguments = ["run", "fault.yaml", "--why", "--jobs=1", "--report=run"]
-        usage = measure([python, "-c", _WITHOUT_WORKERS, *arguments], folder)
+        usage = measure([*without_workers(program), *arguments], folder)
         return Explained(usage.cpu_s, json.loads(Path(folder, "run", "why.json").read_text()))
 
 
