@@ -27,7 +27,8 @@ def test_outages_of_watched_clients_are_limited(tmp_path, monkeypatch):
                 producer.produce("orders", b"milk")
                 time.sleep(1.5)  # the producer's outage
                 producer.poll(0)
-                for limit in ("latency(shop, max) < 10m", "failed(shop) == 0", "acked(shop) == sent(shop)"):
+                cluster.check("failed(shop) == 0", timeout="1ms")  # a count describes the present
+                for limit in ("latency(shop, max) < 10m", "acked(shop) == sent(shop)"):
                     with pytest.raises(fencepost.Inconclusive, match="shop was still waiting"):
                         cluster.check(limit, timeout="1ms")
             producer.flush()
