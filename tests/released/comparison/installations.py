@@ -2,7 +2,6 @@
 
 import hashlib
 import os
-import re
 import shutil
 import subprocess
 import sys
@@ -15,8 +14,15 @@ from tests.released.comparison.uses import SCENARIO_FILE
 
 ROOT = Path(__file__).parents[3]
 RELEASES = ROOT / "build/releases"
-API_TEST_FOLDERS = ("tests/testing", "tests/scenario/api", "tests/application")
-INTERNAL_IMPORT = re.compile(r"^\s*(?:from|import) fencepost\.(?!(?:testing|scenario) )", re.MULTILINE)
+API_TESTS = (
+    "tests/testing/test_*.py",
+    "tests/application/test_*.py",
+    "tests/scenario/api/test_*.py",
+    "tests/scenario/run/test_lab_in_python.py",
+    "tests/scenario/run/test_metrics_manual.py",
+)
+PACKAGING_TEST = "test_installed.py"
+"""It installs its own commit, so it cannot test another."""
 
 
 @dataclass(frozen=True)
@@ -39,10 +45,10 @@ class Installation:
         return read_outcome(directory)
 
     def api_test_files(self):
-        """Yield the test files that import only the public API. Some run the manual's examples."""
-        for folder in API_TEST_FOLDERS:
-            for path in sorted((self.source / folder).glob("test_*.py")):
-                if not INTERNAL_IMPORT.search(path.read_text()):
+        """Yield the tests of the Python API and of its examples. Some also use internal names, which may change."""
+        for pattern in API_TESTS:
+            for path in sorted(self.source.glob(pattern)):
+                if path.name != PACKAGING_TEST:
                     yield path.relative_to(self.source)
 
     def unsuccessful_tests(self, release, file):
@@ -50,9 +56,8 @@ class Installation:
         report = self.results / f"tests-of-{release.source.parent.name}" / file.with_suffix(".xml")
         if not report.exists():
             unfinished = report.with_suffix(".unfinished")
-            # The release's own `pythonpath` has its source, which would hide this installation.
-            options = ["-o", "pythonpath=. tests/doubles", "-m", "not soak and not extended", "--junitxml", unfinished]
-            done = self._run_module("pytest", file, *options, directory=release.source)
+            options = ["-m", "not soak", "--junitxml", unfinished]
+            done = self._run_module("pytest", file, *options, directory=self.with_tests_of(release))
             assert unfinished.exists(), f"pytest could not run {file}:\n{done.stdout}{done.stderr}"
             unfinished.rename(report)
         reasons = {}
@@ -61,6 +66,20 @@ class Installation:
                 if result.tag in ("failure", "error", "skipped"):
                     reasons[case.get("name")] = result.get("message", result.tag).partition("\n")[0]
         return reasons
+
+    def with_tests_of(self, release):
+        """Return a copy of `release` that has this installation's code.
+
+        Tests put the `cluster` folder beside them on the import path, also for their child processes.
+        """
+        tree = self.results / f"tree-of-{release.source.parent.name}"
+        if not (tree / "cluster").is_symlink():
+            _make_empty(tree)
+            ignored = shutil.ignore_patterns(".venv", "__pycache__")
+            shutil.copytree(release.source, tree, ignore=ignored, symlinks=True, dirs_exist_ok=True)
+            shutil.rmtree(tree / "cluster")
+            (tree / "cluster").symlink_to(self.source / "cluster")
+        return tree
 
     def _run_module(self, *arguments, directory):
         environment = os.environ | {"PATH": f"{self.python.parent}{os.pathsep}{os.environ['PATH']}"}

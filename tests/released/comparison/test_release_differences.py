@@ -1,7 +1,11 @@
 """The comparison of releases reports what breaks a program, and ignores prose, timings and additions."""
 
+import sys
+from pathlib import Path
+
 import pytest
 import yaml
+from tests.released.comparison.installations import Installation
 from tests.released.comparison.outcomes import differences, read_outcome
 from tests.released.comparison.uses import scenario_uses, sweep_uses
 
@@ -55,3 +59,19 @@ def test_generated_scenarios_are_valid_and_have_checks():
     for use in (*scenario_uses(7), *sweep_uses()):
         plan = make_plan(yaml.safe_load(use.scenario))
         assert plan.scenario.expect, use.name
+
+
+def installation(directory):
+    for name in ("cluster/code.py", "tests/test_code.py"):
+        path = directory / "source" / name
+        path.parent.mkdir(parents=True)
+        path.write_text(directory.name)
+    return Installation(directory / "source", Path(sys.executable), directory / "results")
+
+
+def test_old_tests_find_the_new_code_beside_them(tmp_path):
+    old, new = installation(tmp_path / "old"), installation(tmp_path / "new")
+    test = (new.with_tests_of(old) / "tests/test_code.py").resolve()
+    assert test.read_text() == "old"
+    assert (test.parents[1] / "cluster/code.py").read_text() == "new"
+    assert (old.source / "cluster/code.py").read_text() == "old"
