@@ -139,7 +139,7 @@ def test_failover_after_the_duration_is_measured_to_its_end(config):
     outcomes = {
         "finally: outage(shop) < 15s": "holds",
         "finally: outage(shop) < 5s": "violated",
-        "always: failed(shop) <= 4": "holds",  # the final count also has the sends that test the healed cluster
+        "finally: failed(shop) <= 4": "holds",
         "eventually: all-partitions-led, within: 15s, of: crash": "holds",
         "eventually: all-partitions-led, within: 5s, of: crash": "violated",
     }

@@ -90,7 +90,8 @@ class ProducerWorkload(Workload):
             if self._pending:  # flush may return before the callbacks of the last outcomes have run
                 await asyncio.sleep(0)
             while self.should_run and self.problem:
-                if not self.is_run_ending:
+                is_cluster_healthy = self._recovery_deadline_us is not None
+                if not is_cluster_healthy:  # a probe could expire, and would count as a failed send
                     await asyncio.sleep(RETRY_S)
                 elif not await self._probe(producer):
                     break
@@ -161,7 +162,6 @@ class ProducerWorkload(Workload):
 
     async def _probe(self, producer: Any) -> bool:
         """Send to the partitions that failed. Return False if another attempt is pointless."""
-        is_cluster_healthy = self._recovery_deadline_us is not None
         for partition in list(self._errors) or [0]:
             await self._send_next(producer, partition)
         await producer.flush()
@@ -169,7 +169,7 @@ class ProducerWorkload(Workload):
         # aiokafka never resets its sequence numbers, so every later record would be rejected too.
         codes = set(map(self.library.code_of, self._errors.values()))
         is_permanent = self.client.library == "aiokafka" and codes == {ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER}
-        return not (is_cluster_healthy and is_permanent)
+        return not is_permanent
 
     async def _send_next(self, producer: Any, partition: int | None = None) -> bool:
         """Send a record, and return whether the producer has queued it."""
