@@ -149,6 +149,15 @@ def test_failover_after_the_duration_is_measured_to_its_end(config):
 
 
 @pytest.mark.thorough
+@pytest.mark.parametrize(("fault", "outcome"), [("slow: b1, latency: 500ms", "holds"), ("kill: b1", "violated")])
+def test_reader_waits_for_a_failing_producer_only_if_its_records_do_not_arrive(fault, outcome):
+    config = "enable.idempotence: false, request.timeout.ms: 1000, delivery.timeout.ms: 30000"
+    clients = f"shop: {{produce: orders, rate: 2/s, config: {{{config}}}}}, reader: {{consume: orders}}"
+    outcomes = {"finally: outage(shop) < 1h": "violated", "finally: outage(reader) < 1h": outcome}
+    run(clients, f"{{at: 3s, {fault}}}", outcomes)
+
+
+@pytest.mark.thorough
 def test_send_of_a_paused_producer_waits_until_the_healing():
     steps = "{at: 1s, slow: b1 -> shop, latency: 600ms}, {at: 3s, pause: shop}"
     run(SHOP, steps, {"finally: delay(shop) < 1m": "violated"})

@@ -167,12 +167,20 @@ class _ClientWaits:
                 if topic in producer.topics and (wait or producer.unsent.has_more)
             ]
             blocked = [wait for wait in of_topic if wait is not None and not wait.is_backlog]
-            if blocked and len(blocked) == len(of_topic):
+            if blocked and len(blocked) == len(of_topic) and not self._read_in_overtime(reader):
                 return UnfinishedWait(reader.kind, reader.name, blocked[0].period, reader.names)
         waits = self._records(reader, reader.tables, tracker.waiting_for(reader, self._now_us))
         if reader.reads_committed:
             waits = [wait for wait in waits if not tracker.is_usual_transaction(wait, reader.topics)]
         return self._late(reader.kind, reader, waits, tracker.expected_delay_us(reader))
+
+    def _read_in_overtime(self, reader: Reader) -> bool:
+        """Whether new records still reached a reader. Their producer can fail anyway, if its responses are late."""
+        overtime_us = self._tracker.state.probes_from_us
+        if overtime_us is None:
+            return False
+        has_read = any(table.ends_us for table in reader.tables)
+        return has_read and self._was_served_since(reader, overtime_us)
 
     def _outage(self, outages: Sequence[Period]) -> Period | None:
         return next(iter(union(filter(self._tracker.is_cut_short, outages))), None)
@@ -208,11 +216,12 @@ class _ClientWaits:
     def was_served_under_faults(self, client: ProducerWaits | Reader) -> bool:
         """Whether each of a client's partitions has served a record that was sent after the last active fault began."""
         fault_us = self._tracker.last_fault_us()
-        if fault_us is None:
-            return True
+        return fault_us is None or self._was_served_since(client, fault_us)
+
+    def _was_served_since(self, client: ProducerWaits | Reader, since_us: int) -> bool:
         tables = client.tables if isinstance(client, Reader) else client.partitions.values()
         return all(
-            any(fault_us <= began_us and ended_us < self._end_us for began_us, ended_us in table.rows(fault_us))
+            any(since_us <= began_us and ended_us < self._end_us for began_us, ended_us in table.rows(since_us))
             for table in tables
             if table.ends_us
         )
