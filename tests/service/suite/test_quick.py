@@ -16,7 +16,7 @@ from fencepost.service.suite.output_schedules import output_schedules
 from fencepost.service.suite.quick import quick_names
 from fencepost.service.suite.report import ScheduleOutcome, SuiteReport
 from fencepost.service.suite.runner import SuiteRunner
-from fencepost.service.suite.schedules import ServiceUnderTest, load_suite, select
+from fencepost.service.suite.schedules import ServiceUnderTest, excluded_names, load_suite, select
 
 pytestmark = pytest.mark.thorough
 
@@ -101,6 +101,14 @@ def test_summary_names_every_schedule_that_quick_left_out(suite):
     outcomes = [ScheduleOutcome("baseline", "", ServiceResult())]
     report = SuiteReport("app", Verify(output=["out"]), [], [], outcomes, 1.0, list(suite)[1:], is_quick=True)
     assert f"Not tried: {', '.join(list(suite)[1:])} (left out with --quick)." in report.footer(None)
+
+
+def test_summary_does_not_blame_quick_for_what_skip_left_out(suite):
+    names = ["write-errors-invoices", "long-pause"]
+    excluded = excluded_names([suite[name] for name in names], ["write-errors"])
+    report = SuiteReport("app", Verify(output=["out"]), [], [], [], 1.0, names, is_quick=True, excluded=excluded)
+    expected = "Not tried: write-errors-invoices (left out with --skip); long-pause (left out with --quick)."
+    assert report.omissions == expected
 
 
 @pytest.mark.parametrize("jobs", [1, 2])

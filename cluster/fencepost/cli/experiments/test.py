@@ -146,6 +146,7 @@ def test(
             repeated,
             unselected=unselected,
             is_quick=settings.is_quick,
+            excluded=schedules.excluded_names(available, values.get("skip", ())),
             jobs=jobs,
             directory=values.get("report"),
             contract_file=contract_file,
@@ -182,6 +183,7 @@ def _run(
     *,
     unselected: Sequence[str],
     is_quick: bool,
+    excluded: Sequence[str],
     jobs: int | None,
     directory: Path | None,
     contract_file: Path | None,
@@ -228,6 +230,7 @@ def _run(
             kafka_version=service.kafka_version,
             ignored_configs=service.ignored_configs,
             is_quick=is_quick,
+            excluded=excluded,
         )
         report.save(directory)
     return _conclude(report, directory, contract_file, as_json=as_json)

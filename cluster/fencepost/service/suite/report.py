@@ -85,6 +85,8 @@ class SuiteReport:
     ignored_configs: Sequence[str] = ()
     """A warning for each stated broker config that had no effect."""
     is_quick: bool = False
+    excluded: Sequence[str] = ()
+    """Those of `unselected` that `--skip` left out."""
 
     @property
     def cluster(self) -> str:
@@ -166,9 +168,14 @@ class SuiteReport:
     @property
     def omissions(self) -> str:
         """Sentences about the schedules that did not run and the configs without effect, or an empty string."""
+        by_reason: dict[str, Sequence[str]] = {"skipped": self.named("skip")}
+        if self.is_quick:
+            by_reason["left out with --skip"] = self.excluded
+            by_reason["left out with --quick"] = [name for name in self.unselected if name not in self.excluded]
+        else:
+            by_reason["not selected"] = self.unselected
         parts = []
-        not_selected = "left out with --quick" if self.is_quick else "not selected"
-        for names, reason in ((self.named("skip"), "skipped"), (self.unselected, not_selected)):
+        for reason, names in by_reason.items():
             is_listed = self.is_quick or len(names) <= _LISTED_MAX
             listed = ", ".join(names) if is_listed else counted(len(names), "schedule")
             parts += [f"{listed} ({reason})"] if names else []
@@ -276,6 +283,7 @@ class SuiteReport:
             **({"kafka_version": self.kafka_version} if self.kafka_version else {}),
             **({"ignored_configs": list(self.ignored_configs)} if self.ignored_configs else {}),
             **({"is_quick": True} if self.is_quick else {}),
+            **({"excluded": list(self.excluded)} if self.excluded else {}),
             "exit_code": self.exit_code,
             "wall_s": round(self.wall_s, 1),
             "longest_outage_s": self.longest_outage_s,

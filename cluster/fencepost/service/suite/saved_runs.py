@@ -43,6 +43,7 @@ class _Summary(msgspec.Struct):
     kafka_version: str = ""
     ignored_configs: list[str] = []
     is_quick: bool = False
+    excluded: list[str] = []
 
 
 class _Check(TypedDict):
@@ -117,6 +118,7 @@ class SavedSuite:
             summary.kafka_version,
             summary.ignored_configs,
             summary.is_quick,
+            summary.excluded,
         )
 
     def _is_recorded(self, name: str) -> bool:

@@ -403,9 +403,14 @@ def select(
         raise LabError("The other schedules depend on the baseline.", "Remove it from --skip.", USAGE)
     wanted = {BASELINE, *include, *(only or [schedule.name for schedule in schedules if not schedule.is_on_request])}
     wanted |= {schedule.name for schedule in schedules if schedule.variant_of in include and schedule.is_on_request}
-    skipped = {schedule.name for schedule in schedules if schedule.name in skip or schedule.variant_of in skip}
-    selected = [schedule for schedule in schedules if schedule.name in wanted - skipped]
+    wanted.difference_update(excluded_names(schedules, skip))
+    selected = [schedule for schedule in schedules if schedule.name in wanted]
     return [schedule.as_requested() if schedule.name in (*only, *include) else schedule for schedule in selected]
+
+
+def excluded_names(schedules: Sequence[FaultSchedule], skip: Sequence[str]) -> list[str]:
+    """Return the schedules that `--skip` names, and their variants for single topics."""
+    return [schedule.name for schedule in schedules if schedule.name in skip or schedule.variant_of in skip]
 
 
 def _load(path: Path) -> FaultSchedule:
