@@ -766,8 +766,8 @@ configs --alter --topic inbox --add-config no.such=1:
   out: []
   err:
   - Error while executing config command with args '--bootstrap-server <b1> --alter --topic inbox --add-config no.such=1'
-  - 'java.util.concurrent.ExecutionException: org.apache.kafka.common.errors.InvalidConfigurationException: unknown config ''no.such'''
-  - 'Caused by: org.apache.kafka.common.errors.InvalidConfigurationException: unknown config ''no.such'''
+  - 'java.util.concurrent.ExecutionException: org.apache.kafka.common.errors.InvalidConfigurationException: Unknown topic config name: no.such'
+  - 'Caused by: org.apache.kafka.common.errors.InvalidConfigurationException: Unknown topic config name: no.such'
   effect: []
 configs --alter --topic missing --add-config retention.ms=1:
   exit: 1
