@@ -179,3 +179,7 @@ class NodeHalted(KafkaError):
 
 class DamageDetected(NodeHalted):
     """A node halts because stored state is corrupt or lost. If nothing has damaged a disk, a bug is the cause."""
+
+
+class LogUnreadable(DamageDetected):
+    """A starting broker cannot open a partition's log, which fails the whole log directory."""

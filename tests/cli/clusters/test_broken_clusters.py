@@ -105,6 +105,33 @@ def test_offline_partition_is_named_and_the_printed_election_recovers_it(cluster
     assert cluster.records("orders") == WRITTEN[:-1]
 
 
+def test_restart_with_an_unreadable_log_needs_only_one_broker(cluster, tmp_path):
+    cluster.up()
+    cluster.run("topics", "--create", "--topic=single", "--replica-assignment=1")
+    cluster.write("orders", WRITTEN)
+    cluster.write("single", WRITTEN)
+    cluster.run("break", "stop", "b1")  # so that it is not the last leader of `orders`
+    cluster.run("down")
+    segments = {broker: cluster.data / broker / "orders-0" / f"{0:020}.log" for broker in ("b1", "b2", "b3")}
+    for broker, segment in segments.items():
+        segment.rename(tmp_path / broker)
+        segment.mkdir()
+    failed = cluster.shell.run("up", "-d")
+    assert failed.returncode == 4 and "0.log cannot be read" in failed.stderr
+
+    for broker in ("b2", "b3"):
+        segments[broker].rmdir()
+        (tmp_path / broker).rename(segments[broker])
+    offline = cluster.up("--topic=new:1:3")
+    assert offline == ["single-0"]
+    assert re.search(r"b1 could not start: .*0\.log cannot be read", cluster.warnings)
+    assert cluster.records("orders") == WRITTEN
+
+    segments["b1"].parent.rename(tmp_path / "moved-out")
+    cluster.run_remedies()
+    assert cluster.records("single") == WRITTEN
+
+
 def test_restart_with_restored_files_recovers_every_record(cluster):
     cluster.up()
     cluster.write("orders", WRITTEN)

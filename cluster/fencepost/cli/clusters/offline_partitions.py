@@ -1,4 +1,4 @@
-"""The warning of `fencepost up` about stored partitions that have no leader."""
+"""The warning of `fencepost up` about stored partitions that have no leader, or that a broker cannot open."""
 
 from __future__ import annotations
 
@@ -18,11 +18,19 @@ _NAMES_MAX = 10
 
 
 def offline_warning(offline: Sequence[OfflinePartition], ready: dict[str, Any]) -> Iterator[str]:
-    """Yield the lines that name the partitions, and a remedy for each cause."""
+    """Yield the lines that name the brokers and partitions, and a remedy for each cause."""
     named = name_flag(ready["name"])
+    crashes = {node["name"]: node["crash"] for node in ready["nodes"] if node["crash"]}
+    for broker, cause in crashes.items():
+        yield f"\nWarning: {broker} could not start: {cause}."
+        yield f"The cluster runs without it. `fencepost logs {broker}{named}` shows its log. After the repair, run:"
+        yield f"  fencepost break start {broker}{named}"
     for broker in sorted({broker for partition in offline for broker in partition.awaited}):
         yield _headline([partition for partition in offline if broker in partition.awaited])
-        if any(node["name"] == broker and node["state"] == "running" for node in ready["nodes"]):
+        if broker in crashes:
+            yield f"{broker} may have records that no other broker has, so fix its files if you can."
+            yield "If you move a log out instead, its partition loses them, and may need an unclean election."
+        elif any(node["name"] == broker and node["state"] == "running" for node in ready["nodes"]):
             yield f"A log directory of {broker} has failed or was replaced. Repair it if you can, and then run:"
             yield f"  fencepost break restart {broker}{named}"
         else:

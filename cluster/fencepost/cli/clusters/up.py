@@ -202,7 +202,9 @@ def up(
                 if sample:
                     say(samples.describe(samples.TOPIC, samples.ACKS[0], samples.RATE, has_group=True))
                 topics = [samples.TOPIC] if sample else [created.name for created in spec.topics]
-                suggest_next(name, next(iter(topics), ""), spec.brokers[0].name, is_attached=not detach)
+                running = (node["name"] for node in ready["nodes"] if "broker" in node["roles"] and node["pid"])
+                victim = next(running, spec.brokers[0].name)
+                suggest_next(name, next(iter(topics), ""), victim, is_attached=not detach)
             for line in offline_warning(offline, ready):
                 say(line)
         if health is not None:

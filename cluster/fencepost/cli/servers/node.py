@@ -219,7 +219,7 @@ def serve(
     """Run a node in this process, and create topics and SCRAM users, by mechanism. Call `prepare_for_nodes` first."""
     from fencepost.lab.targets.local.node_with_topics import NodeWithTopics
     from fencepost.lab.targets.local.node_with_users import NodeWithUsers
-    from fencepost.runtime.live.processes.launch_spec import HALTED
+    from fencepost.runtime.live.processes.launch_spec import HALTS
     from fencepost.runtime.live.processes.node_process import run_node
     from fencepost.runtime.live.processes.node_record import write_record
     from fencepost.server.node.node import Node
@@ -231,7 +231,7 @@ def serve(
     if topics:
         factory = partial(NodeWithTopics, topics=topics, **with_users.keywords)
     code = run_node(spec, factory, causes.append, companion if READY_VARIABLE in os.environ else None)
-    if code in (COULD_NOT_START, HALTED):
+    if code in (COULD_NOT_START, *HALTS):
         raise LabError("The node failed to start or crashed.", "\n".join(causes), COULD_NOT_START)
     sys.exit(code)
 

@@ -9,7 +9,7 @@ from errno import ENOENT
 from uuid import UUID
 
 from fencepost.base.config.configs import SAFEGUARDS, Configs
-from fencepost.base.errors import DamageDetected, ErrorCode
+from fencepost.base.errors import ErrorCode, LogUnreadable
 from fencepost.base.ids import METADATA_TOPIC, NO_EPOCH, NodeId, TopicId, TopicPartition, id_text
 from fencepost.base.log_dirs import FUTURE_SUFFIX
 from fencepost.base.ports import Disk, DiskError
@@ -75,20 +75,22 @@ class LogDirectory:
             self.clean_shutdown_epoch = int(content) if content.isdigit() else NO_EPOCH
 
     def open_logs(self, configs: Configs, wall_ms: int) -> None:
-        """Open all logs. If one is unreadable, raise DamageDetected with the file name and a remedy."""
+        """Open all logs. If one is unreadable, raise LogUnreadable with the file name and a remedy."""
         names = self.disk.list("")
         for name in names:
             future = _FUTURE_NAME.fullmatch(name)
             key = partition_of(future[1] if future else name)
-            if key is None or key.topic == METADATA_TOPIC or not self._contains_log(name):
+            if key is None or key.topic == METADATA_TOPIC:
                 continue
             try:
+                if not self._contains_log(name):
+                    continue
                 if future:
                     self._open_future(key, name, configs, wall_ms)
                 else:
                     self.logs[key] = self._open_current(key, configs, wall_ms)
             except DiskError as error:
-                raise DamageDetected(
+                raise LogUnreadable(
                     ErrorCode.KAFKA_STORAGE_ERROR,
                     f"{error.filename or name} cannot be read: {error.strerror}. Fix it, or move {name} out "
                     "of the data directory: its records are then copied from another replica, if there is one",

@@ -127,6 +127,7 @@ class Replicas:
         Data loss must be detected before this broker registers, because it can be elected from then on. Raises
         KafkaError, with the file name and a remedy, if the broker cannot run without that directory.
         """
+        failure = None
         for directory in self.directories.online:
             try:
                 directory.open_logs(self.configs, wall_ms)
@@ -134,11 +135,11 @@ class Replicas:
                 if not self.directories.have_ids:
                     raise
                 _logger.error("the log directory %s is offline: %s", directory.path, error)
-                directory.failure = error
+                directory.failure = failure = error
                 directory.logs.clear()
         self.directories.trace(self.tracer)
         if halt := self.directories.reason_to_halt():
-            raise halt
+            raise halt from failure
 
     def lost_logs(self) -> list[LostLog]:
         """Return the logs that have lost records, for the registration request."""

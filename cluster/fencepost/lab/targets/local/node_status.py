@@ -17,6 +17,8 @@ class Observation:
     spec: ClusterSpec
     replies: Mapping[str, inspect_pb2.DescribeReply]
     clients: Sequence[str] = ()
+    left_out: Sequence[str] = ()
+    """The brokers that could not start, and that the cluster is ready without."""
 
     @property
     def brokers(self) -> Sequence[str]:
@@ -117,10 +119,19 @@ class Observation:
         return {number: name for name, number in self.spec.node_ids.items()}.get(NodeId(node_id))
 
 
-def unready_brokers(observation: Observation) -> list[str]:
-    """Return the brokers that do not accept clients yet, because they are unresponsive or fenced."""
+def _required_brokers(observation: Observation) -> list[str]:
     first = [broker.name for broker in observation.spec.brokers if not broker.joins_later]
-    return [name for name in first if name not in observation.replies or observation.replies[name].fenced]
+    return [name for name in first if name not in observation.left_out]
+
+
+def unready_brokers(observation: Observation) -> list[str]:
+    """Return the brokers that do not accept clients yet, because they are unresponsive or fenced.
+
+    One that is left out counts until it is fenced, because it keeps its leaderships until then.
+    """
+    replies = observation.replies
+    starting = [name for name in _required_brokers(observation) if name not in replies or replies[name].fenced]
+    return starting + [name for name in observation.left_out if not observation.is_fenced(name)]
 
 
 def unready_partitions(observation: Observation, topics: Sequence[str]) -> list[str]:
@@ -129,7 +140,8 @@ def unready_partitions(observation: Observation, topics: Sequence[str]) -> list[
     A topic that a broker does not know yet is listed by its name.
     """
     missing: dict[str, None] = {}
-    for name in [broker.name for broker in observation.spec.brokers if not broker.joins_later]:
+    left_out = {observation.spec.node_ids[name] for name in observation.left_out}
+    for name in _required_brokers(observation):
         reply = observation.replies.get(name)
         states = [] if reply is None else [state for state in reply.known if state.topic in topics]
         reported_topics = [state.topic for state in states]
@@ -137,7 +149,7 @@ def unready_partitions(observation: Observation, topics: Sequence[str]) -> list[
         missing |= dict.fromkeys(
             f"{state.topic}-{state.partition}"
             for state in states
-            if state.leader < 0 or len(state.isr) < len(state.replicas)
+            if state.leader < 0 or len(state.isr) < len(set(state.replicas) - left_out)
         )
     return list(missing)
 
@@ -177,5 +189,7 @@ def offline_partitions(observation: Observation) -> list[OfflinePartition]:
         awaited = observation.names([*state.isr, *state.elr])
         if not awaited and absent == replicas:
             awaited = absent
+        elif not awaited:  # a broker that is left out may have every record
+            awaited = [name for name in absent if name in observation.left_out]
         offline.append(OfflinePartition(f"{state.topic}-{state.partition}", absent, awaited))
     return offline

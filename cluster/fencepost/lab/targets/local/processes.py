@@ -65,10 +65,11 @@ class NodeProcesses:
         """Return the remedy for an error that a node's log may explain."""
         return log_remedy(self._directory(name), is_kept=self._keeps_logs)
 
-    def raise_if_crashed(self) -> None:
+    def raise_if_crashed(self, tolerated: Sequence[str]) -> None:
         """Raise LabError if a node has exited unexpectedly, and ZygoteGone if the launcher has."""
         for name, end in self.crashes.items():
-            raise crash_error(end, self._directory(name), is_kept=self._keeps_logs)
+            if name not in tolerated:
+                raise crash_error(end, self._directory(name), is_kept=self._keeps_logs)
         if self.lost.is_set():
             raise ZygoteGone
 

@@ -30,15 +30,24 @@ _POLL_S = 0.015
 
 
 class Provisioner:
-    """All methods raise LabError, also if a node crashes while they wait. `awake` returns the responsive nodes."""
+    """All methods raise LabError, also if a node crashes while they wait.
+
+    `awake` returns the responsive nodes, and `left_out` the brokers whose exit is not an error.
+    """
 
     def __init__(
-        self, spec: ClusterSpec, calls: NodeCalls, processes: NodeProcesses, awake: Callable[[], Sequence[str]]
+        self,
+        spec: ClusterSpec,
+        calls: NodeCalls,
+        processes: NodeProcesses,
+        awake: Callable[[], Sequence[str]],
+        left_out: Callable[[], Sequence[str]] = tuple,
     ) -> None:
         self._spec = spec
         self._calls = calls
         self._processes = processes
         self._awake = awake
+        self._left_out = left_out
 
     async def wait_for_brokers(self) -> None:
         """Wait until every broker is unfenced."""
@@ -103,7 +112,7 @@ class Provisioner:
                 previous, changed_s = leaderless, loop.time()
             if loop.time() - changed_s >= quiet_s:
                 return False
-            self._processes.raise_if_crashed()
+            self._processes.raise_if_crashed(tolerated=self._left_out())
             await asyncio.sleep(_POLL_S)
 
     async def _offline_partitions(self) -> list[OfflinePartition]:
@@ -111,7 +120,8 @@ class Provisioner:
 
     async def _observe_brokers(self, *, brief: bool) -> Observation:
         brokers = [broker.name for broker in self._spec.brokers if broker.name in self._awake()]
-        return Observation(self._spec, await self._calls.describe_all(brokers, _DESCRIBE_S, brief=brief))
+        replies = await self._calls.describe_all(brokers, _DESCRIBE_S, brief=brief)
+        return Observation(self._spec, replies, left_out=self._left_out())
 
     async def _create_with_retries(self, topics: Sequence[TopicSpec], retry_for_s: float) -> None:
         """Request the missing topics until there are none. A busy machine fences brokers and deposes controllers."""
@@ -123,7 +133,7 @@ class Provisioner:
             except ClusterStateError:
                 if asyncio.get_running_loop().time() > deadline_s:
                     raise
-            self._processes.raise_if_crashed()
+            self._processes.raise_if_crashed(tolerated=self._left_out())
             await asyncio.sleep(_POLL_S)
             existing = await self._partition_counts()
             topics = [topic for topic in topics if topic.name not in existing]
@@ -137,7 +147,7 @@ class Provisioner:
             replies = await self._calls.describe_all(self._awake(), _DESCRIBE_S)
             if all(name in replies for name in self._awake()):
                 return Observation(self._spec, replies).topics()
-            self._processes.raise_if_crashed()
+            self._processes.raise_if_crashed(tolerated=self._left_out())
             await asyncio.sleep(_POLL_S)
 
     async def _wait_for_full_isr(self, topics: Sequence[TopicSpec]) -> None:
@@ -164,7 +174,7 @@ class Provisioner:
         while True:
             if not unready(await self._observe_brokers(brief=True)):
                 return
-            self._processes.raise_if_crashed()
+            self._processes.raise_if_crashed(tolerated=self._left_out())
             await asyncio.sleep(_POLL_S)
 
 

@@ -58,7 +58,7 @@ from fencepost.lab.targets.replica_files import read_stored_batches
 from fencepost.lab.targets.stored_replica import StoredReplica
 from fencepost.lab.targets.topology import apply_topology
 from fencepost.runtime.links import LinkRule
-from fencepost.runtime.live.processes.launch_spec import HALTED, LaunchSpec
+from fencepost.runtime.live.processes.launch_spec import HALTS, LOG_UNREADABLE, LaunchSpec
 from fencepost.runtime.live.processes.launcher import Launcher, NodeExit, NodeLauncher, ZygoteGone
 from fencepost.runtime.live.processes.zygote_start import NODE, StartedZygote, start_zygote
 from fencepost.runtime.node_rules import NodeRule
@@ -69,7 +69,7 @@ START_S = 60.0
 
 _CLEAR_RULES_S = 1.0
 
-_REPORTED_EXITS = (HALTED, COULD_NOT_START)
+_REPORTED_EXITS = (*HALTS, COULD_NOT_START)
 
 
 class LocalTarget:
@@ -201,7 +201,8 @@ class LocalTarget:
     async def start(self) -> None:
         """Start all nodes, and create the missing topics with full ISRs. Raises LabError when that fails.
 
-        Stored partitions may stay offline, because most repairs need a running cluster.
+        Stored partitions may stay offline, because most repairs need a running cluster. A broker that cannot open
+        one may stay down.
         """
         await self._launcher.connect()
         self._trace.start()
@@ -318,7 +319,7 @@ class LocalTarget:
         return [end for end in exits if end.status not in (0, -signal.SIGKILL, *_REPORTED_EXITS)]
 
     def _is_halt(self, end: NodeExit) -> bool:
-        return end.status == HALTED
+        return end.status in HALTS
 
     def roles(self, name: str) -> tuple[str, ...]:
         """Kafka's `process.roles` of a node."""
@@ -361,7 +362,16 @@ class LocalTarget:
         await self._provisioner().delete_topics(topics)
 
     def _provisioner(self) -> Provisioner:
-        return Provisioner(self.spec, self._calls, self._processes, self._awake_nodes)
+        return Provisioner(self.spec, self._calls, self._processes, self._awake_nodes, self._left_out)
+
+    def _left_out(self) -> list[str]:
+        """Return the brokers that have exited because of an unreadable log, if the cluster can serve without them."""
+        halted = [name for name, end in self.crashes.items() if end.status == LOG_UNREADABLE]
+        remaining = [name for name in self.spec.first_names if name not in halted]
+        voters = self.spec.initial_voters or self.spec.controllers
+        has_broker = any(broker.name in remaining for broker in self.spec.brokers)
+        has_quorum = 2 * sum(name in remaining for name in voters) > len(voters)
+        return halted if has_broker and has_quorum else []
 
     # --- process faults ----------------------------------------------------------------------------
 

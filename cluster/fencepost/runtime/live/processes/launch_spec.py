@@ -14,6 +14,8 @@ from fencepost.runtime.links import LinkRule
 from fencepost.server.node.config import NodeConfig
 
 HALTED = 75  # EX_TEMPFAIL: the exit code of a node that exits where Kafka's would
+LOG_UNREADABLE = 74  # EX_IOERR: replaces HALTED if the cause is a partition's log that cannot be opened
+HALTS = (HALTED, LOG_UNREADABLE)
 
 LOG_FILE = "node.log"
 ORDER = "FENCEPOST_ORDER"

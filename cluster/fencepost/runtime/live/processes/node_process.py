@@ -13,11 +13,11 @@ from collections.abc import Callable, Coroutine
 from pathlib import Path
 from typing import Protocol
 
-from fencepost.base.errors import KafkaError, NodeHalted
+from fencepost.base.errors import KafkaError, LogUnreadable, NodeHalted
 from fencepost.base.plain_text import shown
 from fencepost.runtime.live.files.node_log import NodeLogHandler
 from fencepost.runtime.live.processes.event_loop import NodeLoop
-from fencepost.runtime.live.processes.launch_spec import HALTED, LOG_FILE, LaunchSpec
+from fencepost.runtime.live.processes.launch_spec import HALTED, LOG_FILE, LOG_UNREADABLE, LaunchSpec
 from fencepost.runtime.live.processes.stack_dumps import dump_stacks_on_crash, watching_loop
 from fencepost.runtime.live.runtime import LiveRuntime
 from fencepost.runtime.live.tracing.watch_service import WatchedNode
@@ -73,6 +73,8 @@ def run_node(
         cause = _cause(first)
         logging.getLogger(__name__).error("%s", cause)
         report_cause(cause)
+        if isinstance(first, LogUnreadable) or isinstance(first.__cause__, LogUnreadable):
+            return LOG_UNREADABLE
         return HALTED if isinstance(first, NodeHalted) else COULD_NOT_START
     return 0
 
