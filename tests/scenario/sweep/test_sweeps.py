@@ -503,6 +503,16 @@ def test_inconclusive_run_keeps_its_zeros_unless_a_fault_missed(override, lost):
     assert (run.verdict, run.conclusive_figures.values[LOST]) == ("inconclusive", lost)
 
 
+@pytest.mark.parametrize("kind", ["checked_value", "checked"])
+@pytest.mark.parametrize("values", [(-2, -1), (-1, 0), (-1, 3), (1, 3)])
+def test_axis_spans_zero_and_every_value(kind, values):
+    outcomes = [("as-expected", value) for value in values]
+    (plot,) = plots.plots_of(results_with(planned("linger.ms=1,2"), outcomes, Figure(kind, "lowest term")))
+    low, high = (point.heights[1] for point in plot.series[0].points)
+    assert plots.TOP <= high < low <= plots.BOTTOM
+    assert "0" in [label for _, label in plot.y_ticks]
+
+
 def test_point_has_the_range_of_its_seeds_and_replays_the_median():
     results = results_with(planned("latency=1s,250ms,500ms", seeds=3), [("as-expected", value) for value in range(9)])
     (plot,) = plots.plots_of(results)

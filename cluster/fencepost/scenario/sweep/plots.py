@@ -92,7 +92,7 @@ def plot_of(results: SweepResults, table: Table, figure: Figure) -> Plot:
     choices = [list(dict.fromkeys(labels)) for labels in zip(*(row.labels for row in table.rows), strict=True)]
     axis = choices.index(max(choices, key=lambda values: (len(values), bool(_numbers(values)))))
     places, note = _places(choices[axis])
-    ticks = _round_values(max(table.values(figure)), is_count=figure.is_count)
+    ticks = _round_values(table.values(figure), is_count=figure.is_count)
     points: defaultdict[str, list[Point]] = defaultdict(list)
     for index, (row, runs) in enumerate(zip(table.rows, results.by_combination(), strict=True)):
         if not runs:
@@ -101,7 +101,7 @@ def plot_of(results: SweepResults, table: Table, figure: Figure) -> Plot:
         point = Point(
             row=index,
             x=places[row.labels[axis]],
-            heights=_heights(row, figure, ticks[-1]),
+            heights=_heights(row, figure, ticks),
             has_unknown=row.has_unknown(figure),
             is_lower_bound=row.typical(figure).is_lower_bound,
             text=f"{', '.join(settings)}: {row.cell(figure)} ({row.verdict})",
@@ -110,7 +110,7 @@ def plot_of(results: SweepResults, table: Table, figure: Figure) -> Plot:
         )
         points[", ".join(settings[:axis] + settings[axis + 1 :])].append(point)
     series = [Series(label, sorted(own, key=lambda point: point.x)) for label, own in points.items()]
-    y_ticks = [(_height(value, ticks[-1]), f"{value:,.10g}") for value in ticks]
+    y_ticks = [(_height(value, ticks), f"{value:,.10g}") for value in ticks]
     return Plot(figure, shown(table.headings[axis]) + note, _x_ticks(places), y_ticks, series)
 
 
@@ -119,23 +119,24 @@ def _median_run(row: Row, runs: Sequence[MeasuredRun], figure: Figure) -> Measur
     return next(run for run, figures in zip(runs, row.runs, strict=True) if figures.values.get(figure) == median)
 
 
-def _heights(row: Row, figure: Figure, top: float) -> tuple[float, float, float] | None:
+def _heights(row: Row, figure: Figure, ticks: Sequence[float]) -> tuple[float, float, float] | None:
     values, median = row.values(figure), row.median(figure)
     if median is None:
         return None
-    return _height(min(values), top), _height(median, top), _height(max(values), top)
+    return _height(min(values), ticks), _height(median, ticks), _height(max(values), ticks)
 
 
-def _height(value: float, top: float) -> float:
-    return round(BOTTOM - (BOTTOM - TOP) * value / top, 1)
+def _height(value: float, ticks: Sequence[float]) -> float:
+    return round(BOTTOM - (BOTTOM - TOP) * (value - ticks[0]) / (ticks[-1] - ticks[0]), 1)
 
 
-def _round_values(greatest: float, *, is_count: bool) -> list[float]:
-    """Return a few round values from zero up to at least `greatest`, which is positive."""
-    least_step = max(greatest / _INTERVALS_MAX, 1 if is_count else 0)
+def _round_values(values: Sequence[float], *, is_count: bool) -> list[float]:
+    """Return a few round values that span zero and `values`, which differ. A metric can be negative."""
+    low, high = min(0, *values), max(0, *values)
+    least_step = max((high - low) / _INTERVALS_MAX, 1 if is_count else 0)
     power = 10.0 ** floor(log10(least_step))
     step = next(factor * power for factor in (1, 2, 4, 5, 10) if factor * power >= least_step)
-    return [index * step for index in range(ceil(greatest / step) + 1)]
+    return [index * step for index in range(floor(low / step), ceil(high / step) + 1)]
 
 
 def _numbers(values: Sequence[str]) -> list[float]:
