@@ -36,9 +36,10 @@ function markedSteps([first, second]) {
 function drawSteps(d, { x, top }, steps) {
   for (const [row, { text, periods, tone }] of steps.slice(0, STEPS_MAX).entries()) {
     const y = row * LINE_HEIGHT;
-    for (const [from, to] of periods) {
+    for (const [i, [from, to]] of periods.entries()) {
       if (tone === "fault") d.rect(x(from), top, x(to) - x(from), BOTTOM - top, "band fault", {}, "back");
-      d.verticalLine(x(from), y + 2, BOTTOM, `cursor dashed ${tone}`);
+      const lineTop = i === 0 ? y + 2 : top; // a later line would cross the label
+      d.verticalLine(x(from), lineTop, BOTTOM, `cursor dashed ${tone}`);
     }
     d.label(x(periods[0][0]) + 7, y + 14, shorten(text, d.width / 8), tone);
   }
