@@ -131,6 +131,7 @@ def test_rows_and_points_of_a_sweep_open_their_runs(visit):
     expect(selected).to_contain_text(re.compile(r"acks=all: .*No record was lost"))
     page.locator(".sweep-plots [aria-label^='acks=1'] circle").first.click()
     expect(selected).to_contain_text("acknowledged, only here")
+    expect(page.locator("#moment-title")).to_contain_text("the replicas of orders-0")
     page.get_by_label("Run to show").select_option("2")
     page.wait_for_function("() => session.player.end?.seed === 2")
     click(page, "Watch from just before")

@@ -53,3 +53,24 @@ def test_headline_picture_and_trace_show_the_rebalance_that_failed_a_check():
     assert (summary["sentences"][0], summary["harm"]["group"]) == (sentence, "g1")
     diagram = draw(capture_run(plan_of("deployment-rebalances"), 1, finds_harm=True), Query())
     assert diagram.title.startswith(f"{sentence} The group g1 rebalances to 2 members")
+
+
+@pytest.mark.parametrize(
+    ("checks", "lines"),
+    [
+        ("{id: a, sometimes: acked > 99}, {id: b, sometimes: acked > 98}", ["✖ b: sometimes acked > 98"]),
+        ("{id: a, always: acked < 1}", ["✖ a: always acked < 1"]),
+        ("{id: a, finally: acked > 0, verdict: violated}", ["✔ a: finally acked > 0 → holds, expected violated"]),
+    ],
+)
+def test_unexpected_check_adds_only_what_the_headline_and_verdict_lack(checks, lines):
+    scenario = f"""
+lab: v2
+name: short
+duration: 1s
+cluster: {{brokers: 1, controllers: 1, profile: fast, topics: {{orders: {{partitions: 1}}}}}}
+clients: {{p1: {{produce: orders, rate: 5/s}}}}
+expect: [{checks}]
+"""
+    (plan,) = make_all_plans(read_document(scenario))
+    assert run_summary(run_in_simulation(plan, 1, "").result)["short_checks"] == lines

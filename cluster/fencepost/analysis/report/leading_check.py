@@ -43,11 +43,16 @@ def _failed(result: RunResult) -> list[CheckResult]:
     return [check for check in violated if check.violations or result.variant is None]
 
 
+def is_condition_quoted(check: CheckResult) -> bool:
+    """Whether `failure_sentence` states what the check needs, and not only what it observed."""
+    return bool(check.observed) and not check.sightings
+
+
 def failure_sentence(check: CheckResult) -> str:
     """Return what a failed check observed."""
-    if check.observed and check.sightings:
-        return f"Check {check.id} failed at {check.sightings[0].at_s:.1f}s: {check.observed}."
-    if check.observed:
+    if is_condition_quoted(check):
         return f"Check {check.id} needs {check.statement}, but {check.observed}."
+    if check.observed:
+        return f"Check {check.id} failed at {check.sightings[0].at_s:.1f}s: {check.observed}."
     finding = check.violations[0] if check.violations else check.detail or f"{check.kind} {check.statement}"
     return f"Check {check.id} failed: {finding.removesuffix('.')}."

@@ -9,8 +9,8 @@ from fencepost.analysis.outages.outage import duration_text
 from fencepost.analysis.report.figures.measurement import client_outages, figures_of
 from fencepost.analysis.report.harm import harms
 from fencepost.analysis.report.html.overview import overview
-from fencepost.analysis.report.leading_check import leading_check
-from fencepost.analysis.report.result import RunResult
+from fencepost.analysis.report.leading_check import is_condition_quoted, leading_check
+from fencepost.analysis.report.result import CheckResult, RunResult
 from fencepost.analysis.report.summary.of_table import stored_run
 from fencepost.analysis.report.terminal import (
     check_text,
@@ -25,7 +25,7 @@ from fencepost.analysis.report.terminal import (
 from fencepost.analysis.report.variants import ComparedRun
 from fencepost.analysis.report.worst_harm import worst_harm
 from fencepost.analysis.sequence.harm import Harm
-from fencepost.analysis.verdicts import PASS
+from fencepost.analysis.verdicts import FAIL, PASS
 from fencepost.base.json_objects import with_all_fields
 
 
@@ -52,6 +52,7 @@ def run_summary(result: RunResult) -> dict[str, Any]:
         "closing": closing_line([result]),
         "short_sentences": _short_sentences(result),
         "short_closing": _short_closing(result),
+        "short_checks": _short_checks(result, leading),
         "checks": checks,
         "harm": harm and _located(harm, result),
         "compared": stored_run(ComparedRun.of(result)),
@@ -69,6 +70,18 @@ def _short_sentences(result: RunResult) -> list[str]:
 def _short_closing(result: RunResult) -> str:
     """Return the verdict for a page whose headline, just above it, has stated the loss."""
     return PASS.closing_line(checks_text(result)) if unchecked_loss(result) else closing_line([result])
+
+
+def _short_checks(result: RunResult, leading: CheckResult | None) -> list[str]:
+    """Return the unexpected checks, without what the headline and the verdict above them have stated."""
+    lines = []
+    for check in result.checks:
+        is_headline = result.verdict == FAIL.run and check is leading and is_condition_quoted(check)
+        if check.is_as_expected or is_headline:
+            continue
+        text = check_text(check)
+        lines.append(text.statement if check.outcome == "violated" else f"{text.statement} {text.outcome}")
+    return lines
 
 
 def _recovery_sentence(result: RunResult) -> str:

@@ -5,7 +5,7 @@ import { clamp } from "../model/arrays.js";
 import { firstLost, recordHistory } from "../model/history.js";
 import { names, partitionNames, topicOf } from "../model/state.js";
 
-/** The harm `began`, and is plainest `at` a later time. @typedef {{view: string, focus: string, began: number, at: number, lost?: Place, caption?: string}} WorstMoment */
+/** The harm `began`, and is plainest `at` a later time. @typedef {{view: string, focus: string, began: number, at: number, lost?: Place, hasSkipsOrRepeats?: boolean, caption?: string}} WorstMoment */
 
 const LEAD = 0.5 * SECOND;
 
@@ -37,7 +37,8 @@ function ofSkipsOrRepeats(player, group) {
       .flatMap((partition) => player.history(`${outcome}/${partition}/${group}`))
       .flatMap(({ t, value }) => (value?.total ? t : []))
       .sort((a, b) => a - b);
-    if (times.length) return { view: "group", focus: group, began: times[0], at: times[times.length - 1] };
+    if (times.length)
+      return { view: "group", focus: group, began: times[0], at: times[times.length - 1], hasSkipsOrRepeats: true };
   }
   return null;
 }

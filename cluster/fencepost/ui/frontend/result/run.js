@@ -62,7 +62,7 @@ export function drawMoment(session, player, moment, width, onlyClient) {
 }
 
 /** @param {Session} session @param {Player} player @param {number} width */
-export function momentPicture(session, player, width) {
+export function momentPicture(session, player, width, { hasMeasuredHeadline = false } = {}) {
   const cause = causeMoment(player);
   const moment = cause ?? worstMoment(player);
   const view = VIEWS.find(({ name }) => name === moment?.view);
@@ -75,8 +75,10 @@ export function momentPicture(session, player, width) {
   if (!drawn) return null;
   const { headline, isWorking, props, picture } = drawn;
   // The page's headline has the harm, so a partition that reports no other trouble is only named.
-  const isOnlyNamed = harm && isWorking && (moment.lost || !headline.tone);
-  const caption = moment.caption || (isOnlyNamed ? `the replicas of ${moment.focus}` : headline.text);
+  const isUntroubled = harm && isWorking && (moment.lost || !headline.tone);
+  const repeatsCount = hasMeasuredHeadline && (moment.lost || moment.hasSkipsOrRepeats);
+  const subject = view.name === "group" ? `the offsets of group ${moment.focus}` : `the replicas of ${moment.focus}`;
+  const caption = moment.caption || (isUntroubled || repeatsCount ? subject : headline.text);
   const occasion = harm ? `${OCCASIONS[harm.kind] ?? "The worst moment"}, at` : "At";
   return [
     h("h2", { id: "moment-title" }, `${occasion} ${seconds(player.time - player.zero, 1)} s: ${caption}`),
@@ -110,7 +112,11 @@ export function runButtons(session, player, links, hasWatch = true) {
 }
 
 /** @param {CheckText} check */
-export const checkLine = ({ statement, outcome }) => `${statement} ${outcome}`.trim();
+const checkLine = ({ statement, outcome }) => `${statement} ${outcome}`.trim();
+
+/** Summaries that earlier releases saved have no short lines. @param {RunSummary} summary */
+export const unexpectedLines = ({ short_checks: lines, checks }) =>
+  lines ?? checks.filter((check) => !check.is_as_expected).map(checkLine);
 
 /** @param {CheckText} check */
 const checkItem = (check) =>

@@ -4,7 +4,7 @@ import { header, noticeOf, runLinks } from "../app/run-screen.js";
 import { h } from "../draw/dom.js";
 import { withExperiment } from "../experiment/column.js";
 import { hidesSettings, incidentPage, leadingStory } from "./incident.js";
-import { checkLine, FIRST_OBSTACLES, momentPicture, runButtons, runDetails } from "./run.js";
+import { FIRST_OBSTACLES, momentPicture, runButtons, runDetails, unexpectedLines } from "./run.js";
 import { comparisonTable, rowName, sweepPlots } from "./table.js";
 import { whatIfComparison } from "./what-if.js";
 
@@ -38,9 +38,14 @@ function pendingHeadline({ player: { error, end, disconnected }, waiting }) {
 const runFindings = (session, player, width) => [
   player.summary?.throughput.map((line) => h("p.throughput", {}, line)),
   player.summary?.obstacles.slice(0, FIRST_OBSTACLES).map((line) => h("p.obstacle", {}, line)),
-  player.summary?.checks.map((check) => !check.is_as_expected && h("p.loss.unexpected", {}, checkLine(check))),
+  player.summary && unexpectedLines(player.summary).map((line) => h("p.loss.unexpected", {}, line)),
   player.error && h("p.loss", { role: "alert" }, `${player.error.cause} ${player.error.remedy}`),
-  h("div", {}, momentPicture(session, player, width), player.end && runButtons(session, player, runLinks(session))),
+  h(
+    "div",
+    {},
+    momentPicture(session, player, width, { hasMeasuredHeadline: true }),
+    player.end && runButtons(session, player, runLinks(session)),
+  ),
 ];
 
 /** @param {Session} session @param {number} width */

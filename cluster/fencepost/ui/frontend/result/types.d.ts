@@ -72,6 +72,7 @@ type RunSummary = Findings & {
   /** These two do not repeat each other. Runs of earlier releases lack them. */
   short_sentences?: string[];
   short_closing?: string;
+  short_checks?: string[];
   recovery?: string;
   counts: string[];
   throughput: string[];
