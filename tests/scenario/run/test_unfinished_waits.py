@@ -158,6 +158,17 @@ def test_reader_waits_for_a_failing_producer_only_if_its_records_do_not_arrive(f
 
 
 @pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("settings", "link"), [("acks: 0", "shop -> b1"), ("transactional-id: x, transaction: 300ms", "b1 -> b2")]
+)
+def test_reader_gets_the_records_whose_sends_ended_before_they_were_readable(settings, link):
+    reader = "reader: {consume: orders, config: {isolation.level: read_committed}}"
+    clients = f"shop: {{produce: orders, rate: 5/s, {settings}}}, {reader}"
+    outcomes = {"finally: delay(reader) < 1m": "holds", "finally: delay(reader) < 1s": "violated"}
+    run(clients, f"{{at: 3s, slow: {link}, latency: 1700ms}}", outcomes)
+
+
+@pytest.mark.thorough
 def test_send_of_a_paused_producer_waits_until_the_healing():
     steps = "{at: 1s, slow: b1 -> shop, latency: 600ms}, {at: 3s, pause: shop}"
     run(SHOP, steps, {"finally: delay(shop) < 1m": "violated"})

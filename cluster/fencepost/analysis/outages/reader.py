@@ -125,6 +125,10 @@ class Reader:
         partition = self._backlog.partitions[key]
         return partition.committed if self.reads_committed else partition.all
 
+    def awaits_marker(self) -> bool:
+        """Whether a transaction's marker may yet give it records. That is written after the producer's commit."""
+        return self.reads_committed and any(self._backlog.partitions[key].open_transactions for key in self.positions)
+
     def expect(self, key: TopicPartition, offset: int, since_us: int) -> Position:
         """Return the position in a partition. If there is none, begin to follow it from `offset`, as of `since_us`."""
         if key not in self.positions:

@@ -94,9 +94,16 @@ def waiting_now(tracker: OutageTracker, now_us: int) -> Iterator[UnfinishedWait]
         if producer.client.pending or is_failing:
             yield UnfinishedWait("producer", producer.name, now, producer.names)
     for reader in tracker.reads.readers():
-        if tracker.waiting_for(reader, now_us).count:
+        if tracker.waiting_for(reader, now_us).count or reader.awaits_marker():
             yield UnfinishedWait(reader.kind, reader.name, now, reader.names)
     yield from _of_cluster(tracker, now_us)
+
+
+def awaits_arrival(tracker: OutageTracker) -> bool:
+    """Whether a record that was sent with acks=0 has not reached a leader. It is either lost or still on its way."""
+    built_in = (producer for producer in tracker.sends.producers.values() if producer.topic)
+    names = (producer.name for producer in built_in if producer.may_use_acks_0)
+    return any(tracker.clients.requests.arrived[name] < tracker.state.client(name).acked for name in names)
 
 
 def _of_cluster(tracker: OutageTracker, now_us: int) -> Iterator[UnfinishedWait]:

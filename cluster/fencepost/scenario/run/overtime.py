@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Iterable, Sequence
 
-from fencepost.analysis.outages.unfinished import UnfinishedWait, waiting_now
+from fencepost.analysis.outages.unfinished import UnfinishedWait, awaits_arrival, waiting_now
 from fencepost.base.config.configs import Configs
 from fencepost.base.units import US_PER_SECOND
 from fencepost.client.consumer.config import ConsumerConfig
@@ -65,7 +65,7 @@ async def let_waits_end(plan: Plan, evaluation: Evaluation, now_us: Callable[[],
         waits = list(waiting_now(evaluation.outages, now_us()))
         checked_s = evaluation.limits_s(waits)
         waits = [wait for wait in waits if wait.is_of_application]
-        if not (waits or checked_s or evaluation.awaits_failure_detection() or evaluation.awaits_deadline()):
+        if not (waits or checked_s or _may_decide_check(evaluation)):
             return False
         timeout_s = max(timeout_s, _timeout_s(plan, waits, evaluation.outages.faulted_clients))
         elapsed_s = (now_us() - began_us) / US_PER_SECOND
@@ -73,6 +73,13 @@ async def let_waits_end(plan: Plan, evaluation: Evaluation, now_us: Callable[[],
         can_reach_checked = any(elapsed_s <= length_s < limit_s for length_s in checked_s)
         if elapsed_s >= limit_s or (has_outlasted and not can_reach_checked):
             return has_outlasted and bool(waits or checked_s)
+
+
+def _may_decide_check(evaluation: Evaluation) -> bool:
+    """Whether more time could decide a check, although no client is known to wait."""
+    if evaluation.checks_of_waits and awaits_arrival(evaluation.outages):
+        return True
+    return bool(evaluation.awaits_failure_detection()) or evaluation.awaits_deadline()
 
 
 def _timeout_s(plan: Plan, waits: Sequence[UnfinishedWait], stopped: set[str]) -> float:
