@@ -9,7 +9,7 @@ incident:
   fix: Keep enough spare bandwidth to serve all consumers with one broker less.
   chart:
     value: lag(dashboard)
-    title: Records that the consumer dashboard has yet to read (its lag)
+    title: Records that one consumer has yet to read (its lag)
     steps: {crash: Broker b3 is down}
   source: https://byu-se.github.io/idb/incidents/9.html
 duration: 40s

@@ -8,7 +8,7 @@ incident:
   chart:
     wait: shop
     title: How long a write to the small topic waited
-    steps: {small-disk: The broker's disk holds 5 MB}
+    steps: {small-disk: The broker's disk has room for only 5 MB}
   source: https://github.com/getsentry/self-hosted/issues/3691
 duration: 20s
 cluster:
