@@ -87,6 +87,12 @@ def test_redraw_does_not_go_through_the_whole_run_again(page, home_url):
     assert page.evaluate(script) == 0
 
 
+def test_count_of_lost_records_leads_to_the_first_one(page, home_url):
+    open_paused(page, home_url, 17, (1, "acks.p1.1"), (3, "split.b1.p1"), (13, "heal.split-2"))
+    page.locator("#stage .lost-count").click()
+    expect(page.locator("#stage")).to_contain_text("Acknowledged, then lost")
+
+
 def test_picture_follows_a_kill_after_a_loss(page, home_url):
     loss = (1, "acks.p1.1"), (3, "split.b1.p1"), (13, "heal.split-2")
     open_paused(page, home_url, 19.1, *loss, (18, "kill.b3"))
