@@ -8,6 +8,7 @@ lesson:
   terms:
     preferred leader: >-
       The first broker in a partition's replica list. Kafka spreads preferred leaders evenly over the brokers.
+  details: [controllers, isr, epochs]
   opening: {at: 3s, view: cluster, focus: orders}
   predict: >-
     A leader is restarted for an upgrade, and soon rejoins the ISR. Which broker most likely leads its partition 20

@@ -8,6 +8,7 @@ lesson:
   terms:
     request handler: A thread of the broker that executes one request at a time.
     request queue: Where requests wait until a handler is free.
+  details: [log-end]
   opening: {at: 4s, view: cluster}
   predict: >-
     Four producers keep b1's only request handler about 70% busy. Each retries a request that has no response after

@@ -198,6 +198,11 @@ def test_picture_has_the_details_that_its_text_names(path: Path) -> None:
                 assert lesson.details is not None and named <= set(lesson.details_at(moment))
 
 
+def test_answers_have_a_reduced_picture() -> None:
+    lessons = [lesson for lesson in map(lesson_of, LESSONS) if lesson.details is None]
+    assert [one.ask for lesson in lessons for one in lesson.questions if one.view in ("partition", "overview")] == []
+
+
 def test_no_picture_has_a_detail_before_its_term_is_defined() -> None:
     defined = set()
     for lesson in map(lesson_of, LESSONS):
