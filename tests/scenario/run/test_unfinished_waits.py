@@ -149,6 +149,54 @@ def test_failover_after_the_duration_is_measured_to_its_end(config):
 
 
 @pytest.mark.thorough
+def test_comparison_with_a_named_victim_is_watched_in_overtime():
+    outcomes = {
+        "eventually: leader(orders-0) != $old, within: 15s, of: crash": "holds",
+        "eventually: leader(orders-0) != $old, within: 5s, of: crash": "violated",
+    }
+    run("shop: {produce: orders, rate: 2/s, acks: 1}", "{id: crash, at: 6s, kill: b1, as: old}", outcomes)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("partitions", "outcome"), [(2, "holds"), (3, "violated")])
+def test_rebalance_after_the_duration_is_watched_although_no_record_waits(partitions, outcome):
+    outcomes = {f"eventually: assigned(w1) == {partitions}, within: 8s, of: leave": outcome}
+    run(members().replace("4/s", "4/s, count: 4"), "{id: leave, at: 7900ms, stop: w2}", outcomes)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("duration_s", "outcome"), [(8, "unknown"), (40, "violated")])
+@pytest.mark.parametrize("action", ["kill: b2, for: 1s", "note: behind"])
+def test_follower_that_keeps_up_only_without_load_is_not_taken_for_in_sync(action, duration_s, outcome):
+    shop = "shop: {produce: orders, rate: 4/s, size: 4KB, acks: 1}"
+    one_is_enough = "{at: 1s, config: {topic: orders, set: {min.insync.replicas: 1}}}"
+    steps = f"{one_is_enough}, {{at: 5s, throttle: b1 -> b2, bandwidth: 8KB/s}}, {{id: mark, at: 6s, {action}}}"
+    conditions = ("isr-full", "isr(orders-0).size == 2", "metric(UnderReplicatedPartitions) == 0")
+    outcomes = {f"eventually: {condition}, within: 30s, of: mark": outcome for condition in conditions}
+    run(f"{shop}, reader: {{consume: orders}}", steps, outcomes, duration_s)
+
+
+@pytest.mark.thorough
+def test_isr_that_shrinks_in_overtime_decides_a_check():
+    outcomes = {
+        "eventually: isr(orders-0).size == 1, within: 15s, of: crash": "holds",
+        "eventually: isr-full, within: 15s, of: crash": "violated",
+    }
+    run("shop: {produce: orders, rate: 2/s, acks: 1}", "{id: crash, at: 6s, kill: b2}", outcomes)
+
+
+@pytest.mark.thorough
+def test_catching_up_in_overtime_does_not_violate_a_check():
+    outcomes = {
+        "eventually: lag(reader) < 5, within: 20s, of: stall": "unknown",
+        "eventually: 'latency(shop, max, 3s) < 3s', within: 20s, of: stall": "unknown",
+        "eventually: 'latency(shop, max) > 3s', within: 20s, of: stall": "holds",
+    }
+    clients = "shop: {produce: orders, rate: 10/s}, reader: {consume: orders, group: g, work: 30ms}"
+    run(clients, "{id: stall, at: 6s, pause: b2, for: 4s}", outcomes)
+
+
+@pytest.mark.thorough
 @pytest.mark.parametrize(("fault", "outcome"), [("slow: b1, latency: 500ms", "holds"), ("kill: b1", "violated")])
 def test_reader_waits_for_a_failing_producer_only_if_its_records_do_not_arrive(fault, outcome):
     config = "enable.idempotence: false, request.timeout.ms: 1000, delivery.timeout.ms: 30000"

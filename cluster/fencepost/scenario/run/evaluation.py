@@ -68,7 +68,7 @@ from fencepost.scenario.run.verdicts import (
     unfired_steps,
 )
 from fencepost.scenario.run.watches import Watch, scope_of
-from fencepost.scenario.run.without_load import is_watched_without_load
+from fencepost.scenario.run.without_load import awaits_without_load, is_watched_without_load
 
 SAMPLE_US = 100_000
 """How often conditions that change with time alone, such as rates, are evaluated."""
@@ -177,6 +177,8 @@ class Evaluation:
         """The checks that more time under the faults could change. `result` completes this and `was_waiting`."""
         self._has_cut_fault_short = False
         """Whether the final healing ended a single fault before its `for` did."""
+        self._awaited_at_healing: set[str] = set()
+        """The `eventually` checks that overtime would follow to their deadlines."""
         self._lags_at_healing: list[UnfinishedWait] = []
         self._counts_at_healing: dict[str, Value] = {}
         self._presets = spec.presets
@@ -258,14 +260,15 @@ class Evaluation:
                 checks.add(name)
         return checks
 
-    def awaits_deadline(self) -> bool:
-        """Whether an `eventually` that is still watched has neither been met nor reached its deadline."""
-        for watch in self.watches.values():
+    def awaits_deadline(self) -> set[str]:
+        """Return the `eventually` checks that are still watched, and have neither been met nor reached a deadline."""
+        checks = set()
+        for name, watch in self.watches.items():
             _, end_us = scope_of(watch.check, self.observer.moments)
             is_awaited = isinstance(watch, RecoveryWatch) and watch.ended_us is None and not watch.is_decided
             if is_awaited and end_us is not None and end_us >= self.observer.scope.now_us:
-                return True
-        return False
+                checks.add(name)
+        return checks
 
     def limits_s(self, waits: Sequence[UnfinishedWait]) -> list[float]:
         """Return the lengths with which checks compare any of these waits."""
@@ -300,6 +303,7 @@ class Evaluation:
         lags = self._lags_at_healing if "heal" in observer.phases else growing_lags(self.outages, evidence.time_us)
         undecided = self._undecided(checks, [*unfinished, *lags], overloads)
         self.open_checks.update(undecided, self._untried_limits(checks, evidence.time_us))
+        self.open_checks |= self._awaited_at_healing & {check.id for check in checks if check.outcome == "unknown"}
         if overloads:  # catching up without load would show nothing about these
             self.open_checks -= {check.id for check in self.checks if _is_about_recovery(check)}
         checks = [self._withdrawn(check, undecided[check.id]) if check.id in undecided else check for check in checks]
@@ -369,8 +373,7 @@ class Evaluation:
     def _evaluator_for(self, check: PlannedCheck, evaluator: CheckEvaluator) -> CheckEvaluator:
         """Time without load does not fill a check's window, unless the check awaits something that needs no load."""
         watch = self.watches.get(check.id)
-        awaits_without_load = check.kind in ("eventually", "sometimes") and watch and watch.ended_us is None
-        if self.load_ended_us is None or awaits_without_load:
+        if self.load_ended_us is None or (watch and awaits_without_load(watch, self.observer.scope)):
             return evaluator
         return CheckEvaluator(evaluator.moments, evaluator.start_us, self.load_ended_us, evaluator.evidence)
 
@@ -427,6 +430,8 @@ class Evaluation:
             sides = (side for check in self.checks if check.expression for side in check.expression.sensitivities)
             scope = self.observer.scope
             self._counts_at_healing = {side.text: side.read(scope) for side in sides if side.term.is_progress}
+            awaited = self.awaits_deadline()
+            self._awaited_at_healing = {name for name in awaited if is_watched_without_load(self.watches[name], scope)}
 
     def _undecided(
         self, results: Sequence[CheckResult], waits: Sequence[UnfinishedWait], overloads: Sequence[UnfinishedWait]

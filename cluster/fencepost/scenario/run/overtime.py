@@ -79,7 +79,7 @@ def _may_decide_check(evaluation: Evaluation) -> bool:
     """Whether more time could decide a check, although no client is known to wait."""
     if evaluation.checks_of_waits and awaits_arrival(evaluation.outages):
         return True
-    return bool(evaluation.awaits_failure_detection()) or evaluation.awaits_deadline()
+    return bool(evaluation.awaits_failure_detection() or evaluation.awaits_deadline())
 
 
 def _timeout_s(plan: Plan, waits: Sequence[UnfinishedWait], stopped: set[str]) -> float:

@@ -12,6 +12,7 @@ that to show. For example, `isr-full` within 3 s of killing a follower:
 from __future__ import annotations
 
 from itertools import islice
+from math import inf
 
 from fencepost.analysis.cluster.steps import StepExecution
 from fencepost.base.fault_catalogue import BY_VERB
@@ -44,6 +45,9 @@ class RecoveryWatch(Watch):
         self.unnoticed_at_later_fault: set[str] = set()
         self.has_outlasted_faults = False
         """Whether the condition stayed undisturbed until all faults had ended, and left no unnoticed failure."""
+        self.caught_up_us: int | None = None
+        """When a backlog cleared, or a follower rejoined, without load. That proves nothing, and ends the watch."""
+        self._fewest_in_sync: float = inf  # of all partitions together, since the load stopped
         self._steps_seen = 0
 
     @property
@@ -76,7 +80,10 @@ class RecoveryWatch(Watch):
             if self.is_undisturbed:
                 self._observe_after_deadline(self._in_window(scope, moments))
             return
-        if start_us is not None or not self.check.moments:
+        is_latency_gone = self.is_load_over and self._recent_latencies and self._lacks_number(scope)
+        if is_latency_gone and self.first_false_us is not None:  # no record is left that could show a recovery
+            self.caught_up_us = self.ended_us = scope.now_us
+        elif start_us is not None or not self.check.moments:
             super().evaluate(scope, moments)
         if not self.evaluations and self.first_false_us is None and not self.expression.waits:
             self._observe_before_scope(scope)
@@ -112,6 +119,8 @@ class RecoveryWatch(Watch):
         """Evaluate the condition. Before its recovery, a false value is a disturbance, and afterwards a relapse."""
         self.evaluations += 1
         is_true = self.expression.is_true(scope)
+        if self.is_load_over and self.expression.reads_isr:
+            self._fewest_in_sync = min(self._fewest_in_sync, _in_sync_replicas(scope))
         if self.recovered_us is not None:
             self.relapsed_us = None if is_true else self.relapsed_us or scope.now_us
         elif is_true:
@@ -126,14 +135,18 @@ class RecoveryWatch(Watch):
         if self.first_true_us is None:
             self.first_true_us = scope.now_us
         self._note_unnoticed(scope)
-        measures = (side.term.measure for side in self.expression.sensitivities)
-        is_catching_up = self.is_load_over and any(measure in ("lag", "latency") for measure in measures)
-        if self.first_false_us is None or is_catching_up:
+        if self.first_false_us is None:
             return
         if self.unnoticed:  # for example, the controller has elected a broker that is cut off too
             self.doubtful_us = scope.now_us
+        elif self.is_load_over and self._has_caught_up(scope):
+            self.caught_up_us = self.ended_us = scope.now_us
         else:
             self.recovered_us = scope.now_us
+
+    def _has_caught_up(self, scope: Scope) -> bool:
+        has_isr_grown = _in_sync_replicas(scope) > self._fewest_in_sync
+        return has_isr_grown or self.expression.limits_backlog(scope)
 
     def _note_unnoticed(self, scope: Scope) -> None:
         self.unnoticed = self.expression.unnoticed_failures(scope)
@@ -141,3 +154,7 @@ class RecoveryWatch(Watch):
             self.unnoticed &= self.unnoticed_at_later_fault
         can_end = self.fault is None or BY_VERB[self.fault.event.action].is_lasting
         self.has_outlasted_faults = can_end and not scope.view.active_steps and not self.unnoticed
+
+
+def _in_sync_replicas(scope: Scope) -> int:
+    return sum(len(scope.view.isr(partition)) for partition in scope.view.partitions)

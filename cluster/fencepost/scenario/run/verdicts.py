@@ -126,6 +126,9 @@ class CheckEvaluator:
         if watch.recovered_us is not None:
             result = _result(check, "holds", self._how_soon(check, watch.recovered_us))
             return replace(result, caveat=self._relapse_caveat(watch, watch.recovered_us))
+        if watch.caught_up_us is not None:
+            detail = f"no evidence: it recovered only at {self._when(watch.caught_up_us)}, after the load had stopped"
+            return _result(check, "unknown", f"{detail}. Raise `duration`")
         if watch.first_false_us is None:
             return self._of_undisturbed(check, watch, true_us)
         _, end_us = scope_of(check, self.moments)

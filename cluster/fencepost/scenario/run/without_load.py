@@ -24,7 +24,7 @@ _OF_RECORDS_IN_FLIGHT = frozenset({"uncommitted", "txn-state"})
 def is_watched_without_load(watch: Watch, scope: Scope) -> bool:
     """Whether a condition goes on being evaluated. `scope` is the state in which the load stops."""
     condition, kind = watch.expression, watch.check.kind
-    sides, functions = condition.sensitivities, {term.function for term in condition.terms}
+    sides, functions = condition.sensitivities, {term.function for term in condition.terms if term.function}
     measures_load = condition.has_rate or LoadMeasured.kind in condition.kinds or functions & _OF_RECORDS_IN_FLIGHT
     if measures_load or any(side.term.is_progress for side in sides):
         return False
@@ -37,6 +37,18 @@ def is_watched_without_load(watch: Watch, scope: Scope) -> bool:
     if is_undisturbed:  # without load, the lag behind a dead member would never rise
         return not has_unnoticed_failure and _accepts_idleness(condition, scope, wanted=True)
     return all(side.term.measure != "lag" and side.is_true_at(scope, inf) for side in sides)
+
+
+def awaits_without_load(watch: Watch, scope: Scope) -> bool:
+    """Whether the time without load counts towards a check's deadline.
+
+    It does not if a backlog has merely stayed low, or a follower in sync, because the load might have changed that.
+    """
+    if watch.check.kind not in ("eventually", "sometimes") or watch.ended_us is not None:
+        return False
+    is_undisturbed = isinstance(watch, RecoveryWatch) and watch.is_undisturbed
+    depends_on_load = watch.expression.reads_isr or watch.expression.limits_backlog(scope)
+    return not (is_undisturbed and depends_on_load)
 
 
 def _accepts_idleness(condition: Expression, scope: Scope, *, wanted: bool) -> bool:

@@ -41,6 +41,7 @@ from fencepost.scenario.language.conditions.metric_arguments import ERROR_NAMES,
 from fencepost.scenario.language.conditions.sources import Source, Unobserved, whole_history
 from fencepost.scenario.language.conditions.values import (
     COUNTERS,
+    ISR_METRICS,
     LOST_CHANGES,
     QUORUM_VALUES,
     STATES,
@@ -220,6 +221,16 @@ class Expression:
     def subjects(self) -> set[str]:
         """The names in its terms, such as `p1` for `rate(acked(p1))` and `g` for `lag(group:g)`."""
         return {term.subject for term in self.terms if term.subject}
+
+    @property
+    def reads_isr(self) -> bool:
+        """Whether it depends on which replicas are in sync."""
+        has_isr_metric = any(name in ISR_METRICS for name in self.subjects_of("metric"))
+        return has_isr_metric or any(term.function in ("isr", "isr-full") for term in self.terms)
+
+    def limits_backlog(self, scope: Scope) -> bool:
+        """Whether it is true once a lag or a latency has fallen to zero."""
+        return any(side.term.measure in ("lag", "latency") and side.is_true_at(scope, 0) for side in self.sensitivities)
 
     def unnoticed_failures(self, scope: Scope) -> set[str]:
         """Return the failed nodes and clients that its values still count, such as a dead member of an ISR."""

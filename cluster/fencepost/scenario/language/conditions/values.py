@@ -304,13 +304,13 @@ UNNOTICED: dict[tuple[Argument, str], Unnoticed] = {
 }
 """The values that show a failure only after a timeout. A node's `view` is meant to be out of date."""
 
-_ISR_METRICS = (
-    "ActiveBrokerCount", "FencedBrokerCount", "InSyncReplicasCount", "AtMinIsr", "AtMinIsrPartitionCount",
-    "UnderMinIsr", "UnderMinIsrPartitionCount", "UnderReplicated", "UnderReplicatedPartitions",
-    "OfflinePartitionsCount", "partition-in-sync-replica", "partition-under-replicated-partition",
+ISR_METRICS = (
+    "InSyncReplicasCount", "AtMinIsr", "AtMinIsrPartitionCount", "UnderMinIsr", "UnderMinIsrPartitionCount",
+    "UnderReplicated", "UnderReplicatedPartitions", "partition-in-sync-replica", "partition-under-replicated-partition",
 )  # fmt: skip
+_LIVENESS_METRICS = ("ActiveBrokerCount", "FencedBrokerCount", "OfflinePartitionsCount")
 UNNOTICED_IN_METRIC: dict[str, Unnoticed] = {
-    **dict.fromkeys(_ISR_METRICS, unnoticed.in_reported_isr),
+    **dict.fromkeys((*ISR_METRICS, *_LIVENESS_METRICS), unnoticed.in_reported_isr),
     "ActiveControllerCount": unnoticed.as_controller,
     "members": unnoticed.in_any_group,
 }
