@@ -150,8 +150,9 @@ Kafka:
     tooltip: committed (offsets?|\d+)
   Committed:
     text: >-
-      A record is committed once the leader knows that the whole ISR has it, so consumers may read it. An offset is when
-      a group has saved it, and a transaction when it has ended successfully.
+      A record is committed once the leader knows that the whole ISR has it, and the ISR has at least
+      `min.insync.replicas` members. Consumers may then read it. An offset is committed when a group has saved it, and a
+      transaction when it has ended successfully.
     also: [commit, committed record, committed message, committed transaction]
     lesson: high-watermark
     tooltip: \bcommit(ted|s)?\b
