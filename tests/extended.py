@@ -28,8 +28,7 @@ EXTENDED = (
     # A further failure of brokers configured for ZooKeeper. Simulated tests cover their quorum.
     "tests/cli/servers/kafka_image/test_running_nodes.py::test_last_broker_serves_alone",
     # Further runs of `fencepost test`. Stored recordings cover its verdicts without a cluster.
-    "tests/service/suite/test_second_faults.py::test_only_the_broken_error_path_fails",
-    "tests/service/suite/test_second_faults.py::test_service_that_is_stopped_by_a_write",
+    "tests/service/suite/test_second_faults.py",
     "tests/service/suite/test_every_schedule.py::test_correct_service_passes[copier]",
     "tests/service/suite/test_every_schedule.py::test_correct_service_passes[transactional_copier]",
     "tests/service/suite/test_every_schedule.py::test_service_that_waits_for_a_dead_broker_fails",

@@ -66,7 +66,7 @@ def test_broken_application_fails(name, bug, harm):
     assert name in notes_of(found.value)
 
 
-def dead_letter_test(invalid_numbers, ignored_errors=(), **options):
+def dead_letter_test(invalid_numbers, ignored_errors=(), pause_s=0, **options):
     async def main():
         async with AIOKafkaConsumer("orders", **GROUP) as consumer, AIOKafkaProducer(acks="all") as producer:
             async for orders in batches(consumer):
@@ -74,6 +74,8 @@ def dead_letter_test(invalid_numbers, ignored_errors=(), **options):
                     if int(order.key.removeprefix(b"order-")) in invalid_numbers:
                         with suppress(*ignored_errors):
                             await producer.send_and_wait("dead", order.value, order.key)
+                            continue
+                        await asyncio.sleep(pause_s)
                     else:
                         await producer.send_and_wait("invoices", order.value, order.key)
                 await consumer.commit()
@@ -92,6 +94,11 @@ def test_dead_letter_must_be_stored_before_its_input_is_committed():
     assert not warnings_of(dead_letter_test([20], **only("write-errors-dead")))
     with pytest.raises(CheckFailed, match="lost"):
         dead_letter_test([20], [KafkaError], **only("write-errors-dead"))()
+
+
+def test_restart_does_not_hide_an_input_that_is_skipped_after_a_pause():
+    with pytest.raises(CheckFailed, match="lost"):
+        dead_letter_test([20], [KafkaError], pause_s=30, **only("write-errors-dead"))()
 
 
 def test_valid_input_needs_no_dead_letter_unless_that_schedule_is_listed():

@@ -26,6 +26,7 @@ variants:
 expect:
   - {sometimes: working(app)}
   - {sometimes: probed(app)}
+  - {sometimes: settled(app)}
   - {sometimes: hits(app) > 0}
   - {sometimes: commits(app) > 0}
   - {sometimes: joined(app) > 0}

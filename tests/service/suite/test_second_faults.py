@@ -54,6 +54,19 @@ def test_only_the_broken_error_path_fails(tmp_path, store, *, schedule, kind, to
     assert (result["status"], causes) == (("fail", {cause}) if is_broken else ("pass", set())), result["summary"]
 
 
+@pytest.mark.parametrize(("schedule", "topics"), [("api-and-writes", "dead"), ("api-and-writes-dead", "retry,dead")])
+def test_restart_does_not_hide_an_input_that_is_skipped_after_a_pause(tmp_path, schedule, topics):
+    result = run_parker(tmp_path, schedule, {"sink": "api"}, topics, "skips")
+    assert result["status"] == "fail", result["summary"]
+    assert "lost" in result["summary"]
+
+
+def test_service_that_stays_stopped_after_a_denied_write_is_restarted_and_passes(tmp_path):
+    settings = {"sink": "api", "stall-timeout": "15s", "env": {"HANG": "1"}}
+    result = run_parker(tmp_path, "api-and-writes", settings, "dead")
+    assert (result["status"], result["findings"]) == ("pass", []), result["summary"]
+
+
 def test_service_that_is_stopped_by_a_write_before_it_calls_its_sink_passes(tmp_path):
     settings = {"sink": "api", "output": "audit", "env": {"AUDIT": "audit"}}
     result = run_parker(tmp_path, "api-and-writes", settings, "dead")

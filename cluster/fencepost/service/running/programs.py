@@ -89,10 +89,10 @@ class Programs:
             hits += sum(sink.hits for sink in deployment.sinks)
             is_frozen = probe is not None and probe.is_frozen
             return activity.recent[function] + hits + is_frozen
-        if function != "working":
+        if function not in ("working", "settled"):
             return activity.recent[function]
-        if name in self._verifiers:
-            return self._verifiers[name].is_working()
+        if verifier := self._verifiers.get(name):
+            return verifier.is_working() if function == "working" else verifier.is_settled()
         has_read = any(fetch.time_us > activity.changed_us for fetch in activity.select(RecordsFetched)[-1:])
         return bool(has_read or activity.recent["writes"] or activity.recent["commits"])
 

@@ -75,11 +75,13 @@ def _rejection_steps(*, is_optional: bool = False) -> list[Document]:
     optional = {"optional": True} if is_optional else {}
     request = {"clients": [SERVICE], "apis": ["Produce"], "topics": ["output"], "error": "TOPIC_AUTHORIZATION_FAILED"}
     timeout = "30s" if is_optional else "90s"
+    until_settled = {"when": f"settled({SERVICE})", "timeout": "30m"}
     return [
         {"id": "started", "when": f"working({SERVICE})", "timeout": "10m"},
         {"id": "reject", "after": "started", "fail": "brokers", **request, **optional},
         {"id": "hit", "after": "reject", "when": f"hits({SERVICE}) > 0", "timeout": timeout},
         {"id": OUTAGE, "after": "hit + 8s", "heal": "reject", **optional},
-        # The delay lets later inputs get their output, which shows that the restart did not cause a loss.
-        {"id": NEXT_COMMIT, "after": f"{OUTAGE} + 5s", "restart": SERVICE, **optional},
+        # An earlier restart would replay the input that the service skips. The wait also lets later inputs get their
+        # output, which shows that the restart did not cause a loss.
+        {"id": NEXT_COMMIT, "after": f"{OUTAGE} + 5s", **until_settled, "restart": SERVICE, **optional},
     ]

@@ -2,18 +2,24 @@
 
 Usage: parker.py URL TOPICS [MISTAKE]. It also reads the topic `retry`, if that is named. With `retry,dead`, a second
 failure goes to `dead`. With the mistake `unchecked`, it ignores the result of a write to the last topic. With
-`in-memory`, it keeps failed orders in a list instead.
-With AUDIT in the environment, it first copies each order to that topic.
+`in-memory`, it keeps failed orders in a list instead. With `skips`, it pauses the partition for a while after a failed
+write to the last topic, and then goes on with the next order.
+With AUDIT in the environment, it first copies each order to that topic. With HANG, it stops working after a failed
+write instead of exiting.
 """
 
 import http.client
 import json
 import os
+import sched
+import signal
 import sys
 import time
 import urllib.request
 
-from confluent_kafka import Consumer, KafkaException, Producer
+from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
+
+PAUSE_S = 10
 
 
 def deliver(order):
@@ -28,18 +34,30 @@ def deliver(order):
 
 
 def park(order, topic):
+    """Return whether the order may be committed."""
     if "in-memory" in mistakes:
         waiting.append(order)
-        return
+        return True
     errors = []
     try:
         producer.produce(topic, order, on_delivery=lambda error, _: errors.append(error))
     except KafkaException as error:  # librdkafka remembers that a topic was denied
         errors.append(error)
     producer.flush()
-    is_ignored = "unchecked" in mistakes and topic == topics[-1]
-    if any(errors) and not is_ignored:
-        sys.exit(f"Cannot park an order: {errors}")
+    is_last = topic == topics[-1]
+    if not any(errors) or (is_last and "unchecked" in mistakes):
+        return True
+    if is_last and "skips" in mistakes:
+        return False
+    if "HANG" in os.environ:
+        signal.pause()
+    sys.exit(f"Cannot park an order: {errors}")
+
+
+def pause_after(message):
+    partition = TopicPartition(message.topic(), message.partition())
+    consumer.pause([partition])
+    timers.enter(PAUSE_S, 0, consumer.resume, [[partition]])
 
 
 url, names, *mistakes = sys.argv[1:]
@@ -51,13 +69,17 @@ producer = Producer(brokers | {"enable.idempotence": True})
 consumer = Consumer(brokers | group | {"enable.auto.commit": False, "auto.offset.reset": "earliest"})
 consumer.subscribe(["orders", "retry"] if "retry" in topics else ["orders"])
 waiting = []
+timers = sched.scheduler()
 while True:
+    timers.run(blocking=False)
     while waiting and deliver(waiting[0]):
         waiting.pop(0)
     message = consumer.poll(0.1)
     if message is not None and not message.error():
         if audit := os.environ.get("AUDIT"):
             park(message.value(), audit)
-        if not deliver(message.value()):
-            park(message.value(), topics[0] if message.topic() == "orders" else topics[-1])
-        consumer.commit(message)
+        next_topic = topics[0] if message.topic() == "orders" else topics[-1]
+        if deliver(message.value()) or park(message.value(), next_topic):
+            consumer.commit(message)
+        else:
+            pause_after(message)

@@ -49,7 +49,7 @@ Capability = Literal[
 Injection = Literal["aborted", "duplicate", "malformed", "dead-letter"]
 """Special input after the faults. `dead-letter` is a single malformed record during the first fault instead."""
 
-PROGRAM_VALUES = ("working", "hits", "commits", "joined", "left", "crashes", "probed")
+PROGRAM_VALUES = ("working", "hits", "commits", "joined", "left", "crashes", "probed", "settled")
 """Numeric condition functions that take a program's name, such as `working(billing)`."""
 
 REGISTRY = "registry"
