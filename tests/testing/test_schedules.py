@@ -98,7 +98,7 @@ def test_dead_letter_must_be_stored_before_its_input_is_committed():
 
 def test_restart_does_not_hide_an_input_that_is_skipped_after_a_pause():
     with pytest.raises(CheckFailed, match="lost"):
-        dead_letter_test([20], [KafkaError], pause_s=30, **only("write-errors-dead"))()
+        dead_letter_test([20], [KafkaError], pause_s=120, **only("write-errors-dead"))()
 
 
 def test_valid_input_needs_no_dead_letter_unless_that_schedule_is_listed():

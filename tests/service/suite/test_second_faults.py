@@ -61,8 +61,17 @@ def test_restart_does_not_hide_an_input_that_is_skipped_after_a_pause(tmp_path, 
     assert "lost" in result["summary"]
 
 
-def test_service_that_stays_stopped_after_a_denied_write_is_restarted_and_passes(tmp_path):
-    settings = {"sink": "api", "stall-timeout": "15s", "env": {"HANG": "1"}}
+def test_healthy_group_does_not_hide_an_input_that_another_group_skips(tmp_path):
+    settings = {"output": ["invoices", "audit"]}
+    result = run_service(tmp_path, "write-errors-invoices", settings, PARKER.with_name("two_groups.py"))
+    assert result["status"] == "fail", result["summary"]
+    assert "lost" in result["summary"]
+
+
+# The second stall timeout outlasts the test's own timeout, so the restart must not wait for it.
+@pytest.mark.parametrize(("hang", "stall_timeout"), [("in-group", "15s"), ("closed", "20m")])
+def test_service_that_stays_stopped_after_a_denied_write_is_restarted_and_passes(tmp_path, hang, stall_timeout):
+    settings = {"sink": "api", "stall-timeout": stall_timeout, "env": {"HANG": hang}}
     result = run_parker(tmp_path, "api-and-writes", settings, "dead")
     assert (result["status"], result["findings"]) == ("pass", []), result["summary"]
 
@@ -74,11 +83,14 @@ def test_service_that_is_stopped_by_a_write_before_it_calls_its_sink_passes(tmp_
 
 
 def run_parker(tmp_path, schedule, settings, topics, *mistakes):
-    settings = settings | {"input": "orders", "only": schedule, "outage": "2s"}
-    settings |= {"via" if topic == "retry" else "dead-letter": topic for topic in topics.split(",")}
+    settings = settings | {"via" if topic == "retry" else "dead-letter": topic for topic in topics.split(",")}
+    return run_service(tmp_path, schedule, settings, PARKER, "http://{api}", topics, *mistakes)
+
+
+def run_service(tmp_path, schedule, settings, *arguments):
+    settings = settings | {"input": "orders", "only": schedule}
     (tmp_path / "fencepost-test.yaml").write_text(json.dumps(settings))
-    service = [sys.executable, PARKER, "http://{api}", topics, *mistakes]
-    command = [sys.executable, "-m", "fencepost", "test", "--json", "--", *service]
+    command = [sys.executable, "-m", "fencepost", "test", "--json", "--", sys.executable, *arguments]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     baseline, result = json.loads(done.stdout)["schedules"]
     assert baseline["status"] == "pass", done.stderr

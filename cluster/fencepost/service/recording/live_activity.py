@@ -115,6 +115,11 @@ class LiveActivity(Activity):
 
     # --- reads -------------------------------------------------------------------------------------
 
+    def has_left_groups(self) -> bool:
+        """Whether the program has joined groups, and none of them has a member now."""
+        joined = {event.group for event in self.events(GroupStateChanged) if event.members} & self.groups
+        return bool(joined) and not any(self._members[group] for group in joined)
+
     def partitions_read(self) -> list[TopicPartition]:
         reads = self.ledger.reads
         return [key for key in dict.fromkeys([*reads.cursors, *reads.ungrouped]) if self.cursors(key)]

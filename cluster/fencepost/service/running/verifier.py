@@ -29,7 +29,7 @@ from fencepost.service.running.profiling import measure_profile, start_s
 from fencepost.service.running.steps import StepProgress
 from fencepost.service.running.traffic import Traffic
 from fencepost.service.verdict import causes, dead_letters
-from fencepost.service.verdict.backlog import has_uncommitted_writes, uncommitted_topics
+from fencepost.service.verdict.backlog import uncommitted_topics
 from fencepost.service.verdict.expectation import apply_contract
 from fencepost.service.verdict.first_start import skipped_at_first_start
 from fencepost.service.verdict.like_baseline.final_values import has_updates
@@ -117,14 +117,12 @@ class Verifier:
         return len(self._seen.fresh_outputs_us(self._activity.changed_us)) >= needed and not self._idle_partitions()
 
     def is_settled(self) -> bool:
-        """Whether the service has moved past the input of the latest step, or has had its stall timeout to do so."""
-        step_us = self._activity.changed_us
-        if self._target.now_us() - step_us > self._stall_timeout_s() * US_PER_SECOND:
+        """Whether the service has moved past the latest step, has stopped consuming, or has had its stall timeout."""
+        step_us, now_us = self._activity.changed_us, self._target.now_us()
+        is_overdue = now_us - step_us > self._stall_timeout_s() * US_PER_SECOND
+        if is_overdue or self._activity.has_left_groups():
             return True
-        if not self.is_working() or has_uncommitted_writes(self._activity, self._verify.via, step_us):
-            return False
-        has_fixed_input = self._seen.total is not None  # it may end before a commit
-        return has_fixed_input or not self._seen.idle_partitions(step_us)
+        return self.is_working() and self._seen.has_moved_past(step_us, now_us)
 
     def _idle_partitions(self) -> list[TopicPartition]:
         """Return the input partitions that must yet recover during a fault. A fixed input may end before a commit."""

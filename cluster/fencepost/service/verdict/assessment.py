@@ -150,6 +150,19 @@ class Assessment:
         fresh = [entry for entry in self.tracker.inputs if entry.sent_us > since_us and entry.offsets]
         return sorted({entry.source for entry in fresh} - {entry.source for entry in fresh if is_processed(entry)})
 
+    def has_moved_past(self, since_us: int, now_us: int) -> bool:
+        """Whether every group has processed later input in each partition, and the retries that were waiting then."""
+        if self.idle_partitions(since_us):
+            return False
+        first_offsets: dict[TopicPartition, int] = {}
+        for entry in self.tracker.inputs:
+            if entry.sent_us > since_us and entry.offsets:
+                first_offsets.setdefault(entry.source, entry.offsets[0])
+        if any(self.activity.has_group_behind(key, offset, now_us) for key, offset in first_offsets.items()):
+            return False
+        retry_topics = self.verify.via if self.activity.commits else ()
+        return not self.activity.unconsumed_topic(since_us, now_us, retry_topics)
+
     def is_consuming(self, since_us: int) -> bool:
         """Whether the service has committed an input that was sent after a time."""
         fresh = (entry for entry in self.tracker.inputs if entry.sent_us > since_us and entry.offsets)

@@ -10,7 +10,6 @@ topic were a backlog. After that wait, such a topic counts only if all the input
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection
 
 from fencepost.service.recording.activity import Activity
 from fencepost.service.recording.tracker import InputTracker
@@ -26,14 +25,6 @@ def uncommitted_topics(activity: Activity) -> set[str]:
         if any(cursor.owned_since_us for cursor in activity.cursors(partition))
     }
     return assigned - activity.committed_topics()
-
-
-def has_uncommitted_writes(activity: Activity, topics: Collection[str], until_us: int) -> bool:
-    """Whether a service that commits has yet to commit a record that it wrote to one of these topics by a time."""
-    if not activity.commits:
-        return False
-    batches = (batch for batch in activity.batches if batch.key.topic in topics and batch.appended_us <= until_us)
-    return any(activity.commit_past(batch.key, batch.offsets[-1]) is None for batch in batches)
 
 
 def unstarted_retry_topics(tracker: InputTracker, activity: Activity) -> set[str]:

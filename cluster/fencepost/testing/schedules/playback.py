@@ -21,7 +21,6 @@ from fencepost.scenario import Broken, Document
 from fencepost.scenario.explore.steps import log_uniform
 from fencepost.scenario.language.conditions.expressions import Expression, Scope
 from fencepost.scenario.language.planning.plan import HealAction, PlannedStep
-from fencepost.service.running.pace import STALL_S
 from fencepost.service.suite.schedules import NEXT_COMMIT, FaultSchedule
 from fencepost.testing.schedules.application import Application
 from fencepost.testing.schedules.binding import Binding
@@ -247,8 +246,8 @@ class Playback:
     async def _await_condition(self, step: PlannedStep, condition: Expression) -> bool:
         """Wait for a step's `when`, sending input if it needs traffic, and return whether it became true.
 
-        The first `working(service)` only waits for the application to start. `settled(service)` is true after `STALL_S`
-        at the latest. An optional step waits for its own timeout, and any other for `WAIT_S_MAX`.
+        The first `working(service)` only waits for the application to start. An optional step waits for its own
+        timeout, and any other for `WAIT_S_MAX`. `settled(service)` is true after that time at the latest.
         """
 
         def is_met() -> bool:
@@ -257,7 +256,7 @@ class Playback:
             return self._lab.is_true(self._binding.text(condition.text))
 
         if awaits_service(step, "settled"):
-            await self._until(self._is_working, STALL_S, needs_input=True)
+            await self._until(self._is_working, needs_input=True)
             return True
         if awaits_service(step, "working"):
             if not self._has_started:

@@ -5,7 +5,7 @@ failure goes to `dead`. With the mistake `unchecked`, it ignores the result of a
 `in-memory`, it keeps failed orders in a list instead. With `skips`, it pauses the partition for a while after a failed
 write to the last topic, and then goes on with the next order.
 With AUDIT in the environment, it first copies each order to that topic. With HANG, it stops working after a failed
-write instead of exiting.
+write instead of exiting. With HANG=closed, it closes its consumer first.
 """
 
 import http.client
@@ -19,7 +19,7 @@ import urllib.request
 
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 
-PAUSE_S = 10
+PAUSE_S = 20
 
 
 def deliver(order):
@@ -49,7 +49,9 @@ def park(order, topic):
         return True
     if is_last and "skips" in mistakes:
         return False
-    if "HANG" in os.environ:
+    if hang := os.environ.get("HANG"):
+        if hang == "closed":
+            consumer.close()
         signal.pause()
     sys.exit(f"Cannot park an order: {errors}")
 
@@ -64,7 +66,9 @@ url, names, *mistakes = sys.argv[1:]
 topics = names.split(",")
 opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 brokers = {"bootstrap.servers": os.environ["BOOTSTRAP_SERVERS"]}
-group = {"group.id": "parker", "group.instance.id": os.environ["FENCEPOST_INSTANCE"]}
+group = {"group.id": "parker"}
+if os.environ.get("HANG") != "closed":  # a static member does not leave its group when it closes
+    group["group.instance.id"] = os.environ["FENCEPOST_INSTANCE"]
 producer = Producer(brokers | {"enable.idempotence": True})
 consumer = Consumer(brokers | group | {"enable.auto.commit": False, "auto.offset.reset": "earliest"})
 consumer.subscribe(["orders", "retry"] if "retry" in topics else ["orders"])
