@@ -378,6 +378,14 @@ def test_growing_backlog_reaches_the_headline_and_its_draining_is_no_recovery():
 
 
 @pytest.mark.thorough
+def test_reading_the_retries_of_a_stuck_producer_is_no_backlog():
+    config = "{enable.idempotence: false, request.timeout.ms: 1000, delivery.timeout.ms: 30000}"
+    clients = f"shop: {{produce: orders, rate: 5/s, config: {config}}}, reader: {{consume: orders}}"
+    result = run(clients, "{at: 3s, slow: b1, latency: 500ms}", {"finally: outage(shop) < 40s": "violated"}, 12)
+    assert "backlog" not in " ".join(harm.summary(result))
+
+
+@pytest.mark.thorough
 @pytest.mark.parametrize("duration_s", [8, 30])
 def test_verdict_does_not_depend_on_the_duration(duration_s):
     shop = "shop: {produce: orders, rate: 2/s, config: {request.timeout.ms: 5000, delivery.timeout.ms: 12000}}"

@@ -111,7 +111,15 @@ def _backlog_s(first: RunResult, second: RunResult) -> float:
     """Return how long the clients that caught up needed for that after the load had stopped."""
     assert first.healing_s is not None
     waiting = {_subject(delay) for delay in first.delays if delay.is_lower_bound}
-    caught_up = (delay for delay in second.delays if _subject(delay) in waiting and not delay.is_lower_bound)
+    stuck_producers = (delay for delay in second.delays if delay.kind == "producer" and delay.is_lower_bound)
+    retried_topics = {topic for delay in stuck_producers for topic in delay.topics}
+
+    def has_caught_up(delay: Delay) -> bool:
+        # The reader of a stuck producer gets its retries until the end, without being behind.
+        reads_retries = delay.kind != "producer" and not retried_topics.isdisjoint(delay.topics)
+        return _subject(delay) in waiting and not delay.is_lower_bound and not reads_retries
+
+    caught_up = filter(has_caught_up, second.delays)
     return round(max([0.0, *(delay.last_end_s - first.healing_s for delay in caught_up)]), 3)
 
 
