@@ -6,7 +6,7 @@ from ast import literal_eval
 from contextlib import suppress
 
 import pytest
-from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, ConsumerRebalanceListener
+from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, ConsumerRebalanceListener, TopicPartition
 from aiokafka.errors import KafkaError
 from tests.testing.reported_bugs import after
 from tests.testing.scheduled_bugs import CONFIG, GROUP, copier, counter, scheduled_test, transactional
@@ -17,6 +17,7 @@ from fencepost import CheckFailed, Inconclusive, PartialPass, simulated
 from fencepost.testing.random_faults.error_faults import leaderless_writes
 from fencepost.testing.random_faults.hits import summary_text
 from fencepost.testing.schedules.coverage import omission_warnings
+from fencepost.testing.schedules.playback import WAIT_S_MAX
 from fencepost.testing.schedules.selection import candidates
 
 pytestmark = [pytest.mark.thorough, pytest.mark.filterwarnings("ignore::fencepost.PartialPass")]
@@ -99,6 +100,79 @@ def test_dead_letter_must_be_stored_before_its_input_is_committed():
 def test_restart_does_not_hide_an_input_that_is_skipped_after_a_pause():
     with pytest.raises(CheckFailed, match="lost"):
         dead_letter_test([20], [KafkaError], pause_s=120, **only("write-errors-dead"))()
+
+
+def pausing_test(outputs, commit_every, *, skips):
+    """Each output has a group, which keeps polling while its worker pauses after a failed write."""
+
+    async def write(producer, topic, order):
+        while True:
+            try:
+                return await producer.send_and_wait(topic, order.value, order.key)
+            except KafkaError:
+                await asyncio.sleep(120)
+                if skips:
+                    return None
+
+    async def work(consumer, topic, queue):
+        async with AIOKafkaProducer(acks="all") as producer:
+            while order := await queue.get():
+                await write(producer, topic, order)
+                if (order.offset + 1) % commit_every == 0:
+                    await consumer.commit({TopicPartition(order.topic, order.partition): order.offset + 1})
+
+    async def copy_to(topic):
+        queue = asyncio.Queue()
+        async with AIOKafkaConsumer("orders", **GROUP | {"group_id": topic}) as consumer, asyncio.TaskGroup() as tasks:
+            tasks.create_task(work(consumer, topic, queue))
+            async for order in consumer:
+                queue.put_nowait(order)
+
+    async def main():
+        await asyncio.gather(*map(copy_to, outputs))
+
+    @simulated(1, dict.fromkeys(["orders", *outputs], 1), config=CONFIG, **only("write-errors-invoices"))
+    async def test(sim):
+        await sim.feed("orders", [(f"order-{number}", "{}") for number in range(40)])
+        service = asyncio.create_task(sim.client("billing", main, restart=True))
+        await sim.verify(group="invoices", input="orders", output="invoices")
+        service.cancel()
+
+    return test
+
+
+@pytest.mark.parametrize(
+    ("outputs", "commit_every"),
+    [(["invoices"], 1), (["invoices", "audit"], 1), (["invoices"], 20)],
+    ids=["one-group", "two-groups", "no-commit-yet"],
+)
+def test_restart_waits_for_the_commit_of_polled_input(outputs, commit_every):
+    assert not warnings_of(pausing_test(outputs, commit_every, skips=False))
+    with pytest.raises(CheckFailed, match="lost"):
+        pausing_test(outputs, commit_every, skips=True)()
+
+
+def test_restart_does_not_wait_for_the_commit_of_a_lookup_topic():
+    async def main():
+        async with AIOKafkaConsumer("orders", "prices", **GROUP) as consumer, AIOKafkaProducer(acks="all") as producer:
+            async for record in consumer:
+                while record.topic == "orders":
+                    with suppress(KafkaError):
+                        await bill(producer, record)
+                        await consumer.commit({TopicPartition("orders", 0): record.offset + 1})
+                        break
+                    await asyncio.sleep(1)
+
+    @simulated(1, {"orders": 1, "prices": 1, "invoices": 1}, config=CONFIG, **only("write-errors-invoices"))
+    async def test(sim):
+        async with AIOKafkaProducer(acks="all") as producer:
+            await producer.send_and_wait("prices", b"1")
+        await sim.feed("orders", [(f"order-{number}", "{}") for number in range(40)])
+        service = asyncio.create_task(sim.client("billing", main, restart=True))
+        await asyncio.wait_for(sim.verify(group="billing", input="orders", output="invoices"), WAIT_S_MAX)
+        service.cancel()
+
+    assert not warnings_of(test)
 
 
 def test_valid_input_needs_no_dead_letter_unless_that_schedule_is_listed():

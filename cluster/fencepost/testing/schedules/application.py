@@ -26,6 +26,7 @@ from fencepost.testing.goals.goal import Goal, read_goal
 from fencepost.testing.processes.localhost import LOCAL_HOSTS
 from fencepost.testing.processes.supervisor import Supervisor
 from fencepost.testing.sim import APPLICATION
+from fencepost.testing.work.process_work import Source
 from fencepost.testing.work.tracker import WorkTracker
 
 
@@ -167,6 +168,17 @@ class Application:
         """Whether input is waiting for it, or it is waiting for a send."""
         is_sending = any(self.work.processes[machine.name].sends_in_flight for machine in self.machines)
         return is_sending or bool(self._unpolled) or self.feeds.is_supplying
+
+    def input_in_progress(self, fed_topics: Collection[str]) -> set[tuple[Source, int]]:
+        """Return the polled records of the test's input that it has yet to finish, in groups that commit."""
+        goal, records = self._goal, set()
+        input_topics = goal.input if goal else fed_topics
+        for source, offset in self.work.records_in_progress():
+            is_group_of_goal = goal is not None and source.group == goal.group
+            is_commit_expected = is_group_of_goal or self.work.has_committed(source.group)
+            if is_commit_expected and source.topic in input_topics:
+                records.add((source, offset))
+        return records
 
     def expect(self, goal: GoalKeys) -> None:
         """Learn the topics of the test's goal."""

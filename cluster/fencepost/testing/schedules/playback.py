@@ -69,6 +69,7 @@ class Playback:
         """A warning, if the application left input unfinished."""
         self.second_instance = ""
         """The machine that the schedule added to the application, if any."""
+        self._fed_topics = application.feeds.topics
         self._has_shaped_input = False
         self.has_found_no_process = False
         self.is_over = False
@@ -256,7 +257,7 @@ class Playback:
             return self._lab.is_true(self._binding.text(condition.text))
 
         if awaits_service(step, "settled"):
-            await self._until(self._is_working, needs_input=True)
+            await self._await_settled()
             return True
         if awaits_service(step, "working"):
             if not self._has_started:
@@ -264,6 +265,19 @@ class Playback:
             self._supply()
         limit_s = step.timeout_us / US_PER_SECOND if step.is_optional else WAIT_S_MAX
         return await self._until(is_met, limit_s, needs_input=awaits_traffic(step))
+
+    async def _await_settled(self) -> None:
+        """Wait until the application works again, and has finished the input that it has polled so far."""
+        began_us = self._lab.now_us()
+        polled = self._application.input_in_progress(self._fed_topics)
+
+        def has_finished() -> bool:
+            return polled.isdisjoint(self._application.input_in_progress(self._fed_topics))
+
+        await self._until(lambda: self._is_working() and has_finished(), needs_input=True)
+        # That wait also ends when the input runs out, although a worker may only be pausing.
+        elapsed_s = (self._lab.now_us() - began_us) / US_PER_SECOND
+        await self._until(has_finished, WAIT_S_MAX - elapsed_s)
 
     async def _await_start(self) -> bool:
         """Wait until the application is established. Return False if it never polls or sends."""

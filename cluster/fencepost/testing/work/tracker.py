@@ -208,6 +208,17 @@ class WorkTracker:
         """Note that a group must call `processed` for the records of some topics, although it may not have begun to."""
         self._must_report.update((group, topic) for topic in topics)
 
+    def records_in_progress(self) -> Iterator[tuple[Source, int]]:
+        """Yield the source and offset of each uncommitted record of the machines that have unfinished work."""
+        for machine, work in self.processes.items():
+            if self._unstarted_count(machine):
+                for source, offsets in work.uncommitted.items():
+                    yield from ((source, offset) for offset in offsets)
+
+    def has_committed(self, group: str) -> bool:
+        """Whether a group has ever committed an offset."""
+        return any(source.group == group for source in self._with_offset)
+
     def _unreported(self, source: Source, offsets: Iterable[int]) -> list[int]:
         names = source, source._replace(group="")
         return [offset for offset in offsets if not any((name, offset) in self._reported for name in names)]
