@@ -378,6 +378,32 @@ def test_growing_backlog_reaches_the_headline_and_its_draining_is_no_recovery():
 
 
 @pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("fault", "of_writes", "of_reads"),
+    [
+        ("isolate: shop", "violated", "violated"),
+        ("isolate: reader", "holds", "violated"),
+        ("slow: b1, latency: 200ms", "holds", "holds"),
+    ],
+)
+def test_count_covers_a_record_that_met_a_fault_just_before_the_end(fault, of_writes, of_reads):
+    clients = "shop: {produce: orders, rate: 20/s}, reader: {consume: orders}"
+    outcomes = {"finally: acked(shop) == sent(shop)": of_writes, "finally: consumed(reader) == sent(shop)": of_reads}
+    run(clients, f"{{at: 2.92s, {fault}}}", outcomes, duration_s=3)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("fault", "linger_ms", "outcome"),
+    [("isolate: shop", 5, "holds"), ("pause: shop", 400, "holds"), ("isolate: reader", 5, "violated")],
+)
+def test_reader_must_keep_up_only_with_the_records_that_were_acknowledged(fault, linger_ms, outcome):
+    clients = f"shop: {{produce: orders, rate: 20/s, config: {{linger.ms: {linger_ms}}}}}, reader: {{consume: orders}}"
+    checks = "finally: consumed(reader) >= acked(shop)", "finally: acked(shop) <= consumed(reader)"
+    run(clients, f"{{at: 2.92s, {fault}}}", dict.fromkeys(checks, outcome), duration_s=3)
+
+
+@pytest.mark.thorough
 def test_reading_the_retries_of_a_stuck_producer_is_no_backlog():
     config = "{enable.idempotence: false, request.timeout.ms: 1000, delivery.timeout.ms: 30000}"
     clients = f"shop: {{produce: orders, rate: 5/s, config: {config}}}, reader: {{consume: orders}}"

@@ -86,6 +86,20 @@ def untried_clients(tracker: OutageTracker, now_us: int) -> Iterator[UnfinishedW
             yield UnfinishedWait(reader.kind, reader.name, now, reader.names)
 
 
+def untried_records(tracker: OutageTracker, now_us: int) -> Iterator[UnfinishedWait]:
+    """Yield each client that had a record on its way at the end, and has not been served under the last fault.
+
+    The record may be too young to count as a wait, but nothing shows that it would have arrived.
+    """
+    clients, now = _ClientWaits(tracker, now_us), Period(now_us, now_us)
+    for producer in tracker.sends.producers.values():
+        if clients.had_untried_record(producer):
+            yield UnfinishedWait("producer", producer.name, now, producer.names)
+    for reader in tracker.reads.readers():
+        if clients.had_untried_record(reader):
+            yield UnfinishedWait(reader.kind, reader.name, now, reader.names)
+
+
 def waiting_now(tracker: OutageTracker, now_us: int) -> Iterator[UnfinishedWait]:
     """Yield each client with a record that is not served yet, however young, and what is out of service."""
     now = Period(now_us, now_us)
@@ -219,6 +233,16 @@ class _ClientWaits:
         if is_served and age_us < overdue_us:
             return None
         return UnfinishedWait(kind, client.name, oldest, client.names, is_backlog=is_served)
+
+    def had_untried_record(self, client: ProducerWaits | Reader) -> bool:
+        """Whether a client that was not served under the last fault had a pending record of any age at the end."""
+        if self.was_served_under_faults(client):
+            return False
+        if isinstance(client, Reader):
+            waits = self._records(client, client.tables, self._tracker.waiting_for(client, self._now_us))
+        else:
+            waits = self._records(client, client.partitions.values(), client.waiting(self._now_us))
+        return bool(waits)
 
     def was_served_under_faults(self, client: ProducerWaits | Reader) -> bool:
         """Whether each of a client's partitions has served a record that was sent after the last active fault began."""

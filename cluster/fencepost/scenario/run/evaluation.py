@@ -24,7 +24,7 @@ from fencepost.analysis.outages.outage import CLIENT_KINDS
 from fencepost.analysis.outages.saturation import overloads_at_healing
 from fencepost.analysis.outages.topics import downtimes
 from fencepost.analysis.outages.tracker import OutageTracker
-from fencepost.analysis.outages.unfinished import UnfinishedWait, unfinished_waits, untried_clients
+from fencepost.analysis.outages.unfinished import UnfinishedWait, unfinished_waits, untried_clients, untried_records
 from fencepost.analysis.outcomes.checker import HistoryOperation
 from fencepost.analysis.outcomes.evidence import Evidence, ReplicaLog
 from fencepost.analysis.report import CheckResult, Outcome, RunResult, TopicResult, given_up, verdict_of
@@ -47,7 +47,7 @@ from fencepost.lab import LAB, ClusterSpec
 from fencepost.lab.selectors import did_you_mean
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.conditions.comparisons import Value
-from fencepost.scenario.language.conditions.expressions import Expression, Scope
+from fencepost.scenario.language.conditions.expressions import Expression, Scope, Sensitivity
 from fencepost.scenario.language.planning.plan import PlannedCheck, PlannedStep
 from fencepost.scenario.run.built_in_checks import anomalies_of, check_contract, check_invariants, story_of
 from fencepost.scenario.run.checked_figures import checked_values
@@ -302,7 +302,7 @@ class Evaluation:
         overloads = self._overloads(unfinished, end_us)
         lags = self._lags_at_healing if "heal" in observer.phases else growing_lags(self.outages, evidence.time_us)
         undecided = self._undecided(checks, [*unfinished, *lags], overloads)
-        self.open_checks.update(undecided, self._untried_limits(checks, evidence.time_us))
+        self.open_checks.update(undecided, self._untried_checks(checks, evidence.time_us))
         self.open_checks |= self._awaited_at_healing & {check.id for check in checks if check.outcome == "unknown"}
         if overloads:  # catching up without load would show nothing about these
             self.open_checks -= {check.id for check in self.checks if _is_about_recovery(check)}
@@ -452,17 +452,24 @@ class Evaluation:
                 undecided[check.id] = wait
         return undecided
 
-    def _untried_limits(self, results: Sequence[CheckResult], now_us: int) -> set[str]:
-        """Return the IDs of the limits on waits that a client's first record under the last fault could break."""
-        limits = self.checks_of_waits
-        if not (limits and self.has_duration):
+    def _untried_checks(self, results: Sequence[CheckResult], now_us: int) -> set[str]:
+        """Return the IDs of the checks that a client's first record under the last fault could change.
+
+        If that record has not been sent yet, it affects only the limits on waits.
+        """
+        if not self.has_duration:
             return set()
-        return limits.intersection(self._undecided(results, list(untried_clients(self.outages, now_us)), ()))
+        checks = set(self._undecided(results, list(untried_records(self.outages, now_us)), ()))
+        if limits := self.checks_of_waits:
+            checks |= limits.intersection(self._undecided(results, list(untried_clients(self.outages, now_us)), ()))
+        return checks
 
     def _withdrawn(self, result: CheckResult, wait: UnfinishedWait) -> CheckResult:
         """Make a result unknown because of an unfinished wait, or violated if it needs one that never ended."""
         condition = next(check.expression for check in self.checks if check.id == result.id)
         sides = condition.sensitivities if condition else ()
+        if self._have_stalled_together(sides):
+            return result
         is_permanent = self.has_outlasted_timeouts and not self._has_cut_fault_short
         if is_permanent and sides and all(side.term.is_progress for side in sides):
             counts = "; ".join(f"{side.text} was {self._counts_at_healing[side.text]}" for side in sides)
@@ -479,6 +486,13 @@ class Evaluation:
         else:
             detail = f"{wait.clause} when the run ended, and a longer wait could change this. End its cause earlier"
         return replace(result, outcome="unknown", detail=detail, pending=is_running, observed="")
+
+    def _have_stalled_together(self, sides: Sequence[Sensitivity]) -> bool:
+        """Whether a comparison of two counts, such as `consumed(r) == acked(p)`, was true after the timeouts."""
+        if not self.has_outlasted_timeouts:
+            return False
+        counts = [self._counts_at_healing[side.text] for side in sides if side.term.is_progress]
+        return len(counts) > 1 and sides[0].compare(*counts)
 
     def _short_repeats(self) -> Iterator[Remark]:
         for step in self._steps:
@@ -512,6 +526,8 @@ class Evaluation:
             result = evaluator.of_waits(check, scope, totals, self.watches.get(check.id))
         elif check.kind == "finally":
             result = evaluator.at_end(check, scope, totals)
+            if result.outcome == "violated" and self._have_stalled_together(check.expression.sensitivities):
+                result = replace(result, outcome="holds", detail="")  # readers do not wait for what the healing sends
         else:
             result = evaluator.of_watch(check, self.watches[check.id])
             is_throughout = check.kind in ("always", "never") and not check.moments

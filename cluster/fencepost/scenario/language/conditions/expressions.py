@@ -164,6 +164,8 @@ class Sensitivity:
     read: Callable[[Scope], Value]
     is_true_at: Callable[[Scope, Value], bool]
     """Evaluates the condition with another value of the term."""
+    compare: Callable[[Value, Value], bool]
+    """Evaluates the condition with a value of the term, and one of the other side."""
     is_duration: bool
     is_windowed: bool
     """Whether the term depends on `Scope.window`."""
@@ -404,7 +406,7 @@ def _sensitivity(part: _Operand, other: _Operand, compare: Callable[[Value, Valu
             bound += 1  # for a user's producer, `sent` lacks a waiting record that no broker has seen
         return compare(value, bound)
 
-    yield Sensitivity(part.text, term, part.value, is_true_at, part.in_ms, part.is_windowed)
+    yield Sensitivity(part.text, term, part.value, is_true_at, compare, part.in_ms, part.is_windowed)
 
 
 def _check_comparable(text: str, left: _Operand, operator: str, right: _Operand) -> None:
