@@ -364,6 +364,19 @@ def test_batch_size_is_shown_if_a_setting_changed_it(sizes, is_shown):
     assert (batch in results.table().columns) == is_shown
 
 
+@pytest.mark.parametrize(("lost", "plotted"), [(0, Figure("p50")), (4, LOST)])
+def test_figure_outside_the_table_is_plotted_only_if_no_column_changes(lost, plotted):
+    values = [{LOST: 0, Figure("p50"): 100}, {LOST: lost, Figure("p50"): 900}]
+    results = measured(planned("acks=1,all"), values)
+    assert Figure("p50") not in results.table().columns
+    assert [plot.figure for plot in plots.plots_of(results)] == [plotted]
+
+
+def test_chosen_figures_get_no_other_plot():
+    values = [{LOST: 0, Figure("p50"): p50} for p50 in (100, 900)]
+    assert not plots.plots_of(measured(planned("acks=1,all", figures=[LOST]), values))
+
+
 def test_equal_columns_have_one_plot_and_a_file_each(tmp_path):
     harms = LOST, Figure("skipped")
     results = measured(planned("acks=1,all"), [dict.fromkeys(harms, amount) for amount in (4, 0)], harms)

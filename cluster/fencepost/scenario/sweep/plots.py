@@ -79,8 +79,14 @@ class Plot:
 
 
 def plots_of(results: SweepResults, table: Table | None = None) -> list[Plot]:
-    """Return a plot for each column that changes, unless an earlier one has the same numbers."""
+    """Return a plot for each column that changes, unless an earlier one has the same numbers.
+
+    If no column changes, the figures that the table omits are plotted instead, unless the scenario chose its figures.
+    """
     table = table or results.table()
+    has_changing_column = any(map(table.differs, table.columns))
+    if not has_changing_column and not results.plan.figures:
+        table = results.wide_table()
     by_cells: dict[tuple[str, ...], Figure] = {}
     for figure in filter(table.differs, table.columns):
         by_cells.setdefault(table.cells(figure), figure)
