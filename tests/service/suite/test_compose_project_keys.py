@@ -22,16 +22,16 @@ services:
     image: redpandadata/redpanda:v25.1.1
     command: [redpanda, start, --advertise-kafka-addr, "redpanda:19314", --schema-registry-addr, "0.0.0.0:19315"]
   base:
-    build: {dockerfile_inline: "FROM ${PYTHON}\\nCOPY version /"}
+    build: {dockerfile_inline: "FROM ${BASE_IMAGE}\\nCOPY version /"}
   builder: {image: fencepost-keys-app, build: .}
   db:
-    image: "${PYTHON}"
+    image: "${BASE_IMAGE}"
     command: [python, -m, http.server, "8000"]
     logging: {driver: none}
     post_start: [{command: [sh, -c, "sleep 1; touch /hooked"]}]
     healthcheck: {test: [CMD, test, -e, /hooked], interval: 1s, retries: 60}
   migrate:
-    image: "${PYTHON}"
+    image: "${BASE_IMAGE}"
     command: [python, -c, "import urllib.request as r; r.urlretrieve('http://db:8000/hooked', '/state/migrated')"]
     volumes_from: [api]
     depends_on: {db: {condition: service_healthy}}
@@ -102,7 +102,7 @@ def test_keys_take_effect_and_the_image_is_new(tmp_path, relay_image):
     if not shutil.which("docker") or not image_ids(PYTHON):
         pytest.skip(f"needs a Docker engine with the image {PYTHON}")
     version = secrets.token_hex()
-    variables = f"PYTHON={PYTHON}\nPACKAGES={sysconfig.get_path('purelib')}\nVERSION={version}\nTOKEN=t\n"
+    variables = f"BASE_IMAGE={PYTHON}\nPACKAGES={sysconfig.get_path('purelib')}\nVERSION={version}\nTOKEN=t\n"
     files = {"compose.yaml": COMPOSE, ".env": variables, "version": version, "api.py": API, "checked.py": CHECKED}
     for name, text in {**files, "Dockerfile": DOCKERFILE}.items():
         (tmp_path / name).write_text(text)
