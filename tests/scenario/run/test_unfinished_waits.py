@@ -404,6 +404,39 @@ def test_reader_must_keep_up_only_with_the_records_that_were_acknowledged(fault,
 
 
 @pytest.mark.thorough
+def test_healthy_reader_of_a_producer_that_is_cut_off_just_before_the_end_keeps_its_limits():
+    clients = "shop: {produce: orders, rate: 20/s}, reader: {consume: orders}"
+    outcomes = {
+        "always: lag(reader) < 100": "holds",
+        "finally: errors(reader) == 0": "holds",
+        "finally: unknown(shop) == 0": "violated",
+    }
+    run(clients, "{at: 2.92s, isolate: shop}", outcomes, duration_s=3)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("paused_at", "is_final_count"), [("2.92s", True), ("1s", False)])
+def test_counts_that_stalled_together_are_reported_as_they_were_compared(paused_at, is_final_count):
+    clients = "shop: {produce: orders, rate: 20/s, config: {linger.ms: 400}}, reader: {consume: orders}"
+    outcomes = {"finally: consumed(reader) == acked(shop)": "holds"}
+    result = run(clients, f"{{at: {paused_at}, pause: shop}}", outcomes, duration_s=3)
+    (_, consumed), (_, acked) = result.checks[0].term_values
+    assert consumed == acked
+    assert (acked == result.acked) == is_final_count
+
+
+@pytest.mark.thorough
+def test_counts_that_stalled_together_do_not_excuse_records_that_are_read_again():
+    shop = "shop: {produce: orders, rate: 20/s, config: {linger.ms: 400}}"
+    reader = "reader: {consume: orders, group: billing, config: {auto.offset.reset: earliest}}"
+    outcomes = {
+        "finally: consumed(reader) == acked(shop)": "violated",
+        "finally: consumed(reader) >= acked(shop)": "holds",
+    }
+    run(f"{shop}, {reader}", "{at: 2.91s, isolate: reader}, {at: 2.92s, isolate: shop}", outcomes, duration_s=3)
+
+
+@pytest.mark.thorough
 def test_reading_the_retries_of_a_stuck_producer_is_no_backlog():
     config = "{enable.idempotence: false, request.timeout.ms: 1000, delivery.timeout.ms: 30000}"
     clients = f"shop: {{produce: orders, rate: 5/s, config: {config}}}, reader: {{consume: orders}}"

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from math import inf
 
 from fencepost.analysis.report import CheckResult
 from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.base.units import US_PER_SECOND
+from fencepost.scenario.language.conditions.comparisons import Value
 from fencepost.scenario.language.conditions.expressions import Expression, Scope, Term
 from fencepost.scenario.language.planning.plan import PlannedCheck
 from fencepost.scenario.run.watches import MomentTimes, Watch, measured_terms, scope_of, window_of
@@ -76,9 +77,12 @@ def compared_figures(check: PlannedCheck) -> Iterator[Figure]:
 
 
 def checked_values(
-    check: PlannedCheck, watch: Watch | None, moments: MomentTimes, scope: Scope
+    check: PlannedCheck, watch: Watch | None, moments: MomentTimes, scope: Scope, compared_counts: Mapping[str, Value]
 ) -> Iterator[tuple[Figure, float]]:
-    """Yield the value of each measured term: the final one, or else the extreme that decides a check over time."""
+    """Yield the value of each measured term: the final one, or else the extreme that decides a check over time.
+
+    `compared_counts` replaces the final values of the terms that were compared earlier.
+    """
     assert check.expression is not None
     scope = replace(scope, window=window_of(check, moments))
     window = f" during {check.id}" if check.moments or check.within_us is not None else ""
@@ -86,7 +90,7 @@ def checked_values(
         if term.function in ("outage", "delay"):
             title, value = term.text, term.read(scope)
         elif watch is None or check.kind == "finally":
-            title, value = f"final {term.text}", term.read(scope)
+            title, value = f"final {term.text}", compared_counts.get(term.text, term.read(scope))
         elif term.text not in watch.ranges:
             continue
         elif _is_decided_by_lowest(check, term):

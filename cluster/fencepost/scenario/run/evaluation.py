@@ -455,12 +455,18 @@ class Evaluation:
     def _untried_checks(self, results: Sequence[CheckResult], now_us: int) -> set[str]:
         """Return the IDs of the checks that a client's first record under the last fault could change.
 
-        If that record has not been sent yet, it affects only the limits on waits.
+        If that record has not been sent yet, it affects only the limits on waits. If it is on its way to a reader, it
+        also affects the counts of progress, but says nothing about the reader's lag or errors.
         """
         if not self.has_duration:
             return set()
-        checks = set(self._undecided(results, list(untried_records(self.outages, now_us)), ()))
-        if limits := self.checks_of_waits:
+        limits = self.checks_of_waits
+        counts = {check.id for check in self.checks if check.expression and check.expression.counts_progress}
+        records = list(untried_records(self.outages, now_us))
+        sends = [wait for wait in records if wait.kind == "producer"]
+        checks = set(self._undecided(results, sends, ()))
+        checks |= (limits | counts).intersection(self._undecided(results, records, ()))
+        if limits:
             checks |= limits.intersection(self._undecided(results, list(untried_clients(self.outages, now_us)), ()))
         return checks
 
@@ -471,7 +477,7 @@ class Evaluation:
         if self._have_stalled_together(sides):
             return result
         is_permanent = self.has_outlasted_timeouts and not self._has_cut_fault_short
-        if is_permanent and sides and all(side.term.is_progress for side in sides):
+        if is_permanent and condition and condition.counts_progress:
             counts = "; ".join(f"{side.text} was {self._counts_at_healing[side.text]}" for side in sides)
             return replace(result, outcome="violated", detail=f"{counts}, and {wait.clause}")
         is_limit = result.outcome == "holds" and len(sides) == 1 and sides[0].term.measure in ("outage", "delay")
@@ -493,6 +499,17 @@ class Evaluation:
             return False
         counts = [self._counts_at_healing[side.text] for side in sides if side.term.is_progress]
         return len(counts) > 1 and sides[0].compare(*counts)
+
+    def _has_reader_exited_early(self, sides: Sequence[Sensitivity], scope: Scope) -> bool:
+        """Whether a reader kept up until the final healing, and did not wait for the records that were sent in it."""
+        if not self._have_stalled_together(sides):
+            return False
+        growth = {}
+        for side in sides:
+            at_healing, final = self._counts_at_healing[side.text], side.read(scope)
+            if isinstance(at_healing, int) and isinstance(final, int):
+                growth[side.term.measure] = final - at_healing
+        return growth.keys() == {"reads", "writes"} and growth["reads"] < growth["writes"]
 
     def _short_repeats(self) -> Iterator[Remark]:
         for step in self._steps:
@@ -522,18 +539,19 @@ class Evaluation:
         assert check.expression is not None
         totals = {word: self.invariants.by_name[name] for word, name in _TOTALS.items()}
         scope = replace(self.observer.scope)
+        compared_counts: Mapping[str, Value] = {}
         if check.expression.outages or (check.expression.waits and check.moments):
             result = evaluator.of_waits(check, scope, totals, self.watches.get(check.id))
         elif check.kind == "finally":
             result = evaluator.at_end(check, scope, totals)
-            if result.outcome == "violated" and self._have_stalled_together(check.expression.sensitivities):
-                result = replace(result, outcome="holds", detail="")  # readers do not wait for what the healing sends
+            if result.outcome == "violated" and self._has_reader_exited_early(check.expression.sensitivities, scope):
+                result, compared_counts = replace(result, outcome="holds", detail=""), self._counts_at_healing
         else:
             result = evaluator.of_watch(check, self.watches[check.id])
             is_throughout = check.kind in ("always", "never") and not check.moments
             if result.outcome != "violated" and is_throughout and check.expression.counts_losses:
                 result = evaluator.at_end(check, scope, totals)  # a loss may show only after the next election
-        values = checked_values(check, self.watches.get(check.id), self.observer.moments, scope)
+        values = checked_values(check, self.watches.get(check.id), self.observer.moments, scope, compared_counts)
         return _qualified(replace(result, term_values=tuple(values)), check.expression, scope)
 
     def _topics(self, evidence: Evidence, explanation: Explanation, end_us: int) -> tuple[TopicResult, ...]:

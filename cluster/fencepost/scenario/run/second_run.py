@@ -86,11 +86,14 @@ def _is_decided_later(check: PlannedCheck, first: CheckResult, second: CheckResu
     """Whether the second run's result of a check replaces the first's."""
     if first.outcome == first.expected == "violated":  # the scenario has shown what it set out to show
         return False
+    condition = check.expression
+    is_confirmed = first.outcome == second.outcome == "holds"
+    if is_confirmed and condition is not None and condition.counts_progress:  # the first run's counts stand
+        return False
     if is_open:
         return True
     if second.outcome == "unknown":
         return False
-    condition = check.expression
     if condition is not None and condition.waits:
         return (second.outcome, second.detail) != (first.outcome, first.detail)
     if second.outcome == first.outcome:

@@ -230,6 +230,11 @@ class Expression:
         has_isr_metric = any(name in ISR_METRICS for name in self.subjects_of("metric"))
         return has_isr_metric or any(term.function in ("isr", "isr-full") for term in self.terms)
 
+    @property
+    def counts_progress(self) -> bool:
+        """Whether a longer wait would change it only through the number of records that were served."""
+        return bool(self.sensitivities) and all(side.term.is_progress for side in self.sensitivities)
+
     def limits_backlog(self, scope: Scope) -> bool:
         """Whether it is true once a lag or a latency has fallen to zero."""
         return any(side.term.measure in ("lag", "latency") and side.is_true_at(scope, 0) for side in self.sensitivities)
