@@ -395,11 +395,17 @@ def test_count_covers_a_record_that_met_a_fault_just_before_the_end(fault, of_wr
 @pytest.mark.thorough
 @pytest.mark.parametrize(
     ("fault", "linger_ms", "outcome"),
-    [("isolate: shop", 5, "holds"), ("pause: shop", 400, "holds"), ("isolate: reader", 5, "violated")],
+    [
+        ("isolate: shop", 5, "holds"),
+        ("isolate: shop", 400, "holds"),
+        ("pause: shop", 400, "holds"),
+        ("isolate: reader", 5, "violated"),
+    ],
 )
 def test_reader_must_keep_up_only_with_the_records_that_were_acknowledged(fault, linger_ms, outcome):
     clients = f"shop: {{produce: orders, rate: 20/s, config: {{linger.ms: {linger_ms}}}}}, reader: {{consume: orders}}"
-    checks = "finally: consumed(reader) >= acked(shop)", "finally: acked(shop) <= consumed(reader)"
+    conditions = "consumed(reader) >= acked(shop)", "acked(shop) <= consumed(reader)", "consumed == acked"
+    checks = [f"finally: {condition}" for condition in conditions]
     run(clients, f"{{at: 2.92s, {fault}}}", dict.fromkeys(checks, outcome), duration_s=3)
 
 
@@ -431,6 +437,7 @@ def test_counts_that_stalled_together_do_not_excuse_records_that_are_read_again(
     reader = "reader: {consume: orders, group: billing, config: {auto.offset.reset: earliest}}"
     outcomes = {
         "finally: consumed(reader) == acked(shop)": "violated",
+        "finally: acked >= consumed": "violated",
         "finally: consumed(reader) >= acked(shop)": "holds",
     }
     run(f"{shop}, {reader}", "{at: 2.91s, isolate: reader}, {at: 2.92s, isolate: shop}", outcomes, duration_s=3)

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
+from math import inf
 
 from fencepost.analysis.clients.client_values import result_totals
 from fencepost.analysis.clients.ledger import Ledger
@@ -57,6 +58,7 @@ from fencepost.scenario.run.lower_bounds import LongerWaits, untried_fault_cavea
 from fencepost.scenario.run.observer import Observer
 from fencepost.scenario.run.recovery_watch import RecoveryWatch, watch_for
 from fencepost.scenario.run.releases import release_warnings, traced_versions
+from fencepost.scenario.run.repeated_reads import has_read_again
 from fencepost.scenario.run.skipped_time import with_skipped_time, with_skipped_waits
 from fencepost.scenario.run.start_up import with_start_up_advice
 from fencepost.scenario.run.verdicts import (
@@ -500,16 +502,19 @@ class Evaluation:
         counts = [self._counts_at_healing[side.text] for side in sides if side.term.is_progress]
         return len(counts) > 1 and sides[0].compare(*counts)
 
-    def _has_reader_exited_early(self, sides: Sequence[Sensitivity], scope: Scope) -> bool:
-        """Whether a reader kept up until the final healing, and did not wait for the records that were sent in it."""
-        if not self._have_stalled_together(sides):
+    def _differ_only_in_late_records(self, condition: Expression, scope: Scope) -> bool:
+        """Whether a reader's and a writer's count differ only in the records that the final healing delivered.
+
+        A reader does not wait for all of those, and may get some whose sends have timed out.
+        """
+        sides = {side.term.measure: side for side in condition.sensitivities}
+        if sides.keys() != {"reads", "writes"} or not self._have_stalled_together(condition.sensitivities):
             return False
-        growth = {}
-        for side in sides:
-            at_healing, final = self._counts_at_healing[side.text], side.read(scope)
-            if isinstance(at_healing, int) and isinstance(final, int):
-                growth[side.term.measure] = final - at_healing
-        return growth.keys() == {"reads", "writes"} and growth["reads"] < growth["writes"]
+        allows_repeats = sides["reads"].is_true_at(scope, inf)
+        if allows_repeats:
+            return True
+        readers, trace, heal_us = list(self.outages.reads.readers()), self.observer.trace, self.observer.phases["heal"]
+        return not any(has_read_again(name, readers, trace, heal_us) for name in condition.subjects_of("consumed"))
 
     def _short_repeats(self) -> Iterator[Remark]:
         for step in self._steps:
@@ -544,7 +549,7 @@ class Evaluation:
             result = evaluator.of_waits(check, scope, totals, self.watches.get(check.id))
         elif check.kind == "finally":
             result = evaluator.at_end(check, scope, totals)
-            if result.outcome == "violated" and self._has_reader_exited_early(check.expression.sensitivities, scope):
+            if result.outcome == "violated" and self._differ_only_in_late_records(check.expression, scope):
                 result, compared_counts = replace(result, outcome="holds", detail=""), self._counts_at_healing
         else:
             result = evaluator.of_watch(check, self.watches[check.id])
