@@ -11,7 +11,7 @@ from fencepost.course.review import review
 from fencepost.scenario import ScenarioError, make_plan, read_document, run_in_simulation
 from fencepost.scenario.language.planning.planner import check_lesson
 from fencepost.scenario.library import known_scenario
-from fencepost.scenario.run.capture import MessageStore
+from fencepost.scenario.run.output.capture import MessageStore
 
 TEXT = known_scenario("3.0").path.read_text()
 PRODUCER = "apis=Produce nodes=p1,b1,b2,b3"

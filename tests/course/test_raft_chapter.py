@@ -12,7 +12,7 @@ from fencepost.course.moments import locate_moments
 from fencepost.course.review import review
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 from fencepost.scenario.library import known_scenario
-from fencepost.scenario.run.capture import MessageStore
+from fencepost.scenario.run.output.capture import MessageStore
 
 SHOWS = {
     "raft-election": ["→ vote granted"],

@@ -79,7 +79,7 @@ def alarms(schedule: str, seed: int) -> tuple[str, ...]:
         return invariant_sets[-1]
 
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("fencepost.scenario.run.evaluation.InvariantSet", recording_invariant_set)
+        patch.setattr("fencepost.scenario.run.checks.evaluation.InvariantSet", recording_invariant_set)
         try:
             result = run_in_simulation(plan_of(schedule), seed, "", is_hashing=False, measures_waits=False).result
         except (SimulationError, AssertionError, LabError) as error:

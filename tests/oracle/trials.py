@@ -18,7 +18,8 @@ from fencepost.analysis.invariants import invariant_set
 from fencepost.analysis.report import RunResult, terminal_text
 from fencepost.base.trace import histories
 from fencepost.runtime.sim.patches import patched
-from fencepost.scenario.run import evaluation, runner
+from fencepost.scenario.run.checks import evaluation
+from fencepost.scenario.run.phases import runner
 
 
 class Trial(NamedTuple):

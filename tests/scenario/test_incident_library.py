@@ -15,7 +15,7 @@ from fencepost.analysis.report.variants import verdict_label
 from fencepost.scenario import Plan, make_all_plans, make_plan, read_document, run_in
 from fencepost.scenario.language.planning.resolved import resolved_document
 from fencepost.scenario.library import known_scenarios
-from fencepost.scenario.run.incidents import with_incident
+from fencepost.scenario.run.phases.incidents import with_incident
 
 INCIDENTS = {
     one.name: make_all_plans(read_document(one.path.read_text())) for one in known_scenarios() if one.is_incident

@@ -41,7 +41,7 @@ from fencepost.base.trace.events import (
     Traced,
 )
 from fencepost.base.trace.selection import select
-from fencepost.scenario.run.runner import Run
+from fencepost.scenario.run.phases.runner import Run
 
 _TORN = ("transactions-atomic", "aborted-never-read", "no-lost-acks", "copied-exactly-once")
 _BROKEN_BY_CAUSE = {

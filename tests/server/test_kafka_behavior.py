@@ -15,7 +15,7 @@ from fencepost.base.trace.events import (
     Traced,
 )
 from fencepost.scenario import make_plan, read_document, run_in
-from fencepost.scenario.run.kafka_notes import DETECTORS, kafka_notes
+from fencepost.scenario.run.checks.kafka_notes import DETECTORS, kafka_notes
 from fencepost.server.broker.kafka_differences import kafka_differences
 
 ORDERS = "{replicas: [[b1, b2, b3]], config: {min.insync.replicas: 2}}"

@@ -45,5 +45,5 @@ def test_discovered_workloads_load_without_grpc_which_the_browser_lacks():
 def test_simulator_and_jobs_load_without_the_live_runtime_which_a_site_omits():
     jobs = [entry.target.partition(":")[0] for entry in (*JOBS.values(), *SESSIONS.values())]
     program = "import sys; sys.modules['grpc'] = sys.modules['fencepost.runtime.live'] = None\n"
-    program += f"import fencepost.scenario.run.launch, fencepost.server.node.node, {', '.join(jobs)}"
+    program += f"import fencepost.scenario.run.backends.launch, fencepost.server.node.node, {', '.join(jobs)}"
     subprocess.run([sys.executable, "-c", program], check=True)

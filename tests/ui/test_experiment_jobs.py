@@ -17,7 +17,7 @@ import pytest
 from fencepost.scenario import make_plan, read_document
 from fencepost.scenario.language.document import with_override
 from fencepost.scenario.library import known_scenario, known_scenarios
-from fencepost.scenario.run.run_folder import save_summary
+from fencepost.scenario.run.output.run_folder import save_summary
 from fencepost.ui.experiment.draft import open_draft
 from fencepost.ui.experiment.edits import edited
 from fencepost.ui.experiment.faults import fault_targets

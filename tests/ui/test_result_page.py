@@ -15,7 +15,7 @@ from fencepost.analysis.report.player import asset
 from fencepost.analysis.report.summary.of_table import comparison_summary
 from fencepost.analysis.views.headline.status import Condition
 from fencepost.lab.errors import LabError
-from fencepost.scenario.run.run_folder import SUMMARY_FILE
+from fencepost.scenario.run.output.run_folder import SUMMARY_FILE
 from fencepost.ui.jobs.run_jobs import play
 from fencepost.ui.runs.library import library
 from fencepost.ui.runs.saved_results import saved_comparison, saved_summary, sweep_scenario

@@ -14,7 +14,7 @@ from fencepost.scenario.language.keys.lesson import Exercise
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.language.planning.target_support import unsupported_features
-from fencepost.scenario.run.launch import run_in_simulation
+from fencepost.scenario.run.backends.launch import run_in_simulation
 
 
 class Grade(Struct, frozen=True):

@@ -16,7 +16,7 @@ from fencepost.analysis.sequence.rows import SequenceRow
 from fencepost.analysis.sequence.terminal import row_lines
 from fencepost.base.trace.events import Traced
 from fencepost.runtime.sim import Simulation
-from fencepost.scenario.run.capture import MessageStore
+from fencepost.scenario.run.output.capture import MessageStore
 
 _ROWS_MAX = 8
 

@@ -26,8 +26,8 @@ from fencepost.scenario.language.planning.lesson_planner import guided_variants,
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.language.solutions import targeted_clients
-from fencepost.scenario.run.capture import MessageStore
-from fencepost.scenario.run.launch import run_in_simulation
+from fencepost.scenario.run.backends.launch import run_in_simulation
+from fencepost.scenario.run.output.capture import MessageStore
 
 _EDITABLE = ("cluster", "clients", "steps", "duration")
 _LANDMARKS = ("leader", "high-watermark", "last-stable-offset", "log-start", "page-cache", "split")

@@ -20,7 +20,7 @@ from fencepost.base.units import US_PER_SECOND
 from fencepost.parity.outcome import faults_began_s, healing_began_us
 from fencepost.parity.tolerances import TOLERANCE_S, Finding, is_covered
 from fencepost.scenario.language.planning.plan import Plan
-from fencepost.scenario.run.runner import Run
+from fencepost.scenario.run.phases.runner import Run
 from fencepost.scenario.workloads.waits import started
 
 Period = tuple[float, float]

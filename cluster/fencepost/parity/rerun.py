@@ -27,8 +27,8 @@ from fencepost.parity.outcome import faults_began_s
 from fencepost.runtime.sim import Simulation, run_simulation
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.target_support import with_few_controllers
-from fencepost.scenario.run.launch import AFTER_FAULTS_S_MAX
-from fencepost.scenario.run.runner import Run, run_plan
+from fencepost.scenario.run.backends.launch import AFTER_FAULTS_S_MAX
+from fencepost.scenario.run.phases.runner import Run, run_plan
 from fencepost.server.controller.placement import PLACEMENT
 from fencepost.server.node.config import NodeConfig
 from fencepost.server.node.node import Node

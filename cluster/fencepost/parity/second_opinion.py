@@ -26,7 +26,7 @@ from fencepost.parity.tolerances import (
 )
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.target_support import ignored_on_kafka
-from fencepost.scenario.run.runner import Run
+from fencepost.scenario.run.phases.runner import Run
 from fencepost.scenario.workloads.waits import started
 
 ATTEMPTS = 16

@@ -20,10 +20,10 @@ if TYPE_CHECKING:
     from fencepost.scenario.language.planning.plan import Plan
     from fencepost.scenario.language.planning.planner import make_all_plans, make_plan
     from fencepost.scenario.language.validation_errors import line_of
-    from fencepost.scenario.run.lab import Broken, Lab
-    from fencepost.scenario.run.launch import World, run_in, run_in_simulation, run_on_processes, run_story
-    from fencepost.scenario.run.run_folder import RunFolder
-    from fencepost.scenario.run.runner import Run, run_plan
+    from fencepost.scenario.run.backends.launch import World, run_in, run_in_simulation, run_on_processes, run_story
+    from fencepost.scenario.run.output.run_folder import RunFolder
+    from fencepost.scenario.run.phases.lab import Broken, Lab
+    from fencepost.scenario.run.phases.runner import Run, run_plan
 
 __all__ = [
     "Broken",
@@ -76,10 +76,10 @@ _NAMES = {
     "language.planning.planner": ("make_all_plans", "make_plan"),
     "language.keys.scenario": ("Scenario", "check_schema", "json_schema"),
     "language.validation_errors": ("line_of",),
-    "run.lab": ("Broken", "Lab"),
-    "run.launch": ("World", "run_in", "run_in_simulation", "run_on_processes", "run_story"),
-    "run.run_folder": ("RunFolder",),
-    "run.runner": ("Run", "run_plan"),
+    "run.phases.lab": ("Broken", "Lab"),
+    "run.backends.launch": ("World", "run_in", "run_in_simulation", "run_on_processes", "run_story"),
+    "run.output.run_folder": ("RunFolder",),
+    "run.phases.runner": ("Run", "run_plan"),
 }
 
 if not TYPE_CHECKING:  # or type checkers would accept every misspelled name

@@ -34,8 +34,8 @@ from fencepost.scenario.language.planning.check_planner import plan_check
 from fencepost.scenario.language.planning.plan import PlannedCheck
 from fencepost.scenario.language.planning.step_planner import StepPlanner
 from fencepost.scenario.language.validation_errors import describe_error_detail
-from fencepost.scenario.run.evaluation import evaluate_trace, named_check
-from fencepost.scenario.run.trace_limits import with_uncertain_clocks, without_events
+from fencepost.scenario.run.checks.evaluation import evaluate_trace, named_check
+from fencepost.scenario.run.checks.trace_limits import with_uncertain_clocks, without_events
 from fencepost.testing.expectations import DEFAULT_CHECK
 from fencepost.testing.goals.goal import Goal, read_goal
 from fencepost.testing.goals.observation import Observation

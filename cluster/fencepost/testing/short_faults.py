@@ -10,7 +10,7 @@ from fencepost.analysis.report.fault_duration import RUN_ENDED, TEST_ENDED, Faul
 
 if TYPE_CHECKING:
     from fencepost.lab.supervisor.manual_faults import ManualFault
-    from fencepost.scenario.run.lab import Broken
+    from fencepost.scenario.run.phases.lab import Broken
 
 
 def in_simulation(durations: Iterable[FaultDuration], injected: Mapping[str, Broken]) -> Iterator[str]:

@@ -24,7 +24,7 @@ from fencepost.lab.faults.parsing import duration_us
 from fencepost.runtime.sim import SimTimeExhausted
 from fencepost.runtime.sim.patches import current_loop, patched, remove_stale_patches
 from fencepost.scenario import Document, Lab, Run, run_story
-from fencepost.scenario.run.evaluation import evaluate_trace
+from fencepost.scenario.run.checks.evaluation import evaluate_trace
 from fencepost.testing import short_faults
 from fencepost.testing.background_tasks import BackgroundTasks
 from fencepost.testing.expectations import (

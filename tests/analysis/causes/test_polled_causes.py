@@ -3,7 +3,7 @@
 from fencepost.analysis.invariants.invariant_set import InvariantSet
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.scenario import make_plan, read_document, run_in
-from fencepost.scenario.run.guarantees import setting_of
+from fencepost.scenario.run.checks.guarantees import setting_of
 
 SCENARIO = """
 lab: v2

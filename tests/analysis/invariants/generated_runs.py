@@ -26,7 +26,7 @@ from fencepost.base.trace.events import CompactionBegan, LogStartMoved, RecordAc
 from fencepost.lab import LabError
 from fencepost.runtime.sim import SimulationError
 from fencepost.scenario import Document, Plan, make_plan, run_in_simulation
-from fencepost.scenario.run.guarantees import setting_of
+from fencepost.scenario.run.checks.guarantees import setting_of
 
 _TOPIC_CONFIGS: Sequence[Document] = (
     *({"min.insync.replicas": count} for count in (1, 2, 3)),

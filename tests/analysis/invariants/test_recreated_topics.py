@@ -9,7 +9,7 @@ from fencepost.analysis.invariants.registry import INVARIANTS
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.base.trace.events import RecordAcknowledged, RecordConsumed
 from fencepost.scenario import make_plan, read_document, run_in_simulation
-from fencepost.scenario.run.guarantees import setting_of
+from fencepost.scenario.run.checks.guarantees import setting_of
 
 pytestmark = pytest.mark.thorough
 

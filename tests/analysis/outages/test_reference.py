@@ -22,9 +22,9 @@ from fencepost.base.trace.selection import select
 from fencepost.base.trace.waits import WorkloadEnded
 from fencepost.scenario import make_plan, run_in_simulation
 from fencepost.scenario.language.conditions.expressions import Vocabulary, parse_expression
-from fencepost.scenario.run import launch
-from fencepost.scenario.run.evaluation import Evaluation
-from fencepost.scenario.run.records import records_of
+from fencepost.scenario.run.backends import launch
+from fencepost.scenario.run.checks.evaluation import Evaluation
+from fencepost.scenario.run.output.records import records_of
 
 pytestmark = pytest.mark.thorough
 

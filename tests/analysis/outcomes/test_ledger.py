@@ -34,7 +34,7 @@ from fencepost.base.trace.faults import ClientFaulted, OffsetsReset
 from fencepost.scenario import ScenarioError, make_plan, run_in_simulation
 from fencepost.scenario.explore.trial import Trial, missing_evidence
 from fencepost.scenario.language.planning.plan import PlannedCheck
-from fencepost.scenario.run.evaluation import evaluate_trace
+from fencepost.scenario.run.checks.evaluation import evaluate_trace
 
 
 def evaluate(name, steps, **scope):

@@ -14,7 +14,7 @@ from fencepost.analysis.report.figures.text import table_lines, time_legend
 from fencepost.analysis.report.harm import harms
 from fencepost.base.trace.events import RecordAcknowledged, RecordSent, Traced
 from fencepost.scenario import make_plan, read_document, run_in_simulation
-from fencepost.scenario.run.records import records_of
+from fencepost.scenario.run.output.records import records_of
 
 FENCED = """
 lab: v2

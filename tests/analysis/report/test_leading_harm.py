@@ -10,7 +10,7 @@ from fencepost.analysis.sequence.diagram import draw
 from fencepost.analysis.sequence.query import Query
 from fencepost.scenario import make_all_plans, read_document, run_in_simulation
 from fencepost.scenario.library import known_scenario
-from fencepost.scenario.run.capture import capture_run
+from fencepost.scenario.run.output.capture import capture_run
 
 pytestmark = pytest.mark.thorough
 

@@ -6,7 +6,7 @@ from fencepost.analysis.sequence.conversation import Conversation
 from fencepost.analysis.sequence.diagram import draw
 from fencepost.analysis.sequence.query import parse_query
 from fencepost.scenario import make_plan, read_document
-from fencepost.scenario.run.capture import capture_run
+from fencepost.scenario.run.output.capture import capture_run
 
 _CLUSTER = """
 lab: v2

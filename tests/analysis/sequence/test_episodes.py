@@ -24,7 +24,7 @@ from fencepost.analysis.sequence.query import Query, QueryError, parse_query
 from fencepost.protocol.capture.message import errors_in
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 from fencepost.scenario.library import scenario_file
-from fencepost.scenario.run.capture import MessageStore, capture_run
+from fencepost.scenario.run.output.capture import MessageStore, capture_run
 
 
 @pytest.mark.parametrize("offset", range(0, 12, 3))

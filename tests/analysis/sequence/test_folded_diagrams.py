@@ -8,7 +8,7 @@ from fencepost.analysis.sequence.folding import folded
 from fencepost.analysis.sequence.query import Query
 from fencepost.analysis.sequence.terminal import ASCII_ARROWS, diagram_lines
 from fencepost.scenario import make_plan, read_document
-from fencepost.scenario.run.capture import capture_run
+from fencepost.scenario.run.output.capture import capture_run
 
 pytestmark = pytest.mark.thorough
 

@@ -16,7 +16,7 @@ from fencepost.base.trace.events import RecordAcknowledged, RecordConsumed, Reco
 from fencepost.base.trace.selection import select
 from fencepost.scenario import make_plan, read_document
 from fencepost.scenario.library import scenario_file
-from fencepost.scenario.run.capture import capture_run
+from fencepost.scenario.run.output.capture import capture_run
 
 pytestmark = pytest.mark.thorough
 

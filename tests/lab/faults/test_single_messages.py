@@ -10,7 +10,7 @@ from fencepost.analysis.sequence.diagram import draw
 from fencepost.analysis.sequence.query import Query
 from fencepost.scenario import ScenarioError, make_plan, read_document, run_in_simulation
 from fencepost.scenario.language.planning.target_support import unsupported_features
-from fencepost.scenario.run.capture import capture_run
+from fencepost.scenario.run.output.capture import capture_run
 from fencepost.ui.playground.session import Playground
 
 

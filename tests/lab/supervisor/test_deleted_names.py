@@ -27,7 +27,7 @@ from fencepost.lab.experiment.recording import RETENTION_S, ExperimentRecording
 from fencepost.lab.supervisor.experiment_recorder import ExperimentRecorder
 from fencepost.lab.supervisor.trace_log import MARK, TraceLog
 from fencepost.scenario import make_plan, read_document, run_story
-from fencepost.scenario.run.evaluation import evaluate_trace
+from fencepost.scenario.run.checks.evaluation import evaluate_trace
 
 pytestmark = pytest.mark.thorough
 

@@ -12,7 +12,7 @@ from fencepost.base.trace.events import PhaseBegan, Traced
 from fencepost.lab import LAB
 from fencepost.lab.supervisor.trace_log import MARK, TraceLog
 from fencepost.scenario import make_plan, read_document, run_in_simulation
-from fencepost.scenario.run.evaluation import evaluate_trace
+from fencepost.scenario.run.checks.evaluation import evaluate_trace
 
 SCENARIOS = Path(__file__).parents[3] / "scenarios"
 SHARED_CLUSTER = """

@@ -24,7 +24,7 @@ from fencepost.lab.targets.local.clock_offset import EngineClock
 from fencepost.protocol.wire import ApiKey
 from fencepost.runtime.live.processes.node_record import RECORD_VARIABLE, NodeRecord
 from fencepost.scenario.language.planning.planner import make_plan
-from fencepost.scenario.run.launch import run_in
+from fencepost.scenario.run.backends.launch import run_in
 from reserved_ports import reserved_port
 
 INSIDE = Listener("INSIDE", 29092, advertised_host="kafka")

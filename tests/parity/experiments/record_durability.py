@@ -20,8 +20,8 @@ from fencepost.lab.targets.kafka.distribution import fetch_release
 from fencepost.scenario import Document, make_plan, read_document
 from fencepost.scenario.language.document import patched
 from fencepost.scenario.library import known_scenario
-from fencepost.scenario.run.launch import run_in
-from fencepost.scenario.run.records import records_of
+from fencepost.scenario.run.backends.launch import run_in
+from fencepost.scenario.run.output.records import records_of
 
 RELEASE = "4.2.0"
 SETTINGS = {f"acks-{acks}-min-{min_isr}": (acks, min_isr) for acks, min_isr in product((1, "all"), (1, 2))}

@@ -23,7 +23,7 @@ from fencepost.lab.targets.kafka.cluster import SMALL_MACHINE, KafkaCluster, fre
 from fencepost.lab.targets.kafka.distribution import find_distribution
 from fencepost.lab.targets.kafka.external import ExternalTarget, attached_spec
 from fencepost.scenario import make_plan, run_in_simulation
-from fencepost.scenario.run.launch import run_in_real_time
+from fencepost.scenario.run.backends.launch import run_in_real_time
 
 PRODUCERS = 6
 SURGE_BEGINS_S, SURGE_ENDS_S, END_S = 6, 10, 30

@@ -16,7 +16,7 @@ from fencepost.lab.targets.kafka.distribution import find_distribution
 from fencepost.lab.targets.kafka.target import KafkaTarget
 from fencepost.scenario import read_document
 from fencepost.scenario.language.planning.planner import make_plan
-from fencepost.scenario.run.launch import run_in_real_time
+from fencepost.scenario.run.backends.launch import run_in_real_time
 
 _POLL_S = 0.5
 """Leaders and ISRs are read from the metadata log afterwards, so frequent polls would only load the machine."""

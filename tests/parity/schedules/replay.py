@@ -11,7 +11,7 @@ from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.parity.outcome import group_of, outcome_of
 from fencepost.parity.tolerances import differences, group_differences
 from fencepost.scenario.language.planning.planner import make_plan
-from fencepost.scenario.run.launch import run_in_simulation
+from fencepost.scenario.run.backends.launch import run_in_simulation
 
 ATTEMPTS = 16
 """Kafka's own outcome varies with the phase of its timers, so one of this many simulated runs must agree in full."""

@@ -6,7 +6,7 @@ from tests.parity.schedules.group_cases import copies_of, generate_group_cases, 
 from tests.parity.schedules.replay import unreproduced_groups
 
 from fencepost.scenario.language.document import patched
-from fencepost.scenario.run import runner
+from fencepost.scenario.run.phases import runner
 
 UNREPRODUCED = {
     "groups-failovers-by-reading": ["one-share-member-restarts-below-min-isr"],

@@ -7,7 +7,7 @@ from tests.parity.schedules.replay import ATTEMPTS, _with_other_phases
 from fencepost.parity.outcome import outcome_of
 from fencepost.parity.tolerances import differences
 from fencepost.scenario.language.planning.planner import make_plan
-from fencepost.scenario.run.launch import run_in_simulation
+from fencepost.scenario.run.backends.launch import run_in_simulation
 
 
 def with_startup_time(fixture):

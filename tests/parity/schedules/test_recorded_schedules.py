@@ -10,7 +10,7 @@ from fencepost.base.trace.selection import select
 from fencepost.parity.tolerances import differences, loss_differences
 from fencepost.scenario.language.document import patched
 from fencepost.scenario.language.planning.planner import make_plan
-from fencepost.scenario.run.launch import run_in_simulation
+from fencepost.scenario.run.backends.launch import run_in_simulation
 
 RACES = [f"generated-{seed:03}" for seed in (17, 18, 20, 27, 29, 33, 37, 45, 62, 63, 68, 73, 74, 101, 107)]
 """Schedules whose recorded leaders and ISRs are one of many possible outcomes."""

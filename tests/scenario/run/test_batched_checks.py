@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from fencepost.scenario import make_plan, read_document, run_in_simulation
-from fencepost.scenario.run import observer
+from fencepost.scenario.run.checks import observer
 
 SCENARIO = """
 lab: v1

@@ -45,10 +45,10 @@ from fencepost.base.trace.faults import HealingBegan
 from fencepost.scenario import make_plan, read_document
 from fencepost.scenario.language.conditions.expressions import Scope
 from fencepost.scenario.language.planning.plan import PlannedCheck
-from fencepost.scenario.run.observer import Observer
-from fencepost.scenario.run.recovery_watch import watch_for
-from fencepost.scenario.run.verdicts import CheckEvaluator
-from fencepost.scenario.run.watches import Watch
+from fencepost.scenario.run.checks.observer import Observer
+from fencepost.scenario.run.checks.recovery_watch import watch_for
+from fencepost.scenario.run.checks.verdicts import CheckEvaluator
+from fencepost.scenario.run.checks.watches import Watch
 
 HEAD = """
 lab: v1

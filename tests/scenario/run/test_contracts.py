@@ -25,8 +25,8 @@ from fencepost.base.trace.events import (
 )
 from fencepost.scenario import make_plan, read_document
 from fencepost.scenario.language.keys.legacy import SWITCHES
-from fencepost.scenario.run.built_in_checks import anomalies_of, check_contract, check_invariants, story_of
-from fencepost.scenario.run.guarantees import setting_of
+from fencepost.scenario.run.checks.built_in_checks import anomalies_of, check_contract, check_invariants, story_of
+from fencepost.scenario.run.checks.guarantees import setting_of
 
 WEEK_MS = 604_800_000
 PLAN = """

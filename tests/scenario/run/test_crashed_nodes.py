@@ -15,7 +15,7 @@ from fencepost.lab import LabError
 from fencepost.lab.targets.local.target import LocalTarget
 from fencepost.runtime.sim import SimProcessFailed
 from fencepost.scenario import make_plan, read_document
-from fencepost.scenario.run.launch import run_in_real_time, run_in_simulation
+from fencepost.scenario.run.backends.launch import run_in_real_time, run_in_simulation
 from fencepost.server.node.broker_role import BrokerRole
 
 pytestmark = pytest.mark.thorough

@@ -18,7 +18,7 @@ from fencepost.base.trace.events import RecordConsumed, RecordSent, Traced
 from fencepost.base.trace.faults import ClientFaulted
 from fencepost.base.trace.groups import OffsetCommitted
 from fencepost.scenario import Document, Lab, make_plan, read_document, run_in_simulation, run_story
-from fencepost.scenario.run.evaluation import evaluate_trace
+from fencepost.scenario.run.checks.evaluation import evaluate_trace
 
 HEAD = """
 lab: v1

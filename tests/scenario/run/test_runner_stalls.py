@@ -6,9 +6,9 @@ import pytest
 import yaml
 
 from fencepost.scenario.language.planning.planner import make_plan
-from fencepost.scenario.run import runner
-from fencepost.scenario.run.launch import run_in
-from fencepost.scenario.run.runner_stalls import RunnerStall, recording_stalls, with_runner_stalls
+from fencepost.scenario.run.backends.launch import run_in
+from fencepost.scenario.run.checks.runner_stalls import RunnerStall, recording_stalls, with_runner_stalls
+from fencepost.scenario.run.phases import runner
 
 SCENARIO = """
 lab: v2

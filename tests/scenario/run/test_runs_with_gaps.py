@@ -9,8 +9,8 @@ from fencepost.base.trace.events import PhaseBegan, RaftVoted, RecordConsumed, T
 from fencepost.lab.targets.sim import SimTarget
 from fencepost.lab.targets.trace_recording import TraceGap, TraceRecording
 from fencepost.scenario import make_plan
-from fencepost.scenario.run.launch import _simulate, run_in_simulation
-from fencepost.scenario.run.runner import run_plan
+from fencepost.scenario.run.backends.launch import _simulate, run_in_simulation
+from fencepost.scenario.run.phases.runner import run_plan
 
 pytestmark = pytest.mark.thorough
 

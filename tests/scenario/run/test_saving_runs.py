@@ -22,8 +22,8 @@ from fencepost.lab.errors import LabError
 from fencepost.lab.text_files import file_lines
 from fencepost.runtime.cache_directory import CacheDirectory
 from fencepost.scenario import RunFolder, make_plan, read_document, run_in_simulation
-from fencepost.scenario.run import run_files, run_folder
-from fencepost.scenario.run.message_log import MessageLog
+from fencepost.scenario.run.output import run_files, run_folder
+from fencepost.scenario.run.output.message_log import MessageLog
 from fencepost.ui.jobs.run_jobs import play
 from fencepost.ui.runs.sources import Source
 
@@ -116,7 +116,7 @@ def test_only_a_run_beyond_the_limit_has_a_report_without_frames(finished, monke
 @pytest.mark.parametrize("folder", [".", "missing"])
 def test_messages_in_a_temporary_file_change_neither_the_run_nor_its_frames(finished, tmp_path, monkeypatch, folder):
     plan, run, messages = finished
-    monkeypatch.setattr("fencepost.scenario.run.message_log._BLOCK_SIZE", 50)
+    monkeypatch.setattr("fencepost.scenario.run.output.message_log._BLOCK_SIZE", 50)
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path / folder))
     again = run_and_save("sim", plan, 1, "", SavedRuns.of(tmp_path, plan, 1, has_variants=False))
     assert again.result.trace_hash == run.result.trace_hash
@@ -128,7 +128,7 @@ def test_messages_in_a_temporary_file_change_neither_the_run_nor_its_frames(fini
 
 @pytest.mark.thorough
 def test_run_has_no_verdict_after_a_subscriber_raised_an_error_in_a_background_task(finished, monkeypatch):
-    monkeypatch.setattr("fencepost.scenario.run.observer._BATCH_SIZE", 10)  # each sample processes the backlog
+    monkeypatch.setattr("fencepost.scenario.run.checks.observer._BATCH_SIZE", 10)  # each sample processes the backlog
     errors = [RuntimeError("a bug in a fold")]
 
     def on_consumed(traced, event):
@@ -188,7 +188,7 @@ def test_messages_do_not_count_towards_the_limit_of_plain_files(finished, tmp_pa
 
 @pytest.mark.thorough
 def test_messages_are_compressed_and_complete_without_a_temporary_directory(finished, monkeypatch):
-    monkeypatch.setattr("fencepost.scenario.run.message_log._BLOCK_SIZE", 100)
+    monkeypatch.setattr("fencepost.scenario.run.output.message_log._BLOCK_SIZE", 100)
     monkeypatch.setattr("tempfile.tempdir", "/no/such/directory")
     saved = Mock()
     run_and_save("sim", finished[0], 1, "", saved)
@@ -199,7 +199,7 @@ def test_messages_are_compressed_and_complete_without_a_temporary_directory(fini
 @pytest.mark.thorough
 @pytest.mark.parametrize("count", [0, 1, 100, 250])
 def test_a_message_log_is_saved_like_a_list_of_its_messages(finished, tmp_path, monkeypatch, count):
-    monkeypatch.setattr("fencepost.scenario.run.message_log._BLOCK_SIZE", 100)
+    monkeypatch.setattr("fencepost.scenario.run.output.message_log._BLOCK_SIZE", 100)
     messages, log = finished[2][:count], MessageLog()
     for traced in messages:
         log.append(traced)

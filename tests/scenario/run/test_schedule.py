@@ -15,9 +15,9 @@ from fencepost.runtime.sim import Simulation, run_simulation
 from fencepost.scenario import make_plan, read_document
 from fencepost.scenario.language.conditions.expressions import Scope, Vocabulary
 from fencepost.scenario.language.planning.step_planner import StepPlanner
-from fencepost.scenario.run.lab import Lab
-from fencepost.scenario.run.observer import Observer
-from fencepost.scenario.run.schedule import Schedule
+from fencepost.scenario.run.checks.observer import Observer
+from fencepost.scenario.run.phases.lab import Lab
+from fencepost.scenario.run.phases.schedule import Schedule
 from scripted_target import ScriptedTarget
 
 HEAD = """

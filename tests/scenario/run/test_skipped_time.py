@@ -19,7 +19,7 @@ from fencepost.base.trace.selection import select
 from fencepost.lab import LabError
 from fencepost.scenario import ScenarioError, make_plan, read_document, run_in_simulation
 from fencepost.scenario.language.planning.target_support import unsupported_features
-from fencepost.scenario.run.runner import Run
+from fencepost.scenario.run.phases.runner import Run
 from fencepost.scenario.why.experiment import Experiment
 from fencepost.scenario.why.findings import findings_of
 

@@ -6,7 +6,7 @@ import pytest
 
 from fencepost.base.trace.events import PhaseBegan
 from fencepost.scenario import ScenarioError, make_plan, run_in_simulation
-from fencepost.scenario.run.evaluation import evaluate_trace
+from fencepost.scenario.run.checks.evaluation import evaluate_trace
 
 pytestmark = pytest.mark.thorough
 

@@ -17,11 +17,11 @@ from fencepost.base.trace.transactions import TransactionStateChanged
 from fencepost.lab.spec import BrokerSpec, ClusterSpec
 from fencepost.lab.targets.local.clock_offset import ClockOffset
 from fencepost.scenario import ScenarioError, make_plan
-from fencepost.scenario.run.attached import RunScope
-from fencepost.scenario.run.attached_plan import adapted_plan
-from fencepost.scenario.run.evaluation import evaluate_trace
-from fencepost.scenario.run.launch import run_in_simulation
-from fencepost.scenario.run.trace_limits import with_uncertain_clocks, without_events
+from fencepost.scenario.run.backends.attached import RunScope
+from fencepost.scenario.run.backends.attached_plan import adapted_plan
+from fencepost.scenario.run.backends.launch import run_in_simulation
+from fencepost.scenario.run.checks.evaluation import evaluate_trace
+from fencepost.scenario.run.checks.trace_limits import with_uncertain_clocks, without_events
 
 DOCUMENT = yaml.safe_load("""
 lab: v2

@@ -9,7 +9,7 @@ from tests.pinned.agreement import assert_outputs_agree
 import fencepost
 from fencepost.analysis.report import harm
 from fencepost.scenario import make_plan, read_document, run_in_simulation
-from fencepost.scenario.run.overtime import longest_timeout_s
+from fencepost.scenario.run.phases.overtime import longest_timeout_s
 
 SCENARIO = """
 lab: v2

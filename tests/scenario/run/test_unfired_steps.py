@@ -13,7 +13,7 @@ from fencepost.analysis.report import CheckResult, Outcome, terminal_text
 from fencepost.analysis.report.html.page import render_page, summarize_run
 from fencepost.base.trace.events import StepFired
 from fencepost.scenario import ScenarioError, make_plan, read_document, run_in
-from fencepost.scenario.run.verdicts import checks_without_steps
+from fencepost.scenario.run.checks.verdicts import checks_without_steps
 
 SCENARIO = """
 lab: v1

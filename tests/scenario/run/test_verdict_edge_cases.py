@@ -9,8 +9,8 @@ from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.analysis.report import RunResult
 from fencepost.base.trace.events import PhaseBegan, Traced
 from fencepost.scenario import Plan, make_plan, read_document, run_in_simulation
-from fencepost.scenario.run.evaluation import Evaluation
-from fencepost.scenario.run.guarantees import setting_of
+from fencepost.scenario.run.checks.evaluation import Evaluation
+from fencepost.scenario.run.checks.guarantees import setting_of
 
 PRODUCER = "p1: {produce: t, rate: 4/s}"
 HEAD = """

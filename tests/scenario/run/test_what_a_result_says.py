@@ -7,8 +7,8 @@ import pytest
 from fencepost.analysis.report import terminal_text
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 from fencepost.scenario.language.keys.clients import Client
-from fencepost.scenario.run.launch import run_in
-from fencepost.scenario.run.stalls import ReceivedError, Stall, intended_cause
+from fencepost.scenario.run.backends.launch import run_in
+from fencepost.scenario.run.phases.stalls import ReceivedError, Stall, intended_cause
 
 HEADER = """
 lab: v2

@@ -10,7 +10,7 @@ from fencepost.analysis.sequence.diagram import draw
 from fencepost.analysis.sequence.query import Query
 from fencepost.base.trace.events import PartitionMetadataApplied
 from fencepost.scenario import make_plan, read_document, run_in_simulation
-from fencepost.scenario.run.capture import capture_run
+from fencepost.scenario.run.output.capture import capture_run
 from fencepost.scenario.why.experiment import Experiment, observe
 from fencepost.scenario.why.findings import findings_of
 

@@ -20,7 +20,7 @@ from fencepost.base.trace.events import (
 from fencepost.scenario import Plan, make_all_plans, read_document, run_in_simulation
 from fencepost.scenario.language.keys.scenario import Client
 from fencepost.scenario.language.planning.keyed_records import consumed
-from fencepost.scenario.run.runner import Run
+from fencepost.scenario.run.phases.runner import Run
 from fencepost.scenario.workloads.records import RecordSource, outgoing
 
 ROOT = Path(__file__).resolve().parents[3]

@@ -11,7 +11,7 @@ from fencepost.base.trace.events import PhaseBegan, RecordAcknowledged, RecordFa
 from fencepost.base.trace.selection import select
 from fencepost.base.trace.transactions import TransactionResolved
 from fencepost.scenario import make_plan, read_document, run_in_simulation
-from fencepost.scenario.run import runner
+from fencepost.scenario.run.phases import runner
 from fencepost.scenario.workloads.libraries.java_consumer import JavaConsumer
 from fencepost.scenario.workloads.transactional_copy import TransactionalCopy
 from fencepost.scenario.workloads.transactional_producers import TransactionalProducer

@@ -32,8 +32,8 @@ from tests.search.state.metadata import MetadataHistory, compare_replicas
 from fencepost.lab.targets.sim import SimTarget
 from fencepost.runtime.sim.disk import SimDisk
 from fencepost.scenario import Failure, Trial
-from fencepost.scenario.run.observer import Observer
-from fencepost.scenario.run.runner import _Runner
+from fencepost.scenario.run.checks.observer import Observer
+from fencepost.scenario.run.phases.runner import _Runner
 from fencepost.server.node.node import Node
 from fencepost.server.raft import METADATA_DIRECTORY
 from fencepost.server.transactions.shard import TransactionShard

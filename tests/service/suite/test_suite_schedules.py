@@ -13,7 +13,7 @@ from fencepost.lab.errors import LabError
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.language.programs.program import Verify
-from fencepost.scenario.run.launch import run_in
+from fencepost.scenario.run.backends.launch import run_in
 from fencepost.service.result import Aggregates, Cause, Profile, RunningTotal, ServiceFinding, ServiceResult, Span
 from fencepost.service.running.startup import foreign_address
 from fencepost.service.running.steps import StepProgress

@@ -1,7 +1,7 @@
 """The waits that were going on when the final healing began, or that go on now in a running cluster.
 
 The healing undoes the faults and stops the load, so the length of such a wait is only a lower bound. Nothing here
-predicts how it would end: `scenario.run.overtime` lets it run on.
+predicts how it would end: `scenario.run.phases.overtime` lets it run on.
 """
 
 from __future__ import annotations

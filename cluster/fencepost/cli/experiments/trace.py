@@ -110,12 +110,12 @@ def _conversation(
 ) -> Conversation:
     from fencepost.scenario import ScenarioError, make_plan
     from fencepost.scenario.language.planning.target_support import unsupported_features
-    from fencepost.scenario.run.capture import capture_run
+    from fencepost.scenario.run.output.capture import capture_run
 
     prepare()
     keep_existing_objects()
     if source.is_dir():
-        from fencepost.scenario.run.saved_conversation import saved_conversation
+        from fencepost.scenario.run.output.saved_conversation import saved_conversation
 
         return saved_conversation(source, finds_harm=finds_harm)
     try:

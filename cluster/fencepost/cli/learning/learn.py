@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from fencepost.scenario import Document, Lesson, Plan, Run
     from fencepost.scenario.language.keys.lesson import GuidedMoment, Question
     from fencepost.scenario.library import KnownScenario
-    from fencepost.scenario.run.capture import MessageStore
+    from fencepost.scenario.run.output.capture import MessageStore
 
 _SUGGESTIONS_MAX = 3
 _CLEAR = "\033[H\033[2J"
@@ -379,8 +379,8 @@ class _LessonSession:
         from fencepost.analysis.report import EXIT_CODES
         from fencepost.cli.runs.single_run import run_and_save, worst_exit_code
         from fencepost.scenario import make_plan
-        from fencepost.scenario.run.capture import MessageStore
-        from fencepost.scenario.run.launch import replay_command
+        from fencepost.scenario.run.backends.launch import replay_command
+        from fencepost.scenario.run.output.capture import MessageStore
 
         plan = make_plan(self._document, variant)
         seconds = plan.scenario.duration / 1_000_000

@@ -21,7 +21,7 @@ def with_consent(plan: Plan, backends: Sequence[str], *, allow_exec: bool, port:
         raise typer.BadParameter("--port applies to a scenario with programs, on the local backend.")
     if not plan.programs:
         return plan
-    from fencepost.scenario.run.external_programs import check_allowed
+    from fencepost.scenario.run.phases.external_programs import check_allowed
     from fencepost.service.running.execution import LocalExecution  # slow to import
 
     if allow_exec:

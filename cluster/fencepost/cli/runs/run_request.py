@@ -24,7 +24,7 @@ from fencepost.cli.runs.variant_pool import Finished, VariantJob, run_on_pool
 from fencepost.runtime.sim import SimulationError
 from fencepost.scenario import Document, Plan, Run, World
 from fencepost.scenario.explore.process_pool import worker_count
-from fencepost.scenario.run.launch import replay_command
+from fencepost.scenario.run.backends.launch import replay_command
 
 
 @dataclass(frozen=True)

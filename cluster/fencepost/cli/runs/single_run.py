@@ -42,7 +42,7 @@ def run_and_save(
     progress = ProgressLine(plan.scenario.duration, narrate)
     recorder = None
     if kept is not None:
-        from fencepost.scenario.run.run_folder import ReportRecorder
+        from fencepost.scenario.run.output.run_folder import ReportRecorder
 
         recorder = ReportRecorder(plan, seed)
         options |= {"on_model": recorder.on_model, "on_message": recorder.on_message}
@@ -61,7 +61,7 @@ def run_and_save(
                 kept.add(plan, done, recorder.messages, replay=replay)
             if records_file is not None:
                 from fencepost.analysis.report.csv_rows import save_csv
-                from fencepost.scenario.run.records import RECORD_COLUMNS, records_of
+                from fencepost.scenario.run.output.records import RECORD_COLUMNS, records_of
 
                 save_csv(records_of(done), records_file, RECORD_COLUMNS)
     return done

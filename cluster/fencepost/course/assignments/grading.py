@@ -40,8 +40,8 @@ from fencepost.scenario.explore.shrink import shrink
 from fencepost.scenario.explore.trial import names_of
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.planning.planner import make_plan
-from fencepost.scenario.run.capture import MessageStore
-from fencepost.scenario.run.runner import run_plan
+from fencepost.scenario.run.output.capture import MessageStore
+from fencepost.scenario.run.phases.runner import run_plan
 from fencepost.server.node.config import NodeConfig
 from fencepost.server.node.node import Node
 from fencepost.server.node.runtime import Runtime

@@ -15,7 +15,7 @@ from fencepost.base.trace.selection import select
 from fencepost.importer.survival.classes import INTERNAL_TOPICS, Hits, PartitionClass, class_of, settings_of
 from fencepost.scenario.language.keys.imported import FailureKind
 from fencepost.scenario.language.planning.plan import Plan
-from fencepost.scenario.run.runner import Run
+from fencepost.scenario.run.phases.runner import Run
 
 Effect = Literal["unaffected", "recovers", "unknown", "unwritable", "unreadable", "loses-records"]
 """From best to worst. A partition is unwritable or unreadable if it has not recovered when the failure ends."""

@@ -7,8 +7,8 @@ from dataclasses import replace
 from fencepost.analysis.report import RunResult
 from fencepost.importer.survival.observation import Observation, observe, worst
 from fencepost.scenario.language.planning.plan import Plan
-from fencepost.scenario.run.launch import run_in_simulation
-from fencepost.scenario.run.runner import Run
+from fencepost.scenario.run.backends.launch import run_in_simulation
+from fencepost.scenario.run.phases.runner import Run
 
 SEEDS = 3
 

@@ -27,8 +27,8 @@ from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.language.setting_names import full_paths
 from fencepost.scenario.library import scenario_file
-from fencepost.scenario.run.launch import World, replay_command, require_backend, run_in
-from fencepost.scenario.run.records import records_of
+from fencepost.scenario.run.backends.launch import World, replay_command, require_backend, run_in
+from fencepost.scenario.run.output.records import records_of
 from fencepost.scenario.sweep.combinations import Combination, StatedSweep, SweepPlan, plan_sweep, stated_sweep
 from fencepost.scenario.sweep.results import SweepResults
 from fencepost.scenario.sweep.runs import simulate_all

@@ -14,7 +14,7 @@ from fencepost.analysis.report.html.overview import overview
 from fencepost.analysis.report.html.templates import environment
 from fencepost.analysis.report.remarks import sentences
 from fencepost.analysis.report.terminal import closing_line, counts_line
-from fencepost.scenario.run.records import RecordRow
+from fencepost.scenario.run.output.records import RecordRow
 from fencepost.scenario.sweep.page import notebook_html, save_sweep
 from fencepost.scenario.sweep.results import SweepResults
 

@@ -27,7 +27,7 @@ from fencepost.scenario.language.keys.scenario import Client, check_schema
 from fencepost.scenario.language.planning.keyed_records import compacted_topics
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import make_plan
-from fencepost.scenario.run.guarantees import setting_of
+from fencepost.scenario.run.checks.guarantees import setting_of
 
 FAULTS_S = 40
 """The length of the fault phase in virtual seconds, unless the scenario's own duration is shorter."""

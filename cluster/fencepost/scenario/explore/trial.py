@@ -21,8 +21,8 @@ from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.language.programs.program import Execution
-from fencepost.scenario.run.launch import run_in, run_in_simulation
-from fencepost.scenario.run.runner import Run
+from fencepost.scenario.run.backends.launch import run_in, run_in_simulation
+from fencepost.scenario.run.phases.runner import Run
 
 _PACKAGE = Path(__file__).parents[2]
 _COMPOSITE_CHECKS = ("invariants", "contract")

@@ -16,8 +16,8 @@ from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.language.planning.step_jitter import movable_steps
 from fencepost.scenario.language.setting_names import full_paths, with_setting
-from fencepost.scenario.run.checked_figures import compared_figures
-from fencepost.scenario.run.launch import World, require_backend
+from fencepost.scenario.run.backends.launch import World, require_backend
+from fencepost.scenario.run.checks.checked_figures import compared_figures
 from fencepost.scenario.sweep.variations import Variation, override_warning, variations_of
 
 COMBINATIONS_MAX = 1_000

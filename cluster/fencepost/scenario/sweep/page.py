@@ -14,7 +14,7 @@ from fencepost.analysis.report.csv_rows import save_csv
 from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.analysis.report.figures.text import time_legend
 from fencepost.analysis.report.html.templates import environment, source
-from fencepost.scenario.run.run_folder import save_summary
+from fencepost.scenario.run.output.run_folder import save_summary
 from fencepost.scenario.sweep import plots
 from fencepost.scenario.sweep.remarks import settings_of
 from fencepost.scenario.sweep.results import SweepResults

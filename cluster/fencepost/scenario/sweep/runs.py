@@ -16,8 +16,8 @@ from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.explore.pools import Pool
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.planning.planner import make_plan
-from fencepost.scenario.run.launch import run_in_simulation
-from fencepost.scenario.run.runner import Run
+from fencepost.scenario.run.backends.launch import run_in_simulation
+from fencepost.scenario.run.phases.runner import Run
 from fencepost.scenario.sweep.combinations import Combination, SweepPlan
 
 CRASHED = "crashed"

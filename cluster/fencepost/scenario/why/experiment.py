@@ -31,7 +31,7 @@ from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.language.planning.resolved import resolved_document
 from fencepost.scenario.language.planning.step_jitter import exact_times_patch
-from fencepost.scenario.run.launch import run_in_simulation
+from fencepost.scenario.run.backends.launch import run_in_simulation
 from fencepost.scenario.why import omissions
 from fencepost.scenario.why.changes import Change, paths_of, runnable
 from fencepost.scenario.why.comparison import Baseline

@@ -4,7 +4,7 @@
 #   why                the reason
 #   internal           true if a user cannot act on the difference; the manual then leaves it out
 #   risk               how it can change the outcome of a run; without it, only details or short delays differ
-#   warning            with `risk`: the ID of the detector in scenario/run/kafka_notes.py that warns about it
+#   warning            with `risk`: the ID of the detector in scenario/run/checks/kafka_notes.py that warns about it
 #   seen               the response fields in which `make parity` observes the difference (`*` matches any text).
 #                      It fails on a difference that no entry matches, and on an entry that matches no difference.
 #                      An entry without `seen` is not visible to clients.

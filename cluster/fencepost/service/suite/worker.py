@@ -13,8 +13,8 @@ from fencepost.runtime.live.processes.zygote_start import StartedZygote, start_z
 from fencepost.runtime.python_process import compiled_code_directory
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.planning.planner import make_plan
-from fencepost.scenario.run.launch import run_on_kafka, run_on_processes
-from fencepost.scenario.run.run_folder import RunFolder
+from fencepost.scenario.run.backends.launch import run_on_kafka, run_on_processes
+from fencepost.scenario.run.output.run_folder import RunFolder
 from fencepost.service.result import ServiceResult
 from fencepost.service.running.execution import LocalExecution
 from fencepost.service.suite.pages import CLUSTER_PAGE

@@ -11,7 +11,7 @@ from fencepost.base.trace.groups import OffsetCommitted
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.faults.parsing import duration_us
 from fencepost.scenario import Lab
-from fencepost.scenario.run.evaluation import evaluate_trace
+from fencepost.scenario.run.checks.evaluation import evaluate_trace
 from fencepost.testing.goals.goal import Goal
 from fencepost.testing.goals.observation import Observation
 from fencepost.testing.goals.report import GoalResult

@@ -19,7 +19,7 @@ from fencepost.base.plain_text import shown
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.selectors import did_you_mean
 from fencepost.scenario.language.planning.plan import PlannedCheck
-from fencepost.scenario.run.evaluation import named_check
+from fencepost.scenario.run.checks.evaluation import named_check
 from fencepost.service.recording.activity import Activity
 from fencepost.service.recording.fields import field_text
 from fencepost.service.recording.recording import Ending, Recording

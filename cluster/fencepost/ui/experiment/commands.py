@@ -6,7 +6,7 @@ import shlex
 from pathlib import Path
 
 from fencepost.scenario import ScenarioError
-from fencepost.scenario.run.launch import replay_command
+from fencepost.scenario.run.backends.launch import replay_command
 from fencepost.scenario.sweep.combinations import Combination
 from fencepost.ui.experiment.draft import ExperimentDraft
 

@@ -25,7 +25,7 @@ from fencepost.scenario import Plan, make_plan, read_document, run_in_simulation
 from fencepost.scenario.language.document import read_value
 from fencepost.scenario.language.planning.step_jitter import jittered
 from fencepost.scenario.language.solutions import without_solution
-from fencepost.scenario.run.run_folder import MESSAGES_FILE
+from fencepost.scenario.run.output.run_folder import MESSAGES_FILE
 from fencepost.scenario.saving.expectations import scenario_text
 from fencepost.scenario.saving.outcome import SavedExperiment, simulated
 from fencepost.ui.course.grading import bundled_exercise

@@ -7,8 +7,8 @@ from pathlib import Path
 from typing import Any
 
 from fencepost.analysis.sequence.exports import view_json
-from fencepost.scenario.run.capture import capture_run
-from fencepost.scenario.run.saved_conversation import saved_conversation
+from fencepost.scenario.run.output.capture import capture_run
+from fencepost.scenario.run.output.saved_conversation import saved_conversation
 from fencepost.ui.runs.plans import planned
 from fencepost.ui.runs.sources import parse_source
 from fencepost.ui.workers.job_table import Emit

@@ -22,8 +22,8 @@ from fencepost.lab.targets.sim import SimTarget, latency_of
 from fencepost.runtime.sim import Simulation
 from fencepost.runtime.sim.stepping import SteppedSimulation
 from fencepost.scenario import Lab, make_plan
-from fencepost.scenario.run.capture import MessageStore
-from fencepost.scenario.run.runner import run_plan
+from fencepost.scenario.run.output.capture import MessageStore
+from fencepost.scenario.run.phases.runner import run_plan
 from fencepost.ui.playground.experiment import Experiment, ExperimentStep
 
 

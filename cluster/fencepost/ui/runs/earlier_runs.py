@@ -24,12 +24,12 @@ from fencepost.analysis.views.frames import read_trace
 from fencepost.base.trace.events import NodeStarted, Traced
 from fencepost.lab.text_files import file_lines, plain_or_gzipped, read_text
 from fencepost.scenario import Plan, ScenarioError, make_plan, read_document
-from fencepost.scenario.run.checked_figures import with_subjects
-from fencepost.scenario.run.evaluation import SAMPLE_US, Evaluation
-from fencepost.scenario.run.guarantees import setting_of
-from fencepost.scenario.run.incident_chart import ChartRecorder
-from fencepost.scenario.run.incidents import with_incident
-from fencepost.scenario.run.observer import Observer
+from fencepost.scenario.run.checks.checked_figures import with_subjects
+from fencepost.scenario.run.checks.evaluation import SAMPLE_US, Evaluation
+from fencepost.scenario.run.checks.guarantees import setting_of
+from fencepost.scenario.run.checks.observer import Observer
+from fencepost.scenario.run.phases.incident_chart import ChartRecorder
+from fencepost.scenario.run.phases.incidents import with_incident
 
 _MEASURED = ("outages", "downtimes", "elections", "clients", "delays", "timeline", "healing_s")
 

@@ -14,7 +14,7 @@ from typing import Any
 from fencepost.analysis.report.figures.definitions import figure_named
 from fencepost.analysis.report.figures.measurement import Figures
 from fencepost.scenario import read_document
-from fencepost.scenario.run.run_folder import REPORT
+from fencepost.scenario.run.output.run_folder import REPORT
 from fencepost.scenario.sweep.combinations import Combination, SweepPlan
 from fencepost.scenario.sweep.results import SweepResults
 from fencepost.scenario.sweep.runs import MeasuredRun

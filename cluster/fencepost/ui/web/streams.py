@@ -10,7 +10,7 @@ from pathlib import Path
 from fencepost.analysis.report.player import saved_messages
 from fencepost.lab.errors import LabError
 from fencepost.scenario import ScenarioError
-from fencepost.scenario.run.run_folder import PLAYED_FILE, SUMMARY_FILE
+from fencepost.scenario.run.output.run_folder import PLAYED_FILE, SUMMARY_FILE
 from fencepost.ui.live.recordings import Recording
 from fencepost.ui.live.tail import follow_cluster
 from fencepost.ui.runs.plans import scenario_path

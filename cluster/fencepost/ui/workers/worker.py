@@ -28,7 +28,7 @@ _sessions: list[Any] = []  # at most one
 def load() -> None:
     """Import the simulator. This is the least that a worker does before its first request."""
     silence_clients()
-    for module in ("fencepost.scenario.run.launch", "fencepost.server.node.node"):
+    for module in ("fencepost.scenario.run.backends.launch", "fencepost.server.node.node"):
         resolve_name(module)
     keep_existing_objects()
 

@@ -19,7 +19,7 @@ from fencepost.lab.targets.kafka.external import ExternalTarget, attached_spec, 
 from fencepost.lab.targets.kafka.ownership import NotOwned, Ownership
 from fencepost.protocol.wire import ApiKey
 from fencepost.scenario import make_plan, read_document
-from fencepost.scenario.run.external import ownership_problems, run_on_external
+from fencepost.scenario.run.backends.external import ownership_problems, run_on_external
 from fencepost.scenario.workloads.libraries.aiokafka_guard import new_producer
 from fencepost.tools.client.protocol_client import ProtocolClient
 

@@ -1,4 +1,4 @@
-// An incident's symptom over time, with and without the fix. scenario/run/incident_chart.py measures the curves.
+// An incident's symptom over time, with and without the fix. scenario/run/phases/incident_chart.py measures the curves.
 
 import { h } from "../draw/dom.js";
 import { Drawing } from "../draw/drawing.js";

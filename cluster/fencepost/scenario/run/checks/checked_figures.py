@@ -1,0 +1,149 @@
+"""The figures that a check limits, so that `--why` and `trace` can explain the check that failed."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from math import inf
+
+from fencepost.analysis.report import CheckResult
+from fencepost.analysis.report.figures.definitions import Figure
+from fencepost.base.units import US_PER_SECOND
+from fencepost.scenario.language.conditions.comparisons import Value
+from fencepost.scenario.language.conditions.expressions import Expression, Scope, Term
+from fencepost.scenario.language.planning.plan import PlannedCheck
+from fencepost.scenario.run.checks.watches import MomentTimes, Watch, measured_terms, scope_of, window_of
+
+_OF_INVARIANT = {
+    "no-lost-acks": "lost",
+    "no-duplicates": "duplicates",
+    "per-partition-order": "reordered",
+    "per-key-order": "reordered",
+    "worked-at-least-once": "skipped",
+    "share-no-record-skipped": "skipped",
+    "worked-at-most-once": "repeated",
+    "aborted-never-read": "aborted",
+    "no-stuck-lso": "blocked",
+}
+_OF_GROUPS = ("skipped", "repeated", "aborted")
+_OF_TOPICS = ("lost", "duplicates", "blocked")
+_OF_REPLICAS = ("leader", "isr", "elr", "replicas")
+_OF_REBALANCES = ("group-state", "generation")
+_SEND_ERRORS = ("failed", "unknown")
+
+
+def with_figures(result: CheckResult, check: PlannedCheck | None, moments: MomentTimes, zero_us: int) -> CheckResult:
+    """Add the figures and the window of a stated check to its result. The faults began at `zero_us`."""
+    if check is None:
+        return result
+    start_us, end_us = scope_of(check, moments)
+    window_s = None
+    if check.moments and start_us is not None:
+        window_s = (start_us - zero_us) / US_PER_SECOND, inf if end_us is None else (end_us - zero_us) / US_PER_SECOND
+    return replace(with_subjects(result, check), window_s=window_s)
+
+
+def with_subjects(result: CheckResult, check: PlannedCheck) -> CheckResult:
+    """Add the figures, the partition and the group that a check is about."""
+    partition, group = _first_argument(check, _OF_REPLICAS), _first_argument(check, _OF_REBALANCES)
+    return replace(result, figures=_figures(check), partition=partition, group=group)
+
+
+def _first_argument(check: PlannedCheck, functions: tuple[str, ...]) -> str:
+    subjects = check.expression.subjects_of(*functions) if check.expression else []
+    return next(iter(subjects), "")
+
+
+def _figures(check: PlannedCheck) -> tuple[Figure, ...]:
+    """Return the figures that measure what a check is about, if any do. One without a subject stands for all."""
+    if check.expression is not None:
+        return (*_of_outages(check.expression), *_of_terms(check.expression))
+    if (kind := _OF_INVARIANT.get(check.statement)) is None:
+        return ()
+    subjects = dict.fromkeys(_OF_GROUPS, check.scope.group) | dict.fromkeys(_OF_TOPICS, check.scope.topic)
+    return (Figure(kind, subjects.get(kind, "")),)
+
+
+def compared_figures(check: PlannedCheck) -> Iterator[Figure]:
+    """Yield the figures that a sweep shows beside `checked_values`. A `sometimes` check on a leader adds no column."""
+    if check.expression is None:
+        yield from _figures(check)
+        return
+    yield from (
+        figure for figure in _of_terms(check.expression) if (check.kind, figure.kind) != ("sometimes", "offline")
+    )
+    if "" in check.expression.subjects_of("acked"):
+        yield Figure("acked")
+
+
+def checked_values(
+    check: PlannedCheck, watch: Watch | None, moments: MomentTimes, scope: Scope, compared_counts: Mapping[str, Value]
+) -> Iterator[tuple[Figure, float]]:
+    """Yield the value of each measured term: the final one, or else the extreme that decides a check over time.
+
+    `compared_counts` replaces the final values of the terms that were compared earlier.
+    """
+    assert check.expression is not None
+    scope = replace(scope, window=window_of(check, moments))
+    window = f" during {check.id}" if check.moments or check.within_us is not None else ""
+    for term in measured_terms(check.expression):
+        if term.function in ("outage", "delay"):
+            title, value = term.text, term.read(scope)
+        elif watch is None or check.kind == "finally":
+            title, value = f"final {term.text}", compared_counts.get(term.text, term.read(scope))
+        elif term.text not in watch.ranges:
+            continue
+        elif _is_decided_by_lowest(check, term):
+            title, value = f"lowest {term.text}", min(watch.ranges[term.text])
+        else:
+            title, value = f"highest {term.text}", _highest(term, watch, scope)
+        if isinstance(value, int | float):
+            yield Figure(_figure_kind(term), title + window), value
+
+
+def _is_decided_by_lowest(check: PlannedCheck, term: Term) -> bool:
+    if term.function in ("lag", "consumed"):  # scripts read their highest values by name
+        return False
+    return term.limit == ("lower" if check.kind == "always" else "upper")
+
+
+def _highest(term: Term, watch: Watch, scope: Scope) -> float:
+    """The latency of a check's window can still rise after it, until the window's last sends have ended."""
+    values = list(watch.ranges[term.text])
+    is_of_window = term.function == "latency" and not term.recent_us and watch.check.moments
+    if is_of_window and isinstance(final := term.read(scope), int | float):
+        values.append(final)
+    return max(values)
+
+
+def _figure_kind(term: Term) -> str:
+    if term.is_duration:
+        return "checked_time"
+    return "checked_value" if term.function in ("rate", "metric") else "checked"
+
+
+def _of_outages(condition: Expression) -> Iterator[Figure]:
+    """Yield the figures of a result that show the waits which a condition limits."""
+    yield from (Figure("wait", name) for name in condition.subjects_of("latency"))
+    for term in condition.terms:
+        kind, name = term.subject_kind, term.subject
+        if kind in ("client", "group"):
+            yield from (Figure("wait", name), Figure("stall", name))
+        elif kind in ("topic", "partition"):
+            yield Figure("unwritable", name if kind == "topic" else name.rpartition("-")[0])
+        elif kind == "controllers":
+            yield Figure("inactive")
+
+
+def _of_terms(condition: Expression) -> Iterator[Figure]:
+    """Yield the figures behind a condition's counts and leaders. `acked(p) == sent(p)` is about p's failed sends."""
+    for term in condition.terms:
+        name, argument = term.function, term.subject
+        if name in ("lost", "duplicates", *_SEND_ERRORS):
+            yield Figure(name, argument)
+        elif name == "acked" and argument in condition.subjects_of("sent"):
+            yield from (Figure(kind, argument) for kind in _SEND_ERRORS)
+        elif name in ("leader", "all-partitions-led"):
+            yield Figure("offline", argument.rpartition("-")[0])
+        elif name == "active-controller":
+            yield Figure("inactive")

@@ -1,0 +1,111 @@
+"""Withdraws the verdicts that a longer wait could change.
+
+A check is evaluated again as if each unfinished wait went on forever. Its outage, delay, latency, lag and errors then
+have no bound, and no record is served after the healing began. If the outcome stays the same, it stands.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from math import inf
+
+from fencepost.analysis.outages.thresholds import OUTAGE_US
+from fencepost.analysis.outages.tracker import OutageTracker
+from fencepost.analysis.outages.unfinished import UnfinishedWait
+from fencepost.base.plain_text import shown
+from fencepost.scenario.language.conditions.comparisons import Value
+from fencepost.scenario.language.conditions.expressions import Expression, Scope, Sensitivity
+from fencepost.scenario.language.planning.plan import PlannedCheck
+from fencepost.scenario.run.checks.recovery_watch import RecoveryWatch
+from fencepost.scenario.run.checks.watches import MomentTimes, Watch, window_of
+
+
+@dataclass(frozen=True, slots=True)
+class LongerWaits:
+    """The unfinished waits of a run whose healing began at `heal_us`, or else of a running cluster."""
+
+    waits: Sequence[UnfinishedWait]
+    scope: Scope
+    heal_us: int | None = None
+    counts_at_healing: Mapping[str, Value] = field(default_factory=dict)
+    """By the text of each term that counts progress."""
+
+    def that_could_break(self, condition: Expression) -> UnfinishedWait | None:
+        """Return a wait that could falsify a condition that is true now."""
+        return next((wait for _, wait in self._changes(condition, "finally", is_true=True)), None)
+
+    def that_could_change(
+        self, check: PlannedCheck, moments: MomentTimes, watch: Watch | None, *, holds: bool
+    ) -> UnfinishedWait | None:
+        """Return an unfinished wait that could change the outcome of a check if it went on, or None.
+
+        For example, `always: outage(shop) < 30s` is undecided if shop had waited for 10 s when the run ended. A
+        violated `always` is final. A check whose window closed earlier is affected only by a wait that it includes.
+        """
+        if holds:
+            is_undisturbed = isinstance(watch, RecoveryWatch) and watch.is_undisturbed
+            is_reversible = check.kind in ("always", "never", "finally") or is_undisturbed
+        else:
+            is_reversible = check.kind in ("sometimes", "finally") and self.heal_us is not None
+        if check.expression is None or not is_reversible:
+            return None
+        window = window_of(check, moments)
+        ends_with_healing = (
+            check.between is not None and check.moments[-1].is_end and window.until_us >= (self.heal_us or inf)
+        )
+        # An `eventually` that was never false is followed beyond its deadline.
+        lasts_to_the_end = window.until_us == inf or ends_with_healing or check.kind == "eventually"
+        for side, wait in self._changes(check.expression, check.kind, is_true=holds and check.kind != "never"):
+            counts_in_full = side.is_windowed and window.includes(wait.period.began_us, wait.period.ended_us, OUTAGE_US)
+            if lasts_to_the_end or counts_in_full:
+                return wait
+        return None
+
+    def _changes(
+        self, condition: Expression, kind: str, *, is_true: bool
+    ) -> Iterator[tuple[Sensitivity, UnfinishedWait]]:
+        """Yield each term that could change a condition, with each wait that it depends on.
+
+        Each term (`side`) is tried at its worst value if the waits never ended. A count of progress, such as `acked`,
+        stays where the healing found it. Any other term is infinite. `is_true` is the condition's value so far.
+        """
+        for side in condition.sensitivities:
+            term = side.term
+            if term.is_progress and not (kind == "finally" and is_true):
+                continue
+            if term.measure == "errors" and self.heal_us is None:
+                continue  # in the middle of a test, a count describes the present
+            if term.measure == "lag" and kind == "finally" and not self._limits_lag_under_fault(side):
+                continue  # it states what the lag is, and not how high it may get
+            worst = self.counts_at_healing.get(side.text, side.read(self.scope)) if term.is_progress else inf
+            if side.is_true_at(self.scope, worst) != is_true:
+                yield from ((side, wait) for wait in self.waits if term.depends_on(wait, self.scope.view))
+
+    def _limits_lag_under_fault(self, side: Sensitivity) -> bool:
+        if self.heal_us is None:
+            return False
+        # Followers catch up after the healing, but a group may exit before it has committed its backlog.
+        return side.term.is_group_lag and side.is_true_at(self.scope, 0)
+
+
+def untried_fault_caveat(check: PlannedCheck, tracker: OutageTracker) -> str:
+    """Return a caveat if a check limits the waits of a client that had no record under the last active fault."""
+    fault_us = tracker.last_fault_us()
+    if fault_us is None or check.expression is None:
+        return ""
+    for term in check.expression.terms:
+        kind, name = term.subject_kind, term.subject
+        if kind in ("client", "group"):
+            readers = tracker.reads.named(kind, name)
+            tables = [producer.delays for producer in tracker.sends.named(name)]
+            tables += (table for reader in readers for table in reader.tables)
+            is_waiting = any(tracker.waiting_for(reader, tracker.state.now_us).count for reader in readers)
+            if not is_waiting and all(table.last_end_us < fault_us for table in tables):
+                return f"{shown(name)} had no record after the last fault began, so this does not cover that fault."
+    return ""
+
+
+def wait_in_test(wait: UnfinishedWait) -> str:
+    """Return why a test's check is inconclusive."""
+    return f"{wait.clause}, and a longer wait could change this. Heal the fault or wait for the recovery first"

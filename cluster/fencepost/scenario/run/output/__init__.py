@@ -1,0 +1,1 @@
+"""Saves a run's files, and reads them back."""
