@@ -1,4 +1,4 @@
-# Start with `make demo` or `make test`. Each target installs its dependencies.
+# Start with `make demo`, `make test` or `make help`. Each target installs its dependencies.
 
 PYTHON ?= python3
 VENV := .venv
@@ -9,7 +9,9 @@ LOCK := tests/requirements.lock
 # Python images often disable the bytecode cache, which makes every process recompile its imports.
 export PYTHONDONTWRITEBYTECODE :=
 
-.PHONY: demo test axe-core thorough thorough-simulated thorough-real-time thorough-exclusive extended containers lowest newest wheels release-interface compare-releases check parity upstream library-bugs bench explore oracle pinned soak lessons lessons-on-kafka format generate coverage lock docs pictures clean
+.PHONY: demo help test axe-core thorough thorough-simulated thorough-real-time thorough-exclusive extended containers lowest newest wheels release-interface compare-releases check parity upstream library-bugs bench explore oracle pinned soak lessons lessons-on-kafka format generate coverage lock docs pictures clean
+
+##@ Start here
 
 demo: $(READY) ## Kill a controller and a leader on real processes, then a leader in the simulator with acks=all and acks=1
 	@$(BIN)/fencepost run two-elections --on local --no-report
@@ -18,6 +20,21 @@ demo: $(READY) ## Kill a controller and a leader on real processes, then a leade
 	@printf '%s\n' '' 'Next, run `. $(BIN)/activate`, and try:' \
 		'  fencepost up      # start a cluster to break' \
 		'  fencepost learn   # take the course'
+
+help: ## List these targets
+	@awk '/^##@ / { printf "%s%s\n", gap, substr($$0, 5); gap = "\n" } \
+		/^[a-z-]+:.* ## / { name = $$1; sub(/:/, "", name); sub(/^[^#]*## /, ""); printf "  %-20s %s\n", name, $$0 }' Makefile
+
+##@ Check a change
+
+check: $(READY) ## Formatting, lint, types, import rules, dependencies and generated code
+	$(BIN)/ruff format --check .
+	$(BIN)/ruff check .
+	$(BIN)/mypy
+	$(BIN)/lint-imports
+	$(BIN)/deptry cluster
+	tests/frontend/check
+	$(BIN)/python tests/tidy/generate_rpc.py --check
 
 SHARDS ?= $(shell $(PYTHON) -c 'import os; print(min(os.cpu_count(), 8))')
 test: $(READY) ## The quick tests, in one pytest process for each core
@@ -37,7 +54,7 @@ SIMULATED := $(addprefix tests/,pinned oracle mutants search parity protocol cli
 	scenario/explore/test_shrinking.py)
 IN_PROCESS := -m "thorough and not live and not extended and not soak" -n auto --dist worksteal --durations=50
 # With exec, the signal that ends make also reaches pytest.
-thorough-simulated: $(READY)
+thorough-simulated: $(READY) ## Part 1 of `thorough`: the tests that have no limit in real time
 	exec $(BIN)/python -m pytest $(IN_PROCESS) $(SIMULATED) $(ARGS)
 
 # Without Node, the accessibility tests are skipped.
@@ -46,13 +63,20 @@ axe-core:
 
 # Live tests spend much of their time waiting for timeouts, so they get more workers than a small machine has cores.
 LIVE_WORKERS ?= 3
-thorough-real-time: $(READY) axe-core
+thorough-real-time: $(READY) axe-core ## Part 2: the other tests that can run in parallel
 	$(BIN)/python -m pytest $(IN_PROCESS) $(addprefix --ignore=,$(SIMULATED))
 	$(BIN)/python -m pytest -m "thorough and live and not exclusive and not extended and not soak" -n $(LIVE_WORKERS) --dist loadfile --durations=50
 
 EXCLUSIVE_FILES = $$(grep -rl mark.exclusive tests --include='test_*.py')
-thorough-exclusive: $(READY)
+thorough-exclusive: $(READY) ## Part 3: the tests that need the machine to themselves
 	$(BIN)/python -m pytest -m "exclusive and not extended and not soak" --durations=10 $(EXCLUSIVE_FILES)
+
+pinned: $(READY) ## Compare whole results with the stored ones; ARGS=--rewrite-pinned stores the current ones
+	$(BIN)/python -m pytest tests/pinned -n auto --dist worksteal $(ARGS)
+
+coverage: $(READY) ## Branch coverage of the quick tests that start no cluster processes
+	$(BIN)/python -m pytest -m "not live and not thorough" -n auto --dist worksteal \
+		--cov --cov-report=term:skip-covered --cov-report=html:build/coverage
 
 extended: $(READY) axe-core ## The slowest tests, which tests/extended.py lists
 	$(BIN)/python -m pytest -m "extended and not exclusive and not soak" -n $(LIVE_WORKERS) --dist loadfile
@@ -65,6 +89,8 @@ containers: $(READY) ## Build the image, and run the tests that need Docker. BUI
 	for image in $(SERVICE_IMAGES); do docker image inspect $$image >/dev/null 2>&1 || docker pull $$image || exit 1; done
 	FENCEPOST_JAVA_TESTS=1 $(BIN)/python -m pytest --no-skips -m "not soak" --durations=10 \
 		tests/lab/targets/docker tests/service/suite/test_compose_project*.py $(ARGS)
+
+##@ Prepare a release
 
 LOWEST := build/venv-lowest
 NEWEST := build/venv-newest
@@ -99,14 +125,7 @@ release-interface: $(READY) ## Store this version's commands, routes, fields and
 compare-releases: $(READY) ## Run the same uses on the commits in RELEASES and on the checkout. ARGS=--help lists the options
 	$(BIN)/python -m tests.released.comparison $(RELEASES) $(ARGS)
 
-check: $(READY)
-	$(BIN)/ruff format --check .
-	$(BIN)/ruff check .
-	$(BIN)/mypy
-	$(BIN)/lint-imports
-	$(BIN)/deptry cluster
-	tests/frontend/check
-	$(BIN)/python tests/tidy/generate_rpc.py --check
+##@ Compare with Apache Kafka
 
 parity: $(READY) ## Send the same requests to Apache Kafka and Fencepost, and compare the responses
 	PARITY=all FENCEPOST_JAVA_TESTS=1 $(BIN)/python -m pytest --timeout 3600 tests/parity tests/network
@@ -116,10 +135,35 @@ parity: $(READY) ## Send the same requests to Apache Kafka and Fencepost, and co
 upstream: $(READY) ## Apache Kafka's own integration tests, on Fencepost. ARGS=--help lists the options
 	$(BIN)/python -m tests.upstream $(ARGS)
 
+lessons-on-kafka: $(READY) ## The lessons' commands with Kafka's own tools, then every lesson that Apache Kafka can run
+	PARITY=lessons FENCEPOST_JAVA_TESTS=1 $(BIN)/python -m pytest --timeout 3600 tests/course/test_lesson_commands.py tests/parity/test_scenarios.py
+
+##@ Search for bugs, and measure
+
 library-bugs: $(READY) ## `fencepost test` on client libraries before and after ten fixes. ARGS=--help lists the options
 	$(BIN)/python -m tests.library_bugs $(ARGS)
 
-bench: $(READY) ## BASELINE=/path/to/another/fencepost adds ratios against that installation
+SEEDS ?= 10000
+explore: $(READY) ## Random settings, steps and faults, from where the last `make explore` stopped
+	$(BIN)/python -m tests.search --seeds $(SEEDS)
+	$(BIN)/python -m tests.search.orders --cases 100
+
+RUNS ?= 2000
+oracle: $(READY) ## Compare verdicts, counts and causes with what generated applications really did
+	$(BIN)/python -m tests.oracle.sweep 1 $(RUNS) --continue build/oracle-seed
+
+MINUTES ?= 10
+soak: $(READY) ## Further seeds, new examples for property-based tests, then a live cluster under kills and misbehaving clients
+	$(BIN)/python -m pytest -m "soak and not live" -n auto --dist worksteal
+	$(BIN)/python -m pytest -m "soak and live"
+	FENCEPOST_SOAK=1 $(BIN)/python -m pytest --timeout 3600 -m "not live" -n auto $$(grep -rl hypothesis tests --include='test_*.py')
+	$(BIN)/python -m tests.soak $(MINUTES)
+
+lessons: $(READY) ## Every lesson, variant and exercise on fifty seeds, and the lessons once on real processes
+	LESSON_SEEDS=50 $(BIN)/python -m pytest --timeout 3600 -n auto tests/course/test_lessons.py tests/course/test_exercises.py
+	for lesson in $$(grep -L '^only: .sim.' scenarios/lessons/*.yaml); do $(BIN)/fencepost run $$lesson --on local --all-variants || exit 1; done
+
+bench: $(READY) ## Measure speed and memory. BASELINE=/path/to/another/fencepost adds ratios against that installation
 	$(BIN)/python -m tests.bench.experiments commands explore sizes up waits
 	FENCEPOST_JAVA_TESTS=1 $(BIN)/python -m tests.bench
 	$(BIN)/python -m tests.bench.record_cost
@@ -139,33 +183,9 @@ bench: $(READY) ## BASELINE=/path/to/another/fencepost adds ratios against that 
 	$(BIN)/python tests/mutants/explore_benchmark.py
 	$(BIN)/python -m tests.bench.top_once
 
-SEEDS ?= 10000
-explore: $(READY) ## Random settings, steps and faults, from where the last `make explore` stopped
-	$(BIN)/python -m tests.search --seeds $(SEEDS)
-	$(BIN)/python -m tests.search.orders --cases 100
+##@ Maintain the checkout
 
-RUNS ?= 2000
-oracle: $(READY) ## Compare verdicts, counts and causes with what generated applications really did
-	$(BIN)/python -m tests.oracle.sweep 1 $(RUNS) --continue build/oracle-seed
-
-pinned: $(READY) ## Compare whole results with the stored ones; ARGS=--rewrite-pinned stores the current ones
-	$(BIN)/python -m pytest tests/pinned -n auto --dist worksteal $(ARGS)
-
-MINUTES ?= 10
-soak: $(READY) ## Further seeds, new examples for property-based tests, then a live cluster under kills and misbehaving clients
-	$(BIN)/python -m pytest -m "soak and not live" -n auto --dist worksteal
-	$(BIN)/python -m pytest -m "soak and live"
-	FENCEPOST_SOAK=1 $(BIN)/python -m pytest --timeout 3600 -m "not live" -n auto $$(grep -rl hypothesis tests --include='test_*.py')
-	$(BIN)/python -m tests.soak $(MINUTES)
-
-lessons: $(READY) ## Every lesson, variant and exercise on fifty seeds, and the lessons once on real processes
-	LESSON_SEEDS=50 $(BIN)/python -m pytest --timeout 3600 -n auto tests/course/test_lessons.py tests/course/test_exercises.py
-	for lesson in $$(grep -L '^only: .sim.' scenarios/lessons/*.yaml); do $(BIN)/fencepost run $$lesson --on local --all-variants || exit 1; done
-
-lessons-on-kafka: $(READY) ## The lessons' commands with Kafka's own tools, then every lesson that Apache Kafka can run
-	PARITY=lessons FENCEPOST_JAVA_TESTS=1 $(BIN)/python -m pytest --timeout 3600 tests/course/test_lesson_commands.py tests/parity/test_scenarios.py
-
-format: $(READY)
+format: $(READY) ## Format the code, and apply the linters' fixes
 	$(BIN)/ruff format .
 	$(BIN)/ruff check --fix .
 	tests/frontend/check --write
@@ -173,10 +193,6 @@ format: $(READY)
 generate: $(READY) ## Regenerate the gRPC code, the fault methods, and the generated parts of the manual
 	$(BIN)/python tests/tidy/generate_rpc.py
 	$(BIN)/python -m tests.tidy.generate
-
-coverage: $(READY) ## Branch coverage of the quick tests that start no cluster processes
-	$(BIN)/python -m pytest -m "not live and not thorough" -n auto --dist worksteal \
-		--cov --cov-report=term:skip-covered --cov-report=html:build/coverage
 
 docs: $(READY) ## Build the manual in build/site; fails on a broken link
 	$(BIN)/mkdocs build --config-file docs/site/mkdocs.yml
@@ -199,5 +215,5 @@ $(READY): pyproject.toml $(LOCK)
 		|| { $(BIN)/python -m pip install -qq $(PIP) && $(BIN)/python -m pip install -qq $(PACKAGES); }
 	touch $(READY)
 
-clean:
+clean: ## Remove the virtual environment, the build directory and saved runs
 	rm -rf $(VENV) build *.egg-info runs
