@@ -69,12 +69,12 @@ lesson:
     check: [six-per-partition]
     config: retention.ms (7 days) sets how long a topic keeps records.
   commands:
-    - fencepost up --detach --rm --topic orders:2
+    - fencepost up --name lesson --detach --rm --topic orders:2
     - printf 'tea\ncoffee\n' | fencepost console-producer --bootstrap-server localhost:9092 --topic orders
     - >-
       fencepost console-consumer --bootstrap-server localhost:9092 --topic orders --from-beginning --max-messages 2
       --formatter-property print.partition=true --formatter-property print.offset=true
-    - fencepost down
+    - fencepost down --name lesson
   mistakes:
     - Thinking of a topic as a queue from which consumers remove messages.
   read: ["Kafka documentation: Introduction, Main Concepts and Terminology"]

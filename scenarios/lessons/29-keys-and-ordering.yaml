@@ -61,14 +61,14 @@ lesson:
     check: [one-partition-unused]
     config: Use the ID of whatever must stay in order as the key. Client libraries vary in their default hash.
   commands:
-    - fencepost up --detach --rm --topic orders:3
+    - fencepost up --name lesson --detach --rm --topic orders:3
     - >-
       printf 'alice:tea\ncarol:cake\nalice:milk\n' | fencepost console-producer --bootstrap-server localhost:9092
       --topic orders --reader-property parse.key=true --reader-property key.separator=:
     - >-
       fencepost console-consumer --bootstrap-server localhost:9092 --topic orders --from-beginning --max-messages 3
       --formatter-property print.partition=true --formatter-property print.key=true
-    - fencepost down
+    - fencepost down --name lesson
   mistakes:
     - Expecting a whole topic to be ordered.
   read: ["Kafka documentation: Design, The Producer, Load balancing"]

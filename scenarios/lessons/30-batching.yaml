@@ -63,14 +63,14 @@ lesson:
     check: [thirty-records, three-requests]
     config: linger.ms (5) and batch.size (16384).
   commands:
-    - fencepost up --detach --rm --topic orders
+    - fencepost up --name lesson --detach --rm --topic orders
     - >-
       fencepost producer-perf-test --bootstrap-server localhost:9092 --topic orders --num-records 200 --throughput 100
       --record-size 100 --command-property linger.ms=0
     - >-
       fencepost producer-perf-test --bootstrap-server localhost:9092 --topic orders --num-records 200 --throughput 100
       --record-size 100 --command-property linger.ms=500
-    - fencepost down
+    - fencepost down --name lesson
   mistakes:
     - Assuming that a record has reached Kafka when send() returns.
   read: ["Kafka documentation: Design, The Producer, Asynchronous send"]

@@ -68,7 +68,7 @@ lesson:
     check: [lag-while-stopped]
     config: auto.offset.reset=earliest for applications that must process every record.
   commands:
-    - fencepost up --detach --rm --topic orders
+    - fencepost up --name lesson --detach --rm --topic orders
     - seq 15 | fencepost console-producer --bootstrap-server localhost:9092 --topic orders
     - >-
       fencepost console-consumer --bootstrap-server localhost:9092 --topic orders --group shop --from-beginning
@@ -76,7 +76,7 @@ lesson:
     - >-
       fencepost console-consumer --bootstrap-server localhost:9092 --topic orders --group shop --from-beginning
       --max-messages 5
-    - fencepost down
+    - fencepost down --name lesson
   mistakes:
     - Expecting --from-beginning to rewind an existing group.
   read: ["Kafka documentation: Design, The Consumer, Consumer Position"]

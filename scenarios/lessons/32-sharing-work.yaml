@@ -60,12 +60,12 @@ lesson:
     check: [three-members]
     config: One group.id per application, and at least as many partitions as members.
   commands:
-    - fencepost up --detach --rm --topic orders:2
+    - fencepost up --name lesson --detach --rm --topic orders:2
     - >-
       for n in 1 2 3; do fencepost console-consumer --bootstrap-server localhost:9092 --topic orders --group shop
       --timeout-ms 20000 & done
     - sleep 12; fencepost consumer-groups --bootstrap-server localhost:9092 --describe --group shop --members; wait
-    - fencepost down
+    - fencepost down --name lesson
   mistakes:
     - Adding more consumers than partitions to increase throughput.
   read: ["Kafka documentation: Design, The Consumer"]

@@ -60,13 +60,13 @@ lesson:
     check: [bytes-counted]
     config: value.serializer in the producer must match value.deserializer in the consumer.
   commands:
-    - fencepost up --detach --rm --topic orders
+    - fencepost up --name lesson --detach --rm --topic orders
     - >-
       printf '{"item": "tea"}\n\006tea\n' | fencepost console-producer --bootstrap-server localhost:9092 --topic orders
     - >-
       fencepost console-consumer --bootstrap-server localhost:9092 --topic orders --from-beginning --max-messages 2 | od
       -c
-    - fencepost down
+    - fencepost down --name lesson
   mistakes:
     - Expecting the broker to validate records against a schema.
   read: ["Kafka documentation: Implementation, Messages"]

@@ -62,10 +62,10 @@ lesson:
     check: [offline]
     config: default.replication.factor=3. Kafka's default is 1.
   commands:
-    - fencepost up --detach --rm --topic single:3:1 --topic replicated:3:3
-    - fencepost break stop b2
+    - fencepost up --name lesson --detach --rm --topic single:3:1 --topic replicated:3:3
+    - fencepost break stop b2 --name lesson
     - fencepost topics --bootstrap-server localhost:9092 --describe
-    - fencepost down
+    - fencepost down --name lesson
   mistakes:
     - Assuming that Kafka replicates every topic automatically.
   read: ["Kafka documentation: Design, Replication"]

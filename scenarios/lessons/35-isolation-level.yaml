@@ -64,14 +64,14 @@ lesson:
     check: [records-wait]
     config: isolation.level=read_committed. librdkafka uses it by default; Java and aiokafka do not.
   commands:
-    - fencepost up --detach --rm --topic orders
+    - fencepost up --name lesson --detach --rm --topic orders
     - >-
       fencepost producer-perf-test --bootstrap-server localhost:9092 --topic orders --num-records 8 --throughput 2
       --record-size 8 --transactional-id shop --transaction-duration-ms 1500
     - >-
       fencepost console-consumer --bootstrap-server localhost:9092 --topic orders --from-beginning --max-messages 8
       --isolation-level read_committed --formatter-property print.offset=true
-    - fencepost down
+    - fencepost down --name lesson
   mistakes:
     - Adding transactions to the producer without changing the consumers.
   read: ["Kafka documentation: Design, Using Transactions"]

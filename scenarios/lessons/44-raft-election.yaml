@@ -61,10 +61,10 @@ lesson:
       controller.quorum.fetch.timeout.ms sets the timer. KRaft randomizes only retries
       (controller.quorum.election.timeout.ms).
   commands:
-    - fencepost up --detach --rm
-    - fencepost break kill active-controller
-    - fencepost top --controllers --once
-    - fencepost down
+    - fencepost up --name lesson --detach --rm
+    - fencepost break kill active-controller --name lesson
+    - fencepost top --controllers --once --name lesson
+    - fencepost down --name lesson
   mistakes:
     - Assuming that every term has a leader. A split vote leaves a term without one.
     - Assuming that brokers vote for a partition's leader. The active controller appoints it.

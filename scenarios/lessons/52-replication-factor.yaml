@@ -56,12 +56,14 @@ lesson:
       kafka-reassign-partitions.sh --execute, with --throttle to limit the copying. default.replication.factor affects
       only new topics.
   commands:
-    - fencepost up --detach --rm --topic orders:1:1
+    - fencepost up --name lesson --detach --rm --topic orders:1:1
     - >-
-      echo '{"version":1,"partitions":[{"topic":"orders","partition":0,"replicas":[1,2,3]}]}' > replicas.json
-    - fencepost reassign-partitions --bootstrap-server localhost:9092 --reassignment-json-file replicas.json --execute
+      echo '{"version":1,"partitions":[{"topic":"orders","partition":0,"replicas":[1,2,3]}]}' > lesson-replicas.json
+    - >-
+      fencepost reassign-partitions --bootstrap-server localhost:9092 --reassignment-json-file lesson-replicas.json
+      --execute
     - fencepost topics --bootstrap-server localhost:9092 --describe --topic orders
-    - fencepost down
+    - fencepost down --name lesson
   mistakes:
     - Expecting a new broker, or a higher default.replication.factor, to add replicas to existing topics.
     - Raising min.insync.replicas first. Once the reassignment starts, acks=all fails until enough new replicas catch up.

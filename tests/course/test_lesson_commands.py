@@ -57,6 +57,7 @@ def test_the_commands_of_a_lesson_work(name: str, tmp_path: Path) -> None:
     finally:
         shell(down, tmp_path)
     assert EXPECTED_OUTPUT[name] in output
+    assert json.loads(started)["name"] == "lesson" and not (tmp_path / "lesson").exists()
 
 
 @pytest.fixture(scope="module")
@@ -76,7 +77,7 @@ def test_commands_work_with_kafkas_tools_and_brokers(
     name: str, expected: str, kafka: KafkaCluster, tmp_path: Path
 ) -> None:
     def run(command: str) -> str:
-        if command == "fencepost break stop b2":
+        if command == "fencepost break stop b2 --name lesson":
             kafka.stop_node(kafka.nodes[1])
             return ""
         command = re.sub(r"\b(orders|shop)\b", name, command.replace("localhost:9092", kafka.nodes[0].address))

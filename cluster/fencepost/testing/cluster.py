@@ -157,10 +157,12 @@ class Cluster(FaultVerbs[Fault]):
         ready = json.loads(started.stdout)
         self.bootstrap, self.client_properties = ready["bootstrap"], ready.get("client_properties", {})
         self.schema_registry_url = ready.get("schema_registry", "")
+        if ready.get("keeps_earlier_data"):
+            self._warn(f"Cluster {self.name} has earlier data, which it uses and keeps: {ready['data_directory']}")
         return self
 
     def close(self) -> None:
-        """Stop the cluster and delete its data. Does nothing if it is already closed."""
+        """Stop the cluster and delete its data, unless it had earlier data. Does nothing if it is already closed."""
         if self.bootstrap:
             self.bootstrap = ""
             close_histories(self.name)

@@ -34,7 +34,7 @@ def down(
     \b
       fencepost down
       cp -r ~/.fencepost/default/data saved
-      cp -r saved copy && fencepost up -d --data-dir copy --rm
+      mkdir copy && cp -r saved/. copy && fencepost up -d --data-dir copy --rm
     """
     directory = cluster_home(name)
     data = last_data_directory(name)

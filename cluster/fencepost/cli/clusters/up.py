@@ -37,6 +37,7 @@ from fencepost.lab.quantities import parse_size_bytes
 from fencepost.lab.supervisor import samples
 from fencepost.lab.supervisor.lifetime import Lifetime
 from fencepost.lab.targets.docker.engine import IMAGE
+from fencepost.lab.targets.local.data_directory import holds_data
 from fencepost.runtime.collector import keep_existing_objects
 
 if TYPE_CHECKING:
@@ -156,7 +157,9 @@ def up(
         int | None, typer.Option("--until-exit-of", metavar="PID", min=1, help="Stop when this process exits.")
     ] = None,
     for_: Annotated[str | None, typer.Option("--for", help="Stop after this long, such as 30m.")] = None,
-    temporary: Annotated[bool, typer.Option("--rm", help="Remove the cluster's data when it ends.")] = False,
+    temporary: Annotated[
+        bool, typer.Option("--rm", help="Remove the data when the cluster ends, if it is new or in --data-dir.")
+    ] = False,
     ready_file: Annotated[Path | None, typer.Option(help="Create this file when the cluster is ready.")] = None,
     as_json: JsonOption = False,
 ) -> None:
@@ -173,7 +176,9 @@ def up(
     several = read_listeners(settings.listeners, settings.advertised_listeners, spec.protocol)
     if published:
         several = with_published(several, published, len(spec.brokers))
-    lifetime = Lifetime(until_exit_of, None if for_ is None else duration_us(for_, "--for") / US_PER_SECOND, temporary)
+    keeps_earlier_data = temporary and data_dir is None and holds_data(data)
+    for_s = None if for_ is None else duration_us(for_, "--for") / US_PER_SECOND
+    lifetime = Lifetime(until_exit_of, for_s, is_temporary=temporary and not keeps_earlier_data)
     lifetime.check()
     trace_limit_bytes = _trace_limit_bytes(trace_limit)
     if detach and not prestart.is_detached():
@@ -190,6 +195,9 @@ def up(
         _store(data, settings)
         if offline:
             ready["offline_partitions"] = [partition.name for partition in offline]
+        if keeps_earlier_data:
+            ready["keeps_earlier_data"] = True
+            _log(f"Cluster {name} has earlier data, which --rm keeps: {data}")
         if server is not None and (http is not None or as_json):
             ready["http"] = server.access(name)
         with prestart.tolerating_closed_output():
@@ -212,7 +220,7 @@ def up(
         if detach:
             prestart.release(cluster_home(name) / SUPERVISOR_LOG)
 
-    kept = "removed" if temporary else "kept"
+    kept = "removed" if lifetime.is_temporary else "kept"
     image, trace = image if on == "docker" else "", trace or http is not None
     registry = Registry(http_host, REGISTRY_PORT if settings.port else 0, data / SCHEMAS_FILE)
     start = _Start(

@@ -158,6 +158,11 @@ def holds_node_data(path: Path) -> bool:
     return bool(_nodes(path))
 
 
+def holds_data(path: Path) -> bool:
+    """Whether a data directory has more than the `cluster.json` that a failed start leaves."""
+    return os.path.isdir(path) and os.access(path, os.R_OK) and any(name != _FILE for name in _contents(path))
+
+
 def remove_data(path: Path, owner: str = "", timeout_s: float = 0.0) -> None:
     """Delete a stopped cluster's data, if there is any.
 
