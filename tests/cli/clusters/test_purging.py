@@ -9,6 +9,7 @@ import pytest
 from tests.cli.command_line import Shell
 
 from fencepost.lab.errors import LabError
+from fencepost.lab.home import make_cluster_home, note_data_directory
 from fencepost.lab.spec import numbered_cluster
 from fencepost.lab.targets.local.data_directory import DataDirectory, remove_data
 
@@ -49,8 +50,11 @@ def test_purge_waits_for_the_supervisor_to_release_the_directory(tmp_path: Path)
     assert not (tmp_path / "data").exists()
 
 
-def test_purge_keeps_data_that_now_belongs_to_another_cluster(tmp_path: Path) -> None:
+def test_purge_keeps_data_that_now_belongs_to_another_cluster(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("FENCEPOST_HOME", str(tmp_path / "home"))
     DataDirectory(tmp_path / "data", numbered_cluster(1, 1, combined=True), "second").close()
+    make_cluster_home("second")
+    note_data_directory("second", tmp_path / "data")
     with pytest.raises(LabError, match="now holds the data of another cluster, second") as raised:
         remove_data(tmp_path / "data", "first")
     assert "down --purge --name second" in raised.value.remedy

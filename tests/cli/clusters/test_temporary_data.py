@@ -52,3 +52,12 @@ def test_new_data_is_removed(shell: Shell) -> None:
     assert started.returncode == 0 and NOTICE not in started.stderr
     assert shell.run_json("down", "--name", "mine")["purged"]
     assert not (shell.home / "mine").exists()
+
+
+def test_purge_is_suggested_only_for_the_directory_that_it_would_remove(shell: Shell) -> None:
+    other = ("--data-dir", str(shell.home / "other"))
+    for options in (other, ()):
+        shell.run_json(*UP, "-d", *options)
+        shell.run_json("down", "--name", "mine")
+    assert "down --purge --name mine" in shell.run(*UP, "-d", "-n", "2").stderr
+    assert "delete that directory yourself" in shell.run(*UP, "-d", "-n", "2", *other).stderr

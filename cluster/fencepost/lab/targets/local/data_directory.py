@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from fencepost.lab.errors import LabError
-from fencepost.lab.home import SCHEMAS_FILE, SETTINGS_FILE, remove_if_empty
+from fencepost.lab.home import SCHEMAS_FILE, SETTINGS_FILE, last_data_directory, remove_if_empty
 from fencepost.lab.private_files import lock_file
 from fencepost.lab.spec import BrokerSpec, ClusterSpec
 from fencepost.runtime.desktop_files import is_desktop_file
@@ -85,10 +85,12 @@ class DataDirectory:
         owner = stored.pop("name", "")
         if owner not in ("", self._owner):
             cause = f"{self.path} holds the data of another cluster, {owner}."
-            remedy = f"Start it with --name {owner}, choose another --data-dir, or remove it: {_purge(owner)}."
+            remedy = (
+                f"Start it with --name {owner}, choose another --data-dir, or remove it: {_removal(self.path, owner)}."
+            )
             raise LabError(cause, remedy)
         if stored != shape:
-            remedy = f"Start it the same way, choose another --data-dir, or remove it: {_purge(owner)}."
+            remedy = f"Start it the same way, choose another --data-dir, or remove it: {_removal(self.path, owner)}."
             if len(stored["brokers"]) < len(spec.brokers):
                 remedy += f" Once it runs, it can grow: `fencepost break add-broker b{len(stored['brokers']) + 1}`."
             raise LabError(f"{self.path} holds a cluster with a different topology: {_describe_shape(stored)}.", remedy)
@@ -184,7 +186,7 @@ def remove_data(path: Path, owner: str = "", timeout_s: float = 0.0) -> None:
             time.sleep(_POLL_S)
         if (found_owner := _owner(path)) not in ("", owner):
             cause = f"{path} now holds the data of another cluster, {found_owner}."
-            raise LabError(cause, f"Remove it under that name: {_purge(found_owner)}.")
+            raise LabError(cause, f"If you no longer need it, remove it: {_removal(path, found_owner)}.")
         _remove_own_files(path)
     except OSError as error:
         raise LabError(f"{path} cannot be removed: {error.strerror}.", "Remove it yourself.") from error
@@ -222,8 +224,11 @@ def _in_use(path: Path) -> LabError:
     return LabError(cause, f"Stop that with `fencepost down --name {owner or 'NAME'}`, or choose another directory.")
 
 
-def _purge(owner: str) -> str:
-    return f"`fencepost down --purge --name {owner or 'NAME'}`"
+def _removal(path: Path, owner: str) -> str:
+    """Say how to remove `path`. `down --purge` removes the directory that a name last used, which may be another."""
+    if owner and last_data_directory(owner).resolve() == path.resolve():
+        return f"`fencepost down --purge --name {owner}`"
+    return "delete that directory yourself"
 
 
 def new_cluster_id() -> str:
