@@ -15,7 +15,7 @@ from pathlib import Path
 from threading import Thread
 from typing import Any
 
-from playwright.sync_api import Page, sync_playwright
+from playwright.sync_api import Browser, Page, sync_playwright
 
 _BROWSERS = ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")
 CHROMIUM = next(filter(None, map(shutil.which, _BROWSERS)), None)
@@ -63,10 +63,23 @@ def served(site: Path) -> Iterator[str]:
 
 
 @contextmanager
-def browser_page() -> Iterator[Page]:
+def launched_browser() -> Iterator[Browser]:
     with sync_playwright() as playwright, playwright.chromium.launch(executable_path=CHROMIUM) as browser:
-        page = browser.new_context(viewport={"width": 1400, "height": 850}).new_page()
+        yield browser
+
+
+@contextmanager
+def new_page(browser: Browser) -> Iterator[Page]:
+    """Yield a page with its own storage and cache."""
+    with browser.new_context(viewport={"width": 1400, "height": 850}) as context:
+        page = context.new_page()
         page.set_default_timeout(TIMEOUT_MS)
+        yield page
+
+
+@contextmanager
+def browser_page() -> Iterator[Page]:
+    with launched_browser() as browser, new_page(browser) as page:
         yield page
 
 

@@ -7,10 +7,10 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from playwright.sync_api import Page, expect
+from playwright.sync_api import Browser, Page, expect
 from tests.analysis.report.test_lower_bounds import PAUSED_LEADER
 from tests.ui.experiment_page import Experimenter, figures
-from tests.ui.exported_site import CHROMIUM, browser_page
+from tests.ui.exported_site import CHROMIUM, launched_browser, new_page
 from tests.ui.test_experiment_jobs import OWN, csv_of_command
 from tests.ui.test_page_in_browser import AXE, served
 
@@ -40,9 +40,15 @@ def home(folder: Path) -> Iterator[str]:
         yield url
 
 
+@pytest.fixture(scope="module")
+def browser() -> Iterator[Browser]:
+    with launched_browser() as launched:
+        yield launched
+
+
 @pytest.fixture
-def page() -> Iterator[Page]:
-    with browser_page() as opened:
+def page(browser: Browser) -> Iterator[Page]:
+    with new_page(browser) as opened:
         opened.set_viewport_size({"width": 1280, "height": 720})
         errors: list[str] = []
         opened.on("pageerror", lambda error: errors.append(str(error)))
@@ -62,8 +68,10 @@ def opened(page: Page, url: str, link: str = "", *, has_mouse: bool = True) -> E
 
 @pytest.fixture(params=["keyboard", "mouse"])
 def user(page: Page, home: str, request: pytest.FixtureRequest) -> Experimenter:
-    """A user with a new experiment."""
-    return opened(page, home, "New experiment", has_mouse=request.param == "mouse")
+    """A user with a new experiment. It is shortened, because the page and the command both run each combination."""
+    user = opened(page, home, "New experiment", has_mouse=request.param == "mouse")
+    user.enter("Run: duration", "16s")
+    return user
 
 
 def answer(user: Experimenter, folder: Path) -> str:
