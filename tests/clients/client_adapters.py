@@ -6,6 +6,7 @@ import asyncio
 import atexit
 import base64
 import json
+import os
 import shutil
 import subprocess
 import tempfile
@@ -256,7 +257,10 @@ def go_client() -> Path:
     """Build the program in `go/`, once for each process."""
     program = Path(_BUILD_DIRECTORY.name) / "client"
     unoptimized = "-gcflags=all=-N -l -dwarf=false"  # compiling takes far longer than the tests run the program
-    subprocess.run(["go", "build", unoptimized, "-o", program, "."], cwd=Path(__file__).parent / "go", check=True)
+    # No C code is needed, and each compiler process ends before a garbage collection would help.
+    environment = {**os.environ, "CGO_ENABLED": "0", "GOGC": "off", "GOMEMLIMIT": "1GiB"}
+    command = ["go", "build", unoptimized, "-ldflags=-s -w", "-o", program, "."]
+    subprocess.run(command, cwd=Path(__file__).parent / "go", env=environment, check=True)
     return program
 
 
