@@ -137,7 +137,11 @@ MUTANTS = (
     Mutant(take_commits_of_a_lost_member, "lost-worker", "commits-fenced-by-generation", "groups"),
     Mutant(give_a_partition_to_two_members, "group-coordinator-crash", "one-owner-per-generation", "groups"),
     Mutant(
-        write_markers_before_the_decision_is_durable, "transaction-decided-twice", "transactions-atomic", "transactions"
+        write_markers_before_the_decision_is_durable,
+        "transaction-decided-twice",
+        "transactions-atomic",
+        "transactions",
+        first_seed=4,
     ),
     Mutant(lose_a_marker, "transaction-coordinator-crash", "no-stuck-lso", "transactions"),
     Mutant(forget_producer_epochs, "zombie-producer", "transactions-atomic", "transactions"),

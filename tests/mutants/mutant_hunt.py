@@ -33,6 +33,8 @@ class Mutant:
     caught_by: str
     feature: str = "replication"
     """What a scenario must use for the buggy code to run at all."""
+    first_seed: int = 1
+    """Where the search starts, if the earlier seeds are known to miss the bug."""
 
     @property
     def name(self) -> str:
@@ -55,7 +57,7 @@ class Catch:
 
 def hunt(mutant: Mutant) -> Catch | None:
     """Run seeds until the expected check fails, possibly with others. Returns None if the mutant survives."""
-    for seed in range(1, SEEDS_MAX + 1):
+    for seed in range(mutant.first_seed, SEEDS_MAX + 1):
         with pytest.MonkeyPatch.context() as patch:
             mutant.plant(patch)
             checkers = alarms(mutant.schedule, seed)

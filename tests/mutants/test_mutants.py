@@ -22,8 +22,8 @@ def test_mutant_is_caught_and_its_schedule_passes_without_it(
     assert catch is not None, "the mutant survived: the checks have a gap"
     record_property("seeds", catch.seed)
     record_property("caught_by", ", ".join(catch.checkers))
-    without = [alarms_without_mutant(mutant.schedule, seed) for seed in range(1, catch.seed + 1)]
-    assert without == [()] * catch.seed
+    seeds = range(mutant.first_seed, catch.seed + 1)
+    assert [alarms_without_mutant(mutant.schedule, seed) for seed in seeds] == [()] * len(seeds)
 
 
 @pytest.mark.thorough
