@@ -25,7 +25,6 @@ from fencepost.scenario.workloads.records import RecordSource, outgoing
 
 ROOT = Path(__file__).resolve().parents[3]
 SCENARIO = ROOT / "scenarios" / "compaction-under-kills.yaml"
-SEEDS = [1, pytest.param(2, marks=pytest.mark.soak)]
 
 
 @cache
@@ -38,12 +37,12 @@ def run_of(number: int, seed: int) -> Run:
     return run_in_simulation(plans()[number], seed, "")
 
 
-@pytest.mark.thorough
-@pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.soak
 @pytest.mark.parametrize("number", range(4), ids=["as-written", "delete", "compact-and-delete", "brief-tombstones"])
-def test_bundled_scenario_has_expected_verdicts(number: int, seed: int) -> None:
+def test_bundled_scenario_has_expected_verdicts(number: int) -> None:
+    """tests/pinned makes the same assertions on seed 1."""
     assert len(plans()) == 4
-    result = run_of(number, seed).result
+    result = run_of(number, 2).result
     wrong = [f"{check.id} {check.outcome}: {check.detail}" for check in result.checks if not check.is_as_expected]
     assert result.verdict == "as-expected", wrong
     bugs = [anomaly for anomaly in result.anomalies if not anomaly.permitted]
