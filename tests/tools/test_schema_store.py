@@ -137,6 +137,44 @@ def test_schema_has_one_id_and_subjects_have_own_versions() -> None:
     assert client.request("GET", "/schemas/types") == ["AVRO", "JSON", "PROTOBUF"]
 
 
+@pytest.mark.parametrize(
+    ("query", "listed"),
+    [
+        ("", "a1 a2 b1"),
+        ("subjectPrefix=b", "b1"),
+        ("subjectPrefix=:*:a", "a1 a2"),
+        ("subjectPrefix=z", ""),
+        ("latestOnly=true", "a2 b1"),
+        ("deleted=true", "a1 a2 a3 b1 c1"),
+        ("deleted=true&latestOnly=true", "a3 b1 c1"),
+        ("offset=1&limit=1", "a2"),
+        ("offset=1&limit=0", "a2 b1"),
+        ("latestOnly=true&offset=1&limit=-1", "b1"),
+    ],
+)
+def test_schemas_are_listed_by_subject_and_version(query: str, listed: str) -> None:
+    client = Client()
+    for subject, schema in (("b", '"int"'), ("a", '"int"'), ("a", '"long"'), ("a", '"double"'), ("c", '"int"')):
+        client.register(subject, schema)
+    client.request("DELETE", "/subjects/a/versions/3")
+    client.request("DELETE", "/subjects/c")
+    paths = [f"/subjects/{subject}/versions/{number}?deleted=true" for subject, number in listed.split()]
+    assert client.request("GET", f"/schemas?{query}") == [client.request("GET", path) for path in paths]
+
+
+@pytest.mark.parametrize("path", ["/config", "/config/s"])
+def test_config_that_was_read_can_be_written_back(path: str) -> None:
+    client = Client()
+    client.request("PUT", path, {"compatibility": "FULL", "normalize": True})
+    read = client.request("GET", path)
+    assert client.request("PUT", path, read) == {"compatibility": "FULL", "normalize": True}
+    assert client.request("GET", path) == read
+    for edit, level in (({"compatibilityLevel": "NONE"}, "NONE"), ({"compatibility": "FORWARD"}, "FORWARD")):
+        client.request("PUT", path, read | edit)
+        assert client.request("GET", path)["compatibilityLevel"] == level
+    assert client.request("PUT", path, {"compatibilityLevel": "SOME"}, 422)["error_code"] == 42203
+
+
 def test_equivalent_avro_schemas_are_the_same_version() -> None:
     client = Client()
     client.register("s", '{"type": "record", "name": "R", "namespace": "x", "fields": [{"name": "id", "type": "int"}]}')

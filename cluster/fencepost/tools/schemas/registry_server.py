@@ -125,6 +125,8 @@ class _SchemaBody(BaseModel):
 
 class _ConfigBody(BaseModel, extra="allow"):
     compatibility: str | None = None
+    level_as_read: str | None = Field(None, alias="compatibilityLevel", exclude=True)
+    """The name that the level has in a response. A client that edits a config it has read can send both."""
     normalize: bool | None = None
 
 
@@ -144,12 +146,17 @@ class _RegistryRequest:
     def flag(self, name: str) -> bool:
         return self.query.get(name, "").lower() == "true"
 
-    def page(self, items: list[Any]) -> list[Any]:
+    @property
+    def subject_prefix(self) -> str:
+        return self.query.get("subjectPrefix", "").removeprefix(":*:")  # the wildcard for all contexts
+
+    def page(self, items: list[Any], *, limit_min: int = 0) -> list[Any]:
+        """Return the requested page. A limit below `limit_min` means no limit."""
         try:
             offset, limit = int(self.query.get("offset", 0)), int(self.query.get("limit", -1))
         except ValueError as error:
             raise RegistryError(400, "offset and limit must be integers") from error
-        return items[offset:] if limit < 0 else items[offset : offset + limit]
+        return items[offset:] if limit < limit_min else items[offset : offset + limit]
 
     def submitted(self) -> StoredSchema:
         body = _SchemaBody.model_validate_json(self.body)
@@ -176,11 +183,13 @@ class _RegistryRequest:
         }
         return {"guid": schema.guid, **{name: value for name, value in optional.items() if value}, "schema": text}
 
-    def show_version(self, version: Version, submitted: StoredSchema | None = None) -> dict[str, Any]:
+    def show_version(
+        self, version: Version, submitted: StoredSchema | None = None, subject: str = ""
+    ) -> dict[str, Any]:
         # Confluent's Python client caches the schema in a response, and can only read the form that it submitted.
         serialized = submitted is not None and submitted.kind == "PROTOBUF" and is_serialized(submitted.text)
         schema = self.show_schema(self.store.schema(version.schema_id), serialized=serialized)
-        return {"subject": self.subject, "version": version.number, "id": version.schema_id, **schema}
+        return {"subject": subject or self.subject, "version": version.number, "id": version.schema_id, **schema}
 
 
 def _without_empty(value: Any) -> Any:
@@ -194,8 +203,18 @@ def _subjects(call: _RegistryRequest) -> Any:
     only_deleted = call.flag("deletedOnly")
     hidden = call.store.subjects() if only_deleted else []
     subjects = call.store.subjects(deleted=only_deleted or call.flag("deleted"))
-    prefix = call.query.get("subjectPrefix", "").removeprefix(":*:")  # the wildcard for all contexts
+    prefix = call.subject_prefix
     return call.page([subject for subject in subjects if subject.startswith(prefix) and subject not in hidden])
+
+
+def _schemas(call: _RegistryRequest) -> Any:
+    deleted = call.flag("deleted")
+    listed: list[tuple[str, Version]] = []
+    for subject in call.store.subjects(deleted=deleted):
+        if subject.startswith(call.subject_prefix):
+            history = call.store.history(subject, deleted=deleted)
+            listed += [(subject, version) for version in (history[-1:] if call.flag("latestOnly") else history)]
+    return [call.show_version(version, subject=subject) for subject, version in call.page(listed, limit_min=1)]
 
 
 def _versions(call: _RegistryRequest) -> Any:
@@ -269,6 +288,8 @@ def _effective_config(store: SchemaStore, subject: str | None) -> dict[str, Any]
 
 def _set_config(call: _RegistryRequest) -> Any:
     body, subject = _ConfigBody.model_validate_json(call.body), call.path.get("subject")
+    if body.compatibility is None:
+        body.compatibility = body.level_as_read
     unsupported = [name for name, value in (body.model_extra or {}).items() if value]
     if unsupported or (body.compatibility, body.normalize) == (None, None):
         raise RegistryError(42203, f"Only compatibility and normalize can be set, not {unsupported or 'nothing'}")
@@ -299,6 +320,7 @@ _ROUTES: tuple[tuple[str, str, Callable[[_RegistryRequest], Any]], ...] = (
     ("DELETE", "/subjects/{subject}/versions/{version}", _delete),
     ("GET", "/subjects/{subject}/versions/{version}/schema", lambda call: _version(call)["schema"]),
     ("GET", "/subjects/{subject}/versions/{version}/referencedby", _referenced_by),
+    ("GET", "/schemas", _schemas),
     ("GET", "/schemas/types", lambda _: sorted(KINDS)),
     ("GET", "/schemas/guids/{guid}", lambda call: call.show_schema(call.store.by_guid(call.path["guid"]))),
     ("GET", "/schemas/ids/{id:int}", _by_id),
