@@ -23,6 +23,9 @@ ERROR_MESSAGE_LENGTH_MAX = 4_000
 CONNECTIONS_MAX = 10_000
 """Client connections per broker; further ones are closed."""
 
+REMOVED_REQUESTS_LOGGED_MAX = 1_000
+"""Pairs of a client and a removed request for which a broker remembers that it has logged the remedy."""
+
 CONNECTION_REPLIES_PENDING_MAX = 1_000
 """Pending requests per connection; at the limit, the broker stops reading from it."""
 

@@ -340,7 +340,7 @@ def test_client_id_is_escaped_and_truncated_in_the_log(name: str, caplog: Any) -
             payload = struct.pack(">hhi", api_key, version, 1) + string(name, False)
             client.send_bytes(struct.pack(">i", len(payload)) + payload)
             assert client.transport.is_closed
-        assert len(caplog.messages) == 3
+        assert len(caplog.messages) == 4  # one is the remedy for the removed version
         for line in caplog.messages:
             assert line.isprintable() and len(line) < 400
 

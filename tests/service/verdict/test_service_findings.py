@@ -381,3 +381,12 @@ def test_exit_before_the_first_output_ends_the_run_at_once_only_in_the_baseline(
 def test_kafka_go_is_not_told_to_set_an_isolation_level_that_leaves_aborted_records_in():
     connected = ClientConnected("app", 1, "host", "user", "app@host (github.com/segmentio/kafka-go)")
     assert "another library" in causes.explain_phantom(activity_of([connected, FETCH]), ["in"]).fix
+
+
+@pytest.mark.parametrize("older_release", ["3.9", ""])
+def test_start_up_error_names_the_release_that_serves_a_removed_request(older_release):
+    program = Program.model_validate({"run": ["app"], "verify": {"input": "in", "output": "out"}})
+    removed = ClientDisconnected("app", 1, "app sent CreateTopics version 1; 2 to 7 are supported", older_release)
+    activity = activity_of([FETCH, removed, ClientDisconnected("app", 2, "idle"), ProgramExited("service-1", 1, False)])
+    error = exit_error(SimpleNamespace(program=program, error=LabError), activity)
+    assert ("CreateTopics" in error.cause) == ("--kafka-version 3.9" in error.remedy) == bool(older_release)

@@ -36,6 +36,8 @@ class ClientDisconnected(TraceEvent, frozen=True):
     client: str
     connection: int
     reason: str = ""
+    older_release: str = ""
+    """The release that would have served the request for which the broker closed the connection, if there is one."""
 
 
 class LoginFailed(TraceEvent, frozen=True):

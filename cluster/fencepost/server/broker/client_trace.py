@@ -112,6 +112,8 @@ class ConnectionTrace:
         self.awaits_committed = False
         self.last_fetch: Sequence[ReadTarget] = ()
         self.last_fetch_due_s = 0.0
+        self.older_release = ""
+        """The release that would have served the request that closes this connection."""
         self._membership_request: tuple[int, int, bytes] | None = None
         self._caller = caller
         self.host = host
@@ -151,7 +153,7 @@ class ConnectionTrace:
         if self.tracer.enabled and self.client is not None:
             if not self._is_announced:
                 self.announce()
-            self.tracer.emit(ClientDisconnected(self.client, self.number, reason))
+            self.tracer.emit(ClientDisconnected(self.client, self.number, reason, self.older_release))
 
     def membership(self) -> tuple[str, str]:
         """Return the group and member ID that the connection last spoke for, or empty strings."""

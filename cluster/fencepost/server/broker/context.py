@@ -140,6 +140,7 @@ class BrokerContext:
     quotas: ClientQuotas = field(init=False)
     response_cache: ResponseCache = field(default_factory=ResponseCache, init=False)
     topics_in_creation: dict[str, None] = field(default_factory=dict, init=False)
+    removed_requests_logged: dict[tuple[str, str], None] = field(default_factory=dict, init=False)
     _login_secret: bytes = field(default=b"", init=False, repr=False)
     _token_rules: TokenRules | None = field(default=None, init=False, repr=False)
     _image_waits: list[_ImageWait] = field(default_factory=list, init=False)

@@ -88,10 +88,18 @@ def exit_error(deployment: Deployment, activity: LiveActivity) -> LabError | Non
 
 def _error(deployment: Deployment, activity: LiveActivity, cause: str, remedy: str) -> LabError:
     """Return an error that names a request for which a broker closed the connection, if there was one."""
-    if reasons := [event.reason for event in activity.events(ClientDisconnected) if event.reason]:
-        cause += f" A broker closed its connection: {shown(reasons[-1], 300)}."
-        remedy = "Apache Kafka 4 rejects such a request too. Upgrade the client, or turn off the feature that sends it."
-    return deployment.error(cause, remedy)
+    closed = [event for event in activity.events(ClientDisconnected) if event.reason]
+    if not closed:
+        return deployment.error(cause, remedy)
+    for_removed_requests = [event for event in closed if event.older_release]
+    last = (for_removed_requests or closed)[-1]
+    remedy = "Apache Kafka 4 rejects such a request too. Upgrade the client, or turn off the feature that sends it."
+    if last.older_release:
+        remedy = (
+            f"Apache Kafka 4 rejects such a request too, but {last.older_release} serves it. "
+            f"Pass --kafka-version {last.older_release}, or upgrade the client."
+        )
+    return deployment.error(f"{cause} A broker closed its connection: {shown(last.reason, 300)}.", remedy)
 
 
 def has_only_unknown_output(activity: LiveActivity, traffic: Traffic, *, is_late: bool) -> bool:

@@ -2,7 +2,7 @@
 
 An ApiVersions request with an unsupported version gets a version 0 response with UNSUPPORTED_VERSION and the supported
 ApiVersions versions, so that the client can retry (KIP-511). Any other unsupported API or version, or a malformed
-request, is logged and closes the connection.
+request, is logged and closes the connection. See also `removed_requests`.
 """
 
 from __future__ import annotations
@@ -17,6 +17,7 @@ from fencepost.server.broker.apis.sasl_authenticate import serve_token
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.network.injected_errors import fail_parts, fail_request
 from fencepost.server.broker.network.injected_faults import FaultyResponseSlot
+from fencepost.server.broker.network.removed_requests import report_if_removed
 from fencepost.server.broker.registry import API_BY_KEY, CONTROLLER_APIS, served_apis
 from fencepost.server.broker.requests.request import ClientChannel, Request, ResponseSlot
 from fencepost.server.broker.security.authenticator import AUTHENTICATE as SASL_AUTHENTICATE
@@ -65,6 +66,7 @@ def serve_frame(
             enqueue(slot)
             slot.respond([unsupported_version_response(api.oldest, api.newest)])
             return
+        report_if_removed(context, connection.trace, header)
         served = f"{api.oldest} to {api.newest} are supported"
         raise MalformedMessage(f"{shown(header.client_id)} sent {api.name} version {header.version}; {served}")
     flexible = header.version >= api.flexible_from
