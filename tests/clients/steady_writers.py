@@ -151,8 +151,11 @@ class AiokafkaWriter(SteadyWriter):
 class KafkaPythonWriter(SteadyWriter):
     """kafka-python with idempotence, which is its default."""
 
+    def _producer(self) -> KafkaProducer:
+        return KafkaProducer(bootstrap_servers=self._bootstrap, acks="all", linger_ms=1)
+
     def _write(self) -> None:
-        producer = KafkaProducer(bootstrap_servers=self._bootstrap, acks="all", linger_ms=1)
+        producer = self._producer()
         while not self._stopping.wait(PACE_S):
             value = self._next()
             future = producer.send(self._to.topic, value=value, partition=self._to.partition)
@@ -160,6 +163,13 @@ class KafkaPythonWriter(SteadyWriter):
             future.add_errback(lambda error: self.failures.append(str(error)))
         producer.flush(TIMEOUT_S)
         producer.close(TIMEOUT_S)
+
+
+class PinnedKafkaPythonWriter(KafkaPythonWriter):
+    """kafka-python with the requests of Kafka 0.10.1, which has no idempotence."""
+
+    def _producer(self) -> KafkaProducer:
+        return KafkaProducer(bootstrap_servers=self._bootstrap, acks="all", linger_ms=1, api_version=(0, 10, 1))
 
 
 NEEDS_KCAT = pytest.mark.skipif(shutil.which("kcat") is None, reason="kcat is not installed")

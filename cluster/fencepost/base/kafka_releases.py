@@ -149,7 +149,9 @@ CONSUMER_PROTOCOL_FEATURE = Rule(
     "`group.version` enables `group.protocol=consumer` (KIP-848). "
     "Before, a broker accepts it only if you add `consumer` to `group.coordinator.rebalance.protocols`",
 )
-OLDEST_API_VERSIONS_REMOVED = Rule("4.0", "The oldest versions of many APIs are rejected (KIP-896)")
+OLDEST_API_VERSIONS_REMOVED = Rule(
+    "4.0", "The oldest versions of many APIs are rejected (KIP-896), as are message formats 0 and 1"
+)
 IN_FLIGHT_LIMIT_IS_AN_ERROR = Rule(
     "4.0", "A Java producer rejects more than five requests in flight, instead of turning idempotence off"
 )
@@ -182,7 +184,6 @@ RULES: tuple[Rule, ...] = (
             ("4.0", "ZooKeeper is removed. Here, 3.9 always uses KRaft"),
             ("4.0", "In a mixed quorum, one 3.9 voter ends a pre-vote at once. Here, it only grants its own"),
             ("4.0", "The group coordinator is rewritten. Here, 3.9 has the new one"),
-            ("4.0", "The record formats from before 0.11 are removed. Here, 3.9 lacks them too"),
             ("4.0", "Without ELR, a broker that registers again leaves its ISRs. Here, it does so in 3.9 too"),
             ("4.2", "Streams groups (KIP-1071) are missing"),
             ("4.2", "Controllers cannot join the voters automatically (KIP-853)"),

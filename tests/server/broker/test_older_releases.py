@@ -32,7 +32,7 @@ def test_served_versions_match_the_emulated_release(release: str) -> None:
             assert api.key not in served, f"{api.name} did not exist in this release"
         else:
             assert served[api.key].newest == newest, api.name
-            assert served[api.key].oldest == oldest or api.name in ("Produce", "Fetch") or release >= "4.0", api.name
+            assert served[api.key].oldest == oldest or release >= "4.0", api.name
 
 
 def test_newest_version_never_decreases_across_releases() -> None:

@@ -46,7 +46,8 @@ def test_every_advertised_version_has_a_schema():
 @pytest.mark.parametrize(("api_key", "version"), DERIVATIONS)
 def test_version_is_served_only_as_its_release(api_key, version):
     async def served(broker):
-        assert await request(broker, api_key, version, {}) is not None
+        fields = {"acks": 1} if api_key == ApiKey.PRODUCE else {}
+        assert await request(broker, api_key, version, fields) is not None
 
     async def rejected(broker):
         client = broker.client()

@@ -189,6 +189,8 @@ log.message.timestamp.after.max.ms long 3600000 0.. cluster-wide topic:message.t
 log.message.timestamp.difference.max.ms long 9223372036854775807 0.. cluster-wide \
 topic:message.timestamp.difference.max.ms
     How far in the past or the future a record's CreateTime may be, where no other limit is set
+log.message.downconversion.enable boolean true cluster-wide topic:message.downconversion.enable
+    Whether records are converted for consumers of Kafka 0.10 and older, which otherwise get UNSUPPORTED_VERSION
 message.max.bytes int 1048588 0.. cluster-wide topic:max.message.bytes
     Maximum size of a record batch
 compression.type string producer uncompressed|zstd|lz4|snappy|gzip|producer cluster-wide topic:compression.type
@@ -734,8 +736,7 @@ share.renew.acknowledge.enable boolean true group-only
 group.share.max.groups short 10 1..100
 share.fetch.max.fetch.records int 2147483647 hidden
 """,
-    "records always have the format of Kafka 0.11 and later": """
-log.message.downconversion.enable boolean true cluster-wide topic:message.downconversion.enable
+    "logs always have the format of Kafka 0.11 and later": """
 log.message.format.version string 3.0-IV1 as:metadata-version topic:message.format.version
 """,
     "the group coordinator is that of Kafka 4, which waits for all in-sync replicas": """

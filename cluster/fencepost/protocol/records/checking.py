@@ -10,10 +10,17 @@ from fencepost.base.checksum import crc32c
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import NO_EPOCH
 from fencepost.base.ports import Buffer
-from fencepost.protocol.records.header import CHECKED_OFFSET, HEADER, LENGTH_OFFSET, MAGIC, BatchHeader, read_header
+from fencepost.protocol.records.header import (
+    CHECKED_OFFSET,
+    HEADER,
+    LENGTH_OFFSET,
+    MAGIC,
+    MAGIC_OFFSET,
+    BatchHeader,
+    read_header,
+)
 
 _COMPRESSION_MAX = 4
-_MAGIC_OFFSET = 16
 _RECORD_BYTES_MIN = 14
 """The minimum size of a batch in any format, after its length field."""
 _unpack_checked_from = Struct(">qiibIhi").unpack_from
@@ -83,29 +90,35 @@ def only_batch(view: memoryview) -> memoryview:
     Raises KafkaError: INVALID_RECORD unless there is exactly one v2 batch, and CORRUPT_MESSAGE for an invalid length or
     magic byte.
     """
-    size_bytes = _size_of_next(view)
+    size_bytes = size_of_next(view)
     if size_bytes == 0:
         raise KafkaError(ErrorCode.INVALID_RECORD, "a produce request must have a record batch for each partition")
-    if view[_MAGIC_OFFSET] != MAGIC:
-        text = f"produce requests take record batches with magic 2 only, not {view[_MAGIC_OFFSET]}"
+    if view[MAGIC_OFFSET] != MAGIC:
+        text = f"produce requests take record batches with magic 2 only, not {view[MAGIC_OFFSET]}"
         raise KafkaError(ErrorCode.INVALID_RECORD, text)
     if size_bytes == view.nbytes:
         return view
-    if _size_of_next(view[size_bytes:]) > 0:
+    if size_of_next(view[size_bytes:]) > 0:
         raise KafkaError(ErrorCode.INVALID_RECORD, "a produce request must have only one record batch for a partition")
     return view[:size_bytes]
 
 
-def _size_of_next(view: memoryview) -> int:
-    """Return the size of the first batch, or 0 if it is incomplete."""
-    if view.nbytes <= _MAGIC_OFFSET:
+def size_of_next(view: memoryview) -> int:
+    """Return the size of the first batch or message, or 0 if it is incomplete. Raises KafkaError(CORRUPT_MESSAGE)."""
+    if view.nbytes <= MAGIC_OFFSET:
         return 0
+    size_bytes = check_length(view)
+    if view[MAGIC_OFFSET] > MAGIC:
+        _raise_corrupt(0, f"its magic is {view[MAGIC_OFFSET]}")
+    return size_bytes if size_bytes <= view.nbytes else 0
+
+
+def check_length(view: Buffer) -> int:
+    """Return the size that a batch or message declares. Raises KafkaError(CORRUPT_MESSAGE) if that is too small."""
     size_bytes = int.from_bytes(view[8:12], "big", signed=True) + LENGTH_OFFSET
     if size_bytes < _RECORD_BYTES_MIN + LENGTH_OFFSET:
         _raise_corrupt(0, f"it declares {size_bytes} bytes")
-    if view[_MAGIC_OFFSET] > MAGIC:
-        _raise_corrupt(0, f"its magic is {view[_MAGIC_OFFSET]}")
-    return size_bytes if size_bytes <= view.nbytes else 0
+    return size_bytes
 
 
 def valid_prefix_size(

@@ -53,7 +53,7 @@ def record_chunks(
     whole = _unpack_small(codec, packed)
     if whole is not None and header.record_count <= CHUNK_RECORDS and (not bytes_max or len(whole) <= bytes_max):
         return (RecordChunk(whole, header.record_count),)
-    parts = _unpack_large(codec, packed) if whole is None else (whole,)
+    parts = unpack_large(codec, packed) if whole is None else (whole,)
     return _split_at_records(parts, bytes_max, is_compressed=codec != Compression.NONE)
 
 
@@ -117,7 +117,7 @@ def _measure(plain: bytearray, start: int) -> tuple[int, int, int]:
 def unpack(codec: int, packed: Buffer) -> Iterator[bytes]:
     """Decompress in chunks. Raises KafkaError: CORRUPT_MESSAGE or UNSUPPORTED_COMPRESSION_TYPE."""
     whole = _unpack_small(codec, packed)
-    return _unpack_large(codec, packed) if whole is None else iter((whole,))
+    return unpack_large(codec, packed) if whole is None else iter((whole,))
 
 
 def _unpack_small(codec: int, packed: Buffer) -> bytes | None:
@@ -132,7 +132,8 @@ def _unpack_small(codec: int, packed: Buffer) -> bytes | None:
         raise
 
 
-def _unpack_large(codec: int, packed: Buffer) -> Iterator[bytes]:
+def unpack_large(codec: int, packed: Buffer) -> Iterator[bytes]:
+    """Like `unpack`, but always streaming. It does not validate the header of an lz4 frame."""
     try:
         yield from _UNPACKERS[codec](packed)
     except ImportError:  # the browser has no streaming library

@@ -35,6 +35,9 @@ HEADER = Struct(">qiibIhiqqqhii")
 LENGTH_OFFSET = 12
 """The number of leading bytes that the batch length excludes."""
 
+MAGIC_OFFSET = 16
+"""The same in every format."""
+
 CRC_OFFSET = 17
 CHECKED_OFFSET = 21
 """The CRC covers the batch from here to its end."""

@@ -17,11 +17,19 @@ from fencepost.protocol.records.compression import LZ4_END, LZ4_IS_PLAIN
 
 _IS_INDEPENDENT, _HAS_BLOCK_CHECKSUMS, _HAS_CONTENT_SIZE, _HAS_DICTIONARY_ID = 0x20, 0x10, 0x08, 0x01
 _HAS_CONTENT_CHECKSUM = 0x04
+_BLOCK_SIZE_CODES = (0x40, 0x50, 0x60, 0x70)
 _WINDOW_BYTES = 64 * 1024
 
 # Each has the magic number, the flags, a block size of 4 MiB, and the checksum of those two bytes.
 _LINKED_HEADER = bytes.fromhex("04224d184070df")
 _CHECKSUMMED_HEADER = bytes.fromhex("04224d18707072")
+
+
+def has_lz4_header(packed: Buffer) -> bool:
+    """Whether a frame starts with the magic number, version 1 and a valid block size. Its checksum may be wrong."""
+    if len(packed) < len(_LINKED_HEADER) or bytes(packed[:4]) != _LINKED_HEADER[:4]:
+        return False
+    return packed[4] >> 6 == 1 and packed[5] in _BLOCK_SIZE_CODES
 
 
 def unpack_lz4_blocks(packed: Buffer) -> Iterator[bytes]:

@@ -1,8 +1,9 @@
-"""A hand-written codec for Fetch v4-18. Responses are lists of chunks, so records are not copied.
+"""A hand-written codec for Fetch v0-18. Responses are lists of chunks, so records are not copied.
 
-Version 5 adds log start offsets, 7 sessions (KIP-227), 9 the leader epoch (KIP-320), 11 the rack (KIP-392), 12 flexible
-encoding and divergence detection (KIP-595), 13 topic IDs (KIP-516), 15 a tagged replica ID (KIP-903) and 16 leader
-endpoints (KIP-951). The directory ID of 17 (KIP-853) and the high watermark of 18 (KIP-1166) are ignored.
+Version 1 adds the throttle time, 3 a limit for the whole response (KIP-74), 4 transactions, 5 log start offsets,
+7 sessions (KIP-227), 9 the leader epoch (KIP-320), 11 the rack (KIP-392), 12 flexible encoding and divergence detection
+(KIP-595), 13 topic IDs (KIP-516), 15 a tagged replica ID (KIP-903) and 16 leader endpoints (KIP-951). The directory ID
+of 17 (KIP-853) and the high watermark of 18 (KIP-1166) are ignored.
 """
 
 from __future__ import annotations
@@ -15,9 +16,12 @@ import msgspec
 from fencepost.base.errors import NO_ERROR, ErrorCode
 from fencepost.base.ids import topic_id_of
 from fencepost.base.ports import Buffer
-from fencepost.protocol.wire.primitives import INT32, NO_TAGS, Cursor, length, request_cursor, tagged
+from fencepost.protocol.wire.primitives import INT8, INT32, NO_TAGS, Cursor, length, request_cursor, tagged
 from fencepost.protocol.wire.produce import NodeEndpoint, TopicKey, encode_endpoints, encode_leader, topic_key
 
+RESPONSE_LIMIT_FROM = 3
+BATCHES_FROM = 4
+"""Older versions have message sets."""
 FLEXIBLE_FROM = 12
 TOPIC_IDS_FROM = 13
 REPLICA_STATE_FROM = 15
@@ -96,7 +100,7 @@ def decode_fetch_request(version: int, body: memoryview) -> FetchRequest:
     flexible = version >= FLEXIBLE_FROM
     cursor = request_cursor(body)
     replica_id = cursor.number(INT32) if version < REPLICA_STATE_FROM else -1
-    limits_and_session = cursor.numbers(_LIMITS_AND_SESSION) if version >= 7 else (*cursor.numbers(_LIMITS), 0, -1)
+    limits_and_session = cursor.numbers(_LIMITS_AND_SESSION) if version >= 7 else (*_limits(cursor, version), 0, -1)
     max_wait_ms, min_bytes, max_bytes, isolation_level, session_id, session_epoch = limits_and_session
     topics: list[tuple[TopicKey, list[FetchPartition]]] = []
     for _ in cursor.elements(flexible):
@@ -124,13 +128,20 @@ def decode_fetch_request(version: int, body: memoryview) -> FetchRequest:
     )
 
 
+def _limits(cursor: Cursor, version: int) -> tuple[int, int, int, int]:
+    """Read the wait, the minimum and maximum size, and the isolation level."""
+    max_wait_ms, min_bytes = cursor.number(INT32), cursor.number(INT32)
+    max_bytes = cursor.number(INT32) if version >= RESPONSE_LIMIT_FROM else _UNLIMITED_BYTES
+    return max_wait_ms, min_bytes, max_bytes, cursor.number(INT8) if version >= 4 else 0
+
+
 def _topic(cursor: Cursor, version: int) -> TopicKey:
     if version >= TOPIC_IDS_FROM:
         return topic_id_of(bytes(cursor.take(16)))
     return cursor.text(version >= FLEXIBLE_FROM)
 
 
-_LIMITS = Struct(">iiib")
+_UNLIMITED_BYTES = 2**31 - 1
 _LIMITS_AND_SESSION = Struct(">iiibii")
 _PARTITION_12 = Struct(">iiqiqi")
 _PARTITION_9 = Struct(">iiqqi")
@@ -165,6 +176,7 @@ def _decode_forgotten(cursor: Cursor, version: int) -> list[tuple[TopicKey, list
 
 
 _HEAD = Struct(">ihi")
+_RESULT_0 = Struct(">ihqi")
 _RESULT_4 = Struct(">ihqq")
 _RESULT_5 = Struct(">ihqqq")
 _ABORTED = Struct(">qq")
@@ -183,7 +195,10 @@ def encode_fetch_response(
     """Encode a response body as chunks. The record buffers are included without copying."""
     flexible = version >= FLEXIBLE_FROM
     chunks: list[Buffer] = []
-    head = bytearray(_HEAD.pack(throttle_ms, error, session_id) if version >= 7 else throttle_ms.to_bytes(4, "big"))
+    if version >= 7:
+        head = bytearray(_HEAD.pack(throttle_ms, error, session_id))
+    else:
+        head = bytearray(INT32.pack(throttle_ms) if version >= 1 else b"")
     head += length(len(topics), flexible)
     for key, results in topics:
         head += topic_key(key, flexible) + length(len(results), flexible)
@@ -213,6 +228,8 @@ def _without_records(version: int, result: FetchResult) -> bytes:
 
 def _before_records(version: int, result: FetchResult) -> bytes:
     """Encode a partition's entry up to and including the length of its records."""
+    if version < BATCHES_FROM:
+        return _RESULT_0.pack(result.partition, result.error, result.high_watermark, len(result.records))
     flexible = version >= FLEXIBLE_FROM
     values = (result.partition, result.error, result.high_watermark, result.last_stable_offset)
     encoded = _RESULT_5.pack(*values, result.log_start_offset) if version >= 5 else _RESULT_4.pack(*values)

@@ -44,9 +44,23 @@ class _Derivation(NamedTuple):
 _NO_THROTTLE: _Changes = {"throttle_time": _DROPPED}
 _TOPIC_ID: _Changes = {"topics.topic_id": _Added(UUID | None, "uuid", None, replaces="name")}
 _NO_CURRENT_EPOCH: _Changes = {"topics.partitions.current_leader_epoch": _DROPPED}
+_NO_TRANSACTIONAL_ID: _Changes = {"transactional_id": _DROPPED}
+_NO_APPEND_TIME: _Changes = {"responses.partition_responses.log_append_time": _DROPPED}
+_NO_FETCH_LIMIT: _Changes = {"max_bytes": _DROPPED, "isolation_level": _DROPPED}
+_NO_TRANSACTIONS: _Changes = {
+    "responses.partitions.last_stable_offset": _DROPPED,
+    "responses.partitions.aborted_transactions": _DROPPED,
+}
 
 DERIVATIONS: Mapping[tuple[int, int], _Derivation] = {
-    # --- removed in 4.0. Produce and Fetch are missing, because their old versions need the old record formats ---
+    # --- removed in 4.0 ---
+    (ApiKey.PRODUCE, 0): _Derivation(3, _NO_TRANSACTIONAL_ID, {**_NO_THROTTLE, **_NO_APPEND_TIME}),
+    (ApiKey.PRODUCE, 1): _Derivation(3, _NO_TRANSACTIONAL_ID, _NO_APPEND_TIME),
+    (ApiKey.PRODUCE, 2): _Derivation(3, _NO_TRANSACTIONAL_ID),
+    (ApiKey.FETCH, 0): _Derivation(4, _NO_FETCH_LIMIT, {**_NO_THROTTLE, **_NO_TRANSACTIONS}),
+    (ApiKey.FETCH, 1): _Derivation(4, _NO_FETCH_LIMIT, _NO_TRANSACTIONS),
+    (ApiKey.FETCH, 2): _Derivation(4, _NO_FETCH_LIMIT, _NO_TRANSACTIONS),
+    (ApiKey.FETCH, 3): _Derivation(4, {"isolation_level": _DROPPED}, _NO_TRANSACTIONS),
     (ApiKey.LIST_OFFSETS, 0): _Derivation(
         1,
         {"topics.partitions.max_num_offsets": _Added(int, "int32", 1)},

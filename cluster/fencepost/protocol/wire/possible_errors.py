@@ -22,14 +22,17 @@ _LATEST_TIMESTAMP = -1
 _ACKS_ALL = -1
 
 
-def retriable_errors_for(frame: memoryview) -> list[str]:
-    """Return the names of the errors for a request, which is given without its size. Raises MalformedMessage."""
+def retriable_errors_for(frame: memoryview, oldest_served: int | None = None) -> list[str]:
+    """Return the names of the errors for a request, which is given without its size. Raises MalformedMessage.
+
+    `oldest_served` is the broker's oldest version of the API, which is by default that of Kafka 4.2.
+    """
     header = read_request_header(frame)
     api_key, version = header.api_key, header.version
     if (errors := RETRIABLE_ERRORS.get(api_name(api_key))) is None:
         return []
     oldest, newest = version_range(api_key)
-    if not oldest <= version <= newest:
+    if not (oldest if oldest_served is None else oldest_served) <= version <= newest:
         return []
     features = _features(api_key, version, body_of(frame, header, is_flexible(api_key, version)))
     return [

@@ -1,7 +1,7 @@
-"""A hand-written codec for Produce v3-13. Records are views of the receive buffer and are never copied.
+"""A hand-written codec for Produce v0-13. Records are views of the receive buffer and are never copied.
 
-Version 5 adds log_start_offset, 8 record_errors and error_message, 9 flexible encoding, 10 the current leader (KIP-951)
-and 13 topic IDs (KIP-516).
+Version 1 adds the throttle time, 2 log_append_time, 3 the transactional ID, 5 log_start_offset, 8 record_errors and
+error_message, 9 flexible encoding, 10 the current leader (KIP-951) and 13 topic IDs (KIP-516).
 """
 
 from __future__ import annotations
@@ -24,6 +24,8 @@ from fencepost.protocol.wire.primitives import (
     unsigned_varint,
 )
 
+BATCHES_FROM = 3
+"""Older versions have message sets."""
 FLEXIBLE_FROM = 9
 LEADER_HINTS_FROM = 10
 TOPIC_IDS_FROM = 13
@@ -32,7 +34,8 @@ TopicKey = str | TopicId
 """A topic name or, in newer versions, a topic ID."""
 
 _ACKS_AND_TIMEOUT = Struct(">hi")
-_RESULT_3 = Struct(">ihqq")
+_RESULT_0 = Struct(">ihq")
+_RESULT_2 = Struct(">ihqq")
 _RESULT_5 = Struct(">ihqqq")
 
 
@@ -73,7 +76,7 @@ def decode_produce_request(version: int, body: memoryview) -> ProduceRequest:
     flexible = version >= FLEXIBLE_FROM
     by_id = version >= TOPIC_IDS_FROM
     cursor = request_cursor(body)
-    transactional_id = cursor.string(flexible)
+    transactional_id = cursor.string(flexible) if version >= BATCHES_FROM else None
     acks, timeout_ms = cursor.numbers(_ACKS_AND_TIMEOUT)
     topics: list[tuple[TopicKey, list[tuple[int, memoryview | None]]]] = []
     for _ in cursor.elements(flexible):
@@ -107,15 +110,18 @@ def encode_produce_response(
             parts.append(_encode_result(version, result))
         parts.append(no_tags)
     has_hints = version >= LEADER_HINTS_FROM and node_endpoints
-    parts += (INT32.pack(throttle_ms), tagged([(0, encode_endpoints(node_endpoints))]) if has_hints else no_tags)
+    throttle = INT32.pack(throttle_ms) if version >= 1 else b""
+    parts += (throttle, tagged([(0, encode_endpoints(node_endpoints))]) if has_hints else no_tags)
     return b"".join(parts)
 
 
 def _encode_result(version: int, result: ProduceResult) -> bytes:
+    if version < 2:
+        return _RESULT_0.pack(result.partition, result.error, result.base_offset)
     flexible = version >= FLEXIBLE_FROM
     no_tags = NO_TAGS if flexible else b""
     values = (result.partition, result.error, result.base_offset, result.log_append_time_ms)
-    encoded = _RESULT_5.pack(*values, result.log_start_offset) if version >= 5 else _RESULT_3.pack(*values)
+    encoded = _RESULT_5.pack(*values, result.log_start_offset) if version >= 5 else _RESULT_2.pack(*values)
     if version >= 8:
         has_details = result.record_errors or result.error_message is not None
         encoded += _encode_error_details(result, flexible) if has_details else _NO_ERROR_DETAILS[flexible]

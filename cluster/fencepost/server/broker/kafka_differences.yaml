@@ -247,6 +247,10 @@
   risk: After the fault `damage`, `bit-rot` or `disk-misread`, Kafka may fail in another way
   warning: corrupt-files
 
+- kafka: In 3.9, a consumer of Kafka 0.10 or older whose fetch starts at a transaction marker can get the next batch twice
+  fencepost: It gets each batch once
+  why: That is a bug of the release, in its conversion of message formats
+
 - kafka: A broker needs several seconds to start, and more to recover large logs
   fencepost: It starts at once, unless the scenario states a start-up time and a recovery rate
   why: The time depends on the machine and the data

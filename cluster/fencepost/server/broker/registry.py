@@ -113,8 +113,6 @@ def _listed(release: str, is_kraft: bool, is_controller: bool) -> tuple[Api, ...
 NEVER = 100
 """The `flexible_from` of an API that has no flexible version."""
 
-_WITH_RECORD_FORMATS = (ApiKey.PRODUCE, ApiKey.FETCH)
-
 APIS: tuple[Api, ...] = (
     Api(0, "Produce", 3, 13, 9, produce.serve),
     Api(1, "Fetch", 4, 18, 12, fetch.serve),
@@ -233,10 +231,7 @@ CONTROLLER_APIS: Mapping[int, Api] = {
 
 @cache
 def served_apis(release: str, is_kraft: bool = False) -> Mapping[int, Api]:
-    """Return the APIs by key, with the versions of a Kafka release; those of 4.2 if `release` is empty.
-
-    The versions of Produce and Fetch that need the record formats of releases before 0.11 are omitted.
-    """
+    """Return the APIs by key, with the versions of a Kafka release; those of 4.2 if `release` is empty."""
     if not release:
         return API_BY_KEY
     served: dict[int, Api] = {}
@@ -246,6 +241,5 @@ def served_apis(release: str, is_kraft: bool = False) -> Mapping[int, Api]:
         if newest is not None:
             existed = newest_version(api.key, oldest, is_kraft=is_kraft) is not None
             has_oldest_versions = existed and not OLDEST_API_VERSIONS_REMOVED.applies_to(oldest)
-            begins_at_zero = has_oldest_versions and api.key not in _WITH_RECORD_FORMATS
-            served[api.key] = replace(api, oldest=0 if begins_at_zero else api.oldest, newest=newest)
+            served[api.key] = replace(api, oldest=0 if has_oldest_versions else api.oldest, newest=newest)
     return served

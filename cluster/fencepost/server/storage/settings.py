@@ -44,6 +44,7 @@ class LogSettings(Struct, frozen=True):
     codec: int | None
     """The topic's compression codec, or None to keep the producer's."""
     codec_level: int | None
+    allows_down_conversion: bool
     producer_expiration_ms: int
     producer_expiration_interval_ms: int
     retention_ms: int
@@ -78,6 +79,7 @@ class LogSettings(Struct, frozen=True):
             ),
             codec=_CODECS.get(codec),
             codec_level=_level(configs, codec),
+            allows_down_conversion=configs.flag("log.message.downconversion.enable"),
             producer_expiration_ms=configs.integer("producer.id.expiration.ms"),
             producer_expiration_interval_ms=configs.integer("producer.id.expiration.check.interval.ms"),
             retention_ms=configs.integer("log.retention.ms"),

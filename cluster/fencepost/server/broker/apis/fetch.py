@@ -1,4 +1,4 @@
-"""Fetch (API 1), versions 4 to 18: read record batches below the high watermark, with a long poll.
+"""Fetch (API 1), versions 0 to 18: read record batches below the high watermark, with a long poll.
 
 Behavior:
 - The response is immediate if `min_bytes` are available (it may have fewer, because a read stops at the end of a
@@ -14,6 +14,8 @@ Behavior:
   own high watermark. See `replica_selector` (KIP-392).
 - From version 11 on, a follower serves any consumer. One that sends no leader epoch does not notice a leader change.
 - From version 16 on, NOT_LEADER_OR_FOLLOWER and FENCED_LEADER_EPOCH come with the leader and its endpoint (KIP-951).
+- Before version 4, batches are converted to message sets. See `old_formats`. Before version 3, a first batch that
+  exceeds its partition's limit is not returned.
 
 Unlike in Kafka, replicas fetch over gRPC, so a request with a replica ID is treated as a consumer's.
 """
@@ -31,6 +33,7 @@ from fencepost.base.ids import NO_EPOCH, NO_NODE, NodeId, id_text
 from fencepost.base.ports import Buffer, DiskError
 from fencepost.base.security.acls import Operation
 from fencepost.base.trace.clients import RecordsFetched
+from fencepost.protocol.long_work import LongWork
 from fencepost.protocol.records.summary import visible_records
 from fencepost.protocol.wire import (
     FetchPartition,
@@ -40,10 +43,11 @@ from fencepost.protocol.wire import (
     decode_fetch_request,
     encode_fetch_response,
 )
-from fencepost.protocol.wire.fetch import empty_result
+from fencepost.protocol.wire.fetch import BATCHES_FROM, RESPONSE_LIMIT_FROM, empty_result
 from fencepost.protocol.wire.partial_errors import PartErrors
 from fencepost.server.broker.client_trace import RequestTrace
 from fencepost.server.broker.context import BrokerContext
+from fencepost.server.broker.fetching.old_formats import to_message_set
 from fencepost.server.broker.fetching.replica_selector import preferred_replica, selects_by_rack
 from fencepost.server.broker.fetching.sessions import (
     INITIAL_EPOCH,
@@ -63,6 +67,7 @@ from fencepost.server.broker.partitions import (
 from fencepost.server.broker.requests.deadlines import Deadline
 from fencepost.server.broker.requests.quotas import FETCH, QuotaSensor
 from fencepost.server.broker.requests.request import Request, ResponseSlot
+from fencepost.server.broker.requests.time_slicing import start_time_sliced
 from fencepost.server.replication import Partition, PartitionRole, PartitionWatch
 
 LEADER_HINTS_FROM = 16
@@ -174,6 +179,26 @@ class _DelayedFetch(Struct, eq=False):
         self._stop_waiting()
         if attempt.bytes_read or attempt.must_complete:
             self._slot.sender.awaited = ()
+        if self._version >= BATCHES_FROM:
+            self._respond(attempt)
+        else:
+            start_time_sliced(self._context, self._slot, self._convert_and_respond(attempt))
+
+    def _convert_and_respond(self, attempt: _FetchAttempt) -> LongWork[None]:
+        attempt.with_records = []
+        for (key, requested_parts), (_, results) in zip(self._message.topics, attempt.topics, strict=True):
+            replicas = self._context.replicas.of_topic(key)
+            for index, requested in enumerate(requested_parts):
+                partition, offset = replicas.get(requested.partition), requested.fetch_offset
+                if partition is None or results[index].error is not NO_ERROR:
+                    continue
+                read = results[index]
+                results[index], sent = yield from to_message_set(read, self._version, offset, partition.log.settings)
+                if sent:
+                    attempt.with_records.append((partition, offset, replace(read, records=sent)))
+        self._respond(attempt)
+
+    def _respond(self, attempt: _FetchAttempt) -> None:
         session = self._session
         if session is not None and session.epoch != self._message.session_epoch:
             error = ErrorCode.INVALID_FETCH_SESSION_EPOCH  # the client has since sent a newer request
@@ -354,7 +379,7 @@ class _FetchAttempt:
             isolation_level=self._message.isolation_level,
             current_leader_epoch=requested.current_leader_epoch,
             last_fetched_epoch=requested.last_fetched_epoch,
-            at_least_one=self.bytes_read == 0,
+            at_least_one=self.bytes_read == 0 and self._version >= RESPONSE_LIMIT_FROM,
             from_follower=self._version >= FOLLOWER_READS_FROM or self._message.replica_id == DEBUGGING_CONSUMER,
         )
         if outcome.error is not NO_ERROR:

@@ -1,4 +1,4 @@
-"""Produce (API 0), versions 3 to 13: append record batches, and acknowledge them as `acks` requires.
+"""Produce (API 0), versions 0 to 13: append record batches, and acknowledge them as `acks` requires.
 
 Behavior:
 - acks=0: there is no response. An error closes the connection, which is the only signal that such a client notices.
@@ -13,6 +13,7 @@ Behavior:
 - Each partition gets its own error. NOT_LEADER_OR_FOLLOWER comes with the current leader from version 10 on (KIP-951),
   and invalid records are identified from version 8 on (KIP-467).
 - Each partition takes one batch in message format v2. Before version 7, zstd gets UNSUPPORTED_COMPRESSION_TYPE.
+- Before version 3, it takes a message set, which is converted to a batch first. The trace shows only that batch.
 - Transactional batches wait until the coordinator has verified the transaction (`transactional_produce`). Without a
   transactional ID, the whole request gets TRANSACTIONAL_ID_AUTHORIZATION_FAILED.
 
@@ -22,7 +23,7 @@ time-sliced.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from functools import partial
 
 from msgspec import Struct, field
@@ -33,9 +34,10 @@ from fencepost.base.ids import id_text
 from fencepost.base.ports import DiskError
 from fencepost.base.security.acls import Operation, Resource
 from fencepost.base.trace.clients import ProduceAppended
-from fencepost.protocol.long_work import LongWork
+from fencepost.protocol.long_work import LongWork, finish
 from fencepost.protocol.records import BatchHeader, Compression, only_batch
-from fencepost.protocol.records.header import COMPRESSION_MASK, MAGIC, TRANSACTIONAL_FLAG
+from fencepost.protocol.records.header import COMPRESSION_MASK, MAGIC, MAGIC_OFFSET, TRANSACTIONAL_FLAG
+from fencepost.protocol.records.message_sets import UpConverted, is_message_set, up_convert
 from fencepost.protocol.records.summary import claimed_header, first_record_checksum, first_record_preview
 from fencepost.protocol.records.traced import batch_received
 from fencepost.protocol.wire import (
@@ -46,7 +48,8 @@ from fencepost.protocol.wire import (
     decode_produce_request,
     encode_produce_response,
 )
-from fencepost.protocol.wire.partial_errors import PartErrors
+from fencepost.protocol.wire.partial_errors import Part, PartErrors
+from fencepost.protocol.wire.produce import BATCHES_FROM
 from fencepost.server.broker.client_trace import ProducedBatch, RequestTrace
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.coordinator import INTERNAL_TOPICS
@@ -63,8 +66,8 @@ ACKS_ALL = -1
 LEADER_HINTS_FROM = 10
 ZSTD_FROM = 7
 
-_MAGIC_OFFSET, _FLAGS_OFFSET = 16, 22
-"""The positions in a batch of the magic byte, and of the attributes byte that has the flags and codec."""
+_FLAGS_OFFSET = 22
+"""The position in a batch of the attributes byte that has the flags and codec."""
 
 _ERRORS_WITHOUT_LOG_START = (
     ErrorCode.CORRUPT_MESSAGE,
@@ -82,6 +85,9 @@ Topics = Sequence[tuple[TopicKey, Sequence[tuple[int, memoryview | None]]]]
 def serve(context: BrokerContext, request: Request, slot: ResponseSlot) -> None:
     """Append all batches, then respond at once or when they are committed."""
     message = decode_produce_request(request.version, request.body)
+    if request.version < BATCHES_FROM:
+        start_time_sliced(context, slot, _convert_and_append(context, request, message, slot))
+        return
     if context.traces_records and slot.trace is not None:
         _trace_records(context, message, slot.trace)
     if message.transactional_id is not None and _may_use(context, message.transactional_id):
@@ -103,12 +109,39 @@ def serve(context: BrokerContext, request: Request, slot: ResponseSlot) -> None:
     start_time_sliced(context, slot, _append(context, request, message, slot, {}))
 
 
+def _convert_and_append(
+    context: BrokerContext, request: Request, message: ProduceRequest, slot: ResponseSlot
+) -> LongWork[None]:
+    message, conversions = yield from _converted(message)
+    if context.traces_records and slot.trace is not None:
+        _trace_records(context, message, slot.trace)
+    yield from _append(context, request, message, slot, {}, conversions=conversions)
+
+
+def _converted(message: ProduceRequest) -> LongWork[tuple[ProduceRequest, dict[Part, UpConverted]]]:
+    """Return the request with a batch, or None, in place of each message set, and the outcome of each conversion."""
+    conversions: dict[Part, UpConverted] = {}
+    topics = []
+    for key, parts in _deduplicated(message.topics):
+        batches = dict(parts)
+        for number, records in parts:
+            if records is not None and is_message_set(records):
+                if conversions:
+                    yield
+                conversions[key, number] = yield from up_convert(records)
+                batches[number] = conversions[key, number].batch
+        topics.append((key, list(batches.items())))
+    return replace(message, topics=topics), conversions
+
+
 def _append(
     context: BrokerContext,
     request: Request,
     message: ProduceRequest,
     slot: ResponseSlot,
     verification_errors: VerificationErrors,
+    *,
+    conversions: Mapping[Part, UpConverted] | None = None,
 ) -> LongWork[None]:
     request_error = _validate(context, message)
     pending = _DelayedProduce(context, request.version, message.acks, slot, verification_errors)
@@ -126,8 +159,8 @@ def _append(
             result = ProduceResult(number, request_error)
             results.append(result)
             if request_error is NO_ERROR:
-                yield from pending.append(key, records, result)
-            if slot.trace is not None and result.base_offset < 0:
+                yield from pending.append(key, records, result, conversions.get((key, number)) if conversions else None)
+            if slot.trace is not None and result.base_offset < 0 and result.error is not NO_ERROR:
                 slot.trace.produced(_rejected(context, key, records, result, message.acks))
     slot.appended()
     pending.appended(message.timeout_ms)
@@ -138,6 +171,8 @@ def trace_rejected(
 ) -> None:
     """Trace the batches that are rejected without being served: all of them, or those that have their own error."""
     message = decode_produce_request(request.version, request.body)
+    if request.version < BATCHES_FROM:
+        message, _ = finish(_converted(message))
     if not isinstance(failure, ErrorCode):
         failed = [(key, [part for part in parts if (key, part[0]) in failure]) for key, parts in message.topics]
         message = replace(message, topics=failed)
@@ -199,8 +234,16 @@ def _may_use(context: BrokerContext, transactional_id: str) -> bool:
 
 
 def _is_transactional(records: memoryview) -> bool:
-    is_batch = len(records) > _FLAGS_OFFSET and records[_MAGIC_OFFSET] == MAGIC
+    is_batch = len(records) > _FLAGS_OFFSET and records[MAGIC_OFFSET] == MAGIC
     return is_batch and records[_FLAGS_OFFSET] & TRANSACTIONAL_FLAG != 0
+
+
+def _conversion_error(conversion: UpConverted, partition: Partition) -> ErrorCode:
+    if not partition.is_leader:
+        return partition.not_leader_error()
+    if conversion.largest_message_bytes > partition.log.settings.batch_bytes_max:
+        return ErrorCode.MESSAGE_TOO_LARGE
+    return NO_ERROR if conversion.error is None else conversion.error.code
 
 
 class _DelayedProduce(Struct, eq=False):
@@ -222,13 +265,15 @@ class _DelayedProduce(Struct, eq=False):
     _is_all_appended: bool = False
     _has_failed: bool = False
 
-    def append(self, key: TopicKey, records: memoryview | None, result: ProduceResult) -> LongWork[None]:
+    def append(
+        self, key: TopicKey, records: memoryview | None, result: ProduceResult, conversion: UpConverted | None
+    ) -> LongWork[None]:
         """Append one partition's batch, and register the commit or flush that its acknowledgement needs."""
         partition = find_partition(self._context, key, result.partition, Operation.WRITE)
         if isinstance(partition, ErrorCode):
             result.error, self._has_failed = partition, True
             return
-        if records is None:
+        if records is None and conversion is None:
             result.error, result.error_message = ErrorCode.INVALID_RECORD, "the records are null"
             return
         if partition.topic_partition.topic in INTERNAL_TOPICS:
@@ -238,13 +283,17 @@ class _DelayedProduce(Struct, eq=False):
         if self._verification_errors and partition.topic_partition in self._verification_errors:
             result.error, result.error_message = self._verification_errors[partition.topic_partition]
             return
+        if conversion is not None:
+            result.error = _conversion_error(conversion, partition)
+        if records is None or result.error is not NO_ERROR:
+            return  # as in Kafka, a message set without a complete message gets no error, and offset -1
         try:
             records = only_batch(records)
         except KafkaError as error:
             result.error, result.error_message = error.code, error.message
             return
         codec = records[_FLAGS_OFFSET] & COMPRESSION_MASK
-        if self._version < ZSTD_FROM and codec >= Compression.ZSTD:
+        if BATCHES_FROM <= self._version < ZSTD_FROM and codec >= Compression.ZSTD:
             is_known = codec == Compression.ZSTD
             result.error = ErrorCode.UNSUPPORTED_COMPRESSION_TYPE if is_known else ErrorCode.UNKNOWN_SERVER_ERROR
             return

@@ -35,10 +35,9 @@ from fencepost.base.ports import Buffer
 from fencepost.base.security.listeners import Listener
 from fencepost.protocol.capture.message import DELIVERED, HELD
 from fencepost.protocol.wire import FrameBuffer, MalformedMessage
-from fencepost.protocol.wire.possible_errors import retriable_errors_for
 from fencepost.server.broker.client_trace import ConnectionTrace
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.network.injected_errors import topics_of_parts
+from fencepost.server.broker.network.injected_errors import retriable_errors, topics_of_parts
 from fencepost.server.broker.network.injected_faults import delay_request
 from fencepost.server.broker.network.router import api_name, serve_frame
 from fencepost.server.broker.requests.request import ResponseSlot
@@ -330,7 +329,7 @@ class KafkaConnection(asyncio.BufferedProtocol):
                 *api_name(frame),
                 self.client_host,
                 lambda: topics_of_parts(self._context, frame),
-                lambda: retriable_errors_for(frame),
+                lambda: retriable_errors(self._context, frame),
             )
             if verdict is not None and self._delay_for_fault(faults, verdict, frame):
                 return

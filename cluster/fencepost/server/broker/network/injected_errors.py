@@ -7,6 +7,7 @@ from msgspec.structs import replace
 from fencepost.base.errors import ErrorCode
 from fencepost.protocol.wire import ApiKey, body_of, decode_fetch_request, read_request_header
 from fencepost.protocol.wire.partial_errors import Part, PartErrors, named_parts, without_parts
+from fencepost.protocol.wire.possible_errors import retriable_errors_for
 from fencepost.server.broker.apis import produce, share_fetch
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.registry import served_apis
@@ -26,6 +27,12 @@ def topics_of_parts(context: BrokerContext, frame: memoryview) -> dict[Part, str
     else:
         parts = named_parts(header.api_key, header.version, body, context.image().topics)
     return {part: context.traced_topics.name(part[0]) for part in parts}
+
+
+def retriable_errors(context: BrokerContext, frame: memoryview) -> list[str]:
+    """Return the retriable errors that a request can get from this broker's release. Raises MalformedMessage."""
+    api = served_apis(context.as_release, context.has_version).get(read_request_header(frame).api_key)
+    return retriable_errors_for(frame, None if api is None else api.oldest)
 
 
 def fail_request(context: BrokerContext, request: Request, slot: ResponseSlot, error: ErrorCode) -> None:
