@@ -3,6 +3,8 @@
 An expired member may return with an offset that others have long passed. The coordinator rejects the commit by its
 generation (ILLEGAL_GENERATION or UNKNOWN_MEMBER_ID). This applies to classic groups. A commit is evaluated as of its
 arrival, because the response waits for replication and the group can change meanwhile.
+
+The offsets of a transaction count too, if they name a generation (KIP-447).
 """
 
 from __future__ import annotations
@@ -13,16 +15,20 @@ from fencepost.analysis.invariants.subjects import each
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.event import TraceEvent
 from fencepost.base.trace.events import CoordinatorUnloaded, NodeStarted, Traced
-from fencepost.base.trace.groups import GroupStateChanged, OffsetCommitAsked, OffsetCommitted
+from fencepost.base.trace.groups import GroupStateChanged, OffsetCommitAsked, OffsetCommitted, TxnOffsetCommitted
 
 _CommitKey = tuple[str, str, int, int]
+
+
+def _can_be_fenced(event: OffsetCommitted | TxnOffsetCommitted) -> bool:
+    return isinstance(event, OffsetCommitted) or event.generation >= 0
 
 
 class CommitsFencedByGeneration(Invariant):
     """Record the group's generation at the arrival of each commit request."""
 
     name = "commits-fenced-by-generation"
-    subject = each("offset commit", OffsetCommitted)
+    subject = each("offset commit", OffsetCommitted, TxnOffsetCommitted, where=_can_be_fenced)
 
     def __init__(self) -> None:
         super().__init__()
@@ -41,6 +47,7 @@ class CommitsFencedByGeneration(Invariant):
             NodeStarted.kind,
             OffsetCommitAsked.kind,
             OffsetCommitted.kind,
+            TxnOffsetCommitted.kind,
         )
         return dict.fromkeys(kinds, self._on_event)
 
@@ -60,13 +67,14 @@ class CommitsFencedByGeneration(Invariant):
             else:
                 # After a rejection, the same commit may be retried in the next generation.
                 self._generations_at_arrival.setdefault(traced.node, {}).setdefault(commit_key, {})[generation] = None
-        elif isinstance(event, OffsetCommitted):
-            self._on_committed(traced, event)
+        elif isinstance(event, OffsetCommitted | TxnOffsetCommitted):
+            if _can_be_fenced(event):
+                self._on_committed(traced, event)
         else:  # the coordinator reloads its state from the log
             self._generations.pop(traced.node, None)
             self._generations_at_arrival.pop(traced.node, None)
 
-    def _on_committed(self, traced: Traced, event: OffsetCommitted) -> None:
+    def _on_committed(self, traced: Traced, event: OffsetCommitted | TxnOffsetCommitted) -> None:
         """Report an accepted commit, unless it had the group's current generation when one of its requests arrived.
 
         The response waits for replication, and the group may rebalance meanwhile, so the time of arrival decides.

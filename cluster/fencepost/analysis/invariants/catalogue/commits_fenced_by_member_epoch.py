@@ -27,13 +27,15 @@ from fencepost.base.trace.groups import (
     MemberEpochChanged,
     OffsetCommitAsked,
     OffsetCommitted,
+    TxnOffsetCommitted,
 )
 from fencepost.base.trace.selection import select
 
+_Accepted = OffsetCommitted | TxnOffsetCommitted
 _Commit = tuple[str, str, int, str, int, int]
 
 
-def _commit_of(event: OffsetCommitAsked | OffsetCommitted) -> _Commit:
+def _commit_of(event: OffsetCommitAsked | _Accepted) -> _Commit:
     """Return the fields by which a commit's response is matched with its request."""
     return event.group, event.client, event.generation, event.topic, event.partition, event.offset
 
@@ -105,6 +107,7 @@ class CommitsFencedByMemberEpoch(Invariant):
             NodeStarted.kind,
             OffsetCommitAsked.kind,
             OffsetCommitted.kind,
+            TxnOffsetCommitted.kind,
         )
         return dict.fromkeys(kinds, self._on_event)
 
@@ -124,7 +127,7 @@ class CommitsFencedByMemberEpoch(Invariant):
                 coordinator.epochs.pop(event.group, None)
         elif isinstance(event, OffsetCommitAsked):
             self._on_requested(traced, event, coordinator)
-        elif isinstance(event, OffsetCommitted):
+        elif isinstance(event, _Accepted):
             self._on_committed(traced, event, coordinator)
         else:  # the coordinator reloads from its log, which may lack some of its in-memory state
             del self._coordinators[traced.node]
@@ -152,7 +155,7 @@ class CommitsFencedByMemberEpoch(Invariant):
         configs = self.model.node(node).static_configs or {}
         return ASSIGNMENT_EPOCHS.applies_to(release_for_clients(configs))
 
-    def _on_committed(self, traced: Traced, event: OffsetCommitted, coordinator: _CoordinatorEpochs) -> None:
+    def _on_committed(self, traced: Traced, event: _Accepted, coordinator: _CoordinatorEpochs) -> None:
         """Match a successful commit with a valid request. Report it if only a fenced one can explain it.
 
         Requests were classified when they arrived: `valid` counts those with an acceptable member epoch, and `fenced`

@@ -103,7 +103,9 @@ async def _commit(
     client = request.client_id or ""
     if context.tracer.enabled:
         for key, commit in commits.items():
-            context.tracer.emit(OffsetCommitAsked(group_id, *key, commit.offset, client))
+            context.tracer.emit(
+                OffsetCommitAsked(group_id, *key, commit.offset, client, identity.member_id, identity.generation)
+            )
     producer = (message.producer_id, message.producer_epoch)
     supports_member_epoch = request.version >= MEMBER_EPOCHS_SINCE
     try:
