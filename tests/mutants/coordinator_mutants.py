@@ -15,6 +15,7 @@ from fencepost.server.coordination.decisions import Decision
 from fencepost.server.groups import ClassicGroup, SyncRequest
 from fencepost.server.groups import shard as group_shard
 from fencepost.server.groups.classic.operation import ClassicOperation
+from fencepost.server.groups.consumer.group import ConsumerGroup
 from fencepost.server.replication import Partition
 from fencepost.server.storage import Log
 from fencepost.server.transactions import TransactionShard, rules
@@ -101,6 +102,16 @@ def serve_aborted_records(patch: pytest.MonkeyPatch) -> None:
 def read_to_the_high_watermark(patch: pytest.MonkeyPatch) -> None:
     """The last stable offset is the high watermark, whatever transactions are open."""
     patch.setattr(Partition, "last_stable_offset", property(lambda replica: replica.high_watermark))
+
+
+def ignore_the_generation_in_a_transaction(patch: pytest.MonkeyPatch) -> None:
+    """A coordinator accepts the offsets of a transaction from any member, in any generation or epoch."""
+    for kind in (ClassicGroup, ConsumerGroup):
+
+        def validate(group: Any, identity: Any, original: Any = kind.validate_offset_commit, **how: bool) -> ErrorCode:
+            return ErrorCode.NONE if how["in_transaction"] else original(group, identity, **how)
+
+        patch.setattr(kind, "validate_offset_commit", validate)
 
 
 def take_commits_of_a_lost_member(patch: pytest.MonkeyPatch) -> None:

@@ -34,6 +34,7 @@ SCENARIOS = {
     "compaction": ("compaction-under-kills",),
     "groups": ("group-survives-its-coordinator",),
     "transactions": ("exactly-once-under-kills",),
+    "shared-copiers": ("../tests/mutants/schedules/frozen-copier",),
     "kip-848": ("kip-848-under-kills",),
     "voters": ("../tests/soak/scenarios/dynamic-quorum",),
     "shares": ("share-group-under-kills",),

@@ -23,6 +23,7 @@ from coordinator_mutants import (
     commit_offsets_unreplicated,
     forget_producer_epochs,
     give_a_partition_to_two_members,
+    ignore_the_generation_in_a_transaction,
     lose_a_marker,
     never_finish_loading,
     read_to_the_high_watermark,
@@ -145,6 +146,7 @@ MUTANTS = (
     ),
     Mutant(lose_a_marker, "transaction-coordinator-crash", "no-stuck-lso", "transactions"),
     Mutant(forget_producer_epochs, "zombie-producer", "transactions-atomic", "transactions"),
+    Mutant(ignore_the_generation_in_a_transaction, "frozen-copier", "copied-exactly-once", "shared-copiers"),
     Mutant(serve_aborted_records, "transaction-coordinator-crash", "aborted-never-read", "transactions"),
     Mutant(read_to_the_high_watermark, "transaction-coordinator-crash", "read-committed-below-lso", "transactions"),
     # connections

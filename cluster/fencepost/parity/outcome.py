@@ -261,10 +261,11 @@ def _processed(plan: Plan, trace: Sequence[Traced], stored: Counter[tuple[str, s
         is_released = isinstance(event, ShareRecordProcessed) and event.acknowledgement == "release"
         if traced.node in groups and not is_released:
             counts[groups[traced.node], event.topic, event.value] += 1
-    for name, client in plan.clients.items():
+    routes = {(client.group or name, client.topic, client.to) for name, client in plan.clients.items() if client.to}
+    for group, source, output in routes:
         for (topic, value), copies in stored.items():
-            if topic == client.to and (original := original_name(value)):
-                counts[name, client.topic, original] += copies
+            if topic == output and (original := original_name(value)):
+                counts[group, source, original] += copies
     return counts
 
 

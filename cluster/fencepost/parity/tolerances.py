@@ -29,6 +29,7 @@ from fencepost.parity.outcome import (
     Outcome,
     ProducerOutcome,
     Timeline,
+    group_of,
 )
 from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.language.planning.plan import Plan
@@ -110,7 +111,7 @@ def group_differences(plan: Plan, group: str, kafka: Outcome, simulated: Outcome
         pairs = [pair for pair in zip(theirs[producer], ours[producer], strict=False) if UNACKNOWLEDGED not in pair]
         changed = [pair for pair in pairs if pair[0] != pair[1]]
         slack = _slack(plan.clients.get(producer), max(len(theirs[producer]), len(ours[producer])))
-        is_copier = group in plan.clients and plan.clients[group].transact is not None
+        is_copier = any(client.transact and group_of(name, client) == group for name, client in plan.clients.items())
         breaks_guarantee = is_copier and any(REPEATED in pair for pair in changed)
         if len(changed) > slack or breaks_guarantee:
             on_kafka, in_simulator = (_summary([pair[side] for pair in pairs]) for side in (0, 1))

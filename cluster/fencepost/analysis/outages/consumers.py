@@ -76,7 +76,7 @@ class ConsumerOutages:
             events.PartitionRoleChanged.kind: self._on_role,
         }
         if not backlog.is_traced:
-            self.handlers = {**self.handlers, groups.OffsetCommitted.kind: self._on_untraced_commit}
+            self.handlers = {**self.handlers, groups.OffsetCommitted.kind: self._on_copier_commit}
 
     def readers(self) -> Iterator[Reader]:
         """Yield one reader for each group or consumer: that of the latest stage of delivery that saw any progress.
@@ -298,20 +298,20 @@ class ConsumerOutages:
                 reader.assign(key, traced.node, traced.time_us)
 
     def _on_transactional_commit(self, traced: Traced, event: groups.TxnOffsetResolved) -> None:
-        """Count the offsets that a `transact` workload commits as its progress. Its group has its name."""
-        if event.is_commit and event.group in self._workloads:
-            key = partition_key(event.topic, event.partition)
-            self._workloads[event.group].finish(key, (event.offset - 1,), event.group, traced.time_us)
+        """Count the offsets that a `transact` workload commits as its progress."""
+        if event.is_commit:
+            self._on_copier_commit(traced, event)
 
-    def _on_untraced_commit(self, traced: Traced, event: groups.OffsetCommitted) -> None:
-        """Count the offsets that a built-in client commits as its progress, if it copies records to another topic.
+    def _on_copier_commit(self, traced: Traced, event: groups.OffsetCommitted | groups.TxnOffsetResolved) -> None:
+        """Count a commit as the progress of the partition's owner, if the group is one of built-in copiers.
 
-        This is used only on Apache Kafka, whose brokers write no trace, so that nothing else shows that progress. The
-        client's group has the same name as the client.
+        Apache Kafka's brokers write no trace, so there a polled offset stands for the end of a transaction.
         """
-        if event.group in self._workload_settings and self._workload_settings[event.group].writes:
-            key = partition_key(event.topic, event.partition)
-            self._workloads[event.group].finish(key, (event.offset - 1,), event.group, traced.time_us)
+        copiers = [name for name, one in self._workload_settings.items() if one.writes and one.group == event.group]
+        if copiers:
+            reader, key = self._workloads[copiers[0]], partition_key(event.topic, event.partition)
+            owner = reader.positions[key].owner if key in reader.positions else ""
+            reader.finish(key, (event.offset - 1,), owner or copiers[0], traced.time_us)
 
     def _on_share_start(
         self, traced: Traced, event: shares.SharePartitionLoaded | shares.ShareStartOffsetStored

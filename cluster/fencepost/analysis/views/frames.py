@@ -85,7 +85,8 @@ def read_trace(lines: Iterable[str]) -> Iterator[Traced]:
 
 def model_for_frames(workloads: Workloads) -> TraceModel:
     """Return a model for a trace that no checks follow. It keeps only what frames need."""
-    clients = {name: ClientSetting(group=client.get("group") or "") for name, client in workloads.items()}
+    groups = {name: client.get("group") for name, client in workloads.items() if not client.get("transact")}
+    clients = {name: ClientSetting(group=groups.get(name) or "") for name in workloads}
     return TraceModel(ClusterState(clients=tuple(workloads), setting=Setting(clients=clients)), keeps_details=False)
 
 

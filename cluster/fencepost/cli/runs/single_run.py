@@ -77,7 +77,8 @@ def _client_text(name: str, client: Client) -> str:
         return f"{name} writes to the topic {client.produce} with acks={client.acks}."
     if client.consume is not None:
         return f"{name} reads {', '.join(client.read_topics)}."
-    return f"{name} copies {client.transact} to {client.to}."
+    sharing = "" if client.group is None else f", as a member of group {client.group}"
+    return f"{name} copies {client.transact} to {client.to}{sharing}."
 
 
 def worst_exit_code(codes: Iterable[int]) -> int:

@@ -21,7 +21,7 @@ from fencepost.client.consumer.config import ConsumerConfig
 from fencepost.client.consumer.epoch_group import ConsumerMembership
 from fencepost.client.consumer.fetch_session import FetchSessionHandler
 from fencepost.client.consumer.fetcher import Fetcher
-from fencepost.client.consumer.group import Membership, Offsets, RebalanceListener
+from fencepost.client.consumer.group import GroupMetadata, Membership, Offsets, RebalanceListener
 from fencepost.client.consumer.positions import FetchPosition, Lookup, Phase, Positions, listed_offsets
 from fencepost.client.consumer.records import ConsumerRecord
 from fencepost.client.consumer.wire import by_topic, ms
@@ -74,8 +74,14 @@ class Consumer:
         return list(self._positions.states)
 
     def generation(self) -> Generation:
-        """Return the member's identity, for a commit in a transaction."""
+        """Return the member's ID, and its generation or epoch."""
         return self._require_group().generation
+
+    def group_metadata(self) -> GroupMetadata:
+        """Return the member's identity, for a commit in a transaction."""
+        generation, config = self._require_group().last_generation, self._config
+        assert config.group_id is not None
+        return GroupMetadata(config.group_id, *generation, config.group_instance_id)
 
     @property
     def is_stable(self) -> bool:

@@ -95,6 +95,11 @@ class ConsumerMembership(Membership):
         return Generation(self._member.epoch if self._member.epoch > 0 else -1, self._member.member_id)
 
     @property
+    def last_generation(self) -> Generation:
+        """The member's latest epoch. With -1, an empty group would accept the commit of a fenced member."""
+        return Generation(self._member.last_epoch, self._member.member_id)
+
+    @property
     def is_stable(self) -> bool:
         """Whether the member owns its target."""
         return self._member.state is EpochMemberState.STABLE

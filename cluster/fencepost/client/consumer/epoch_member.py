@@ -57,6 +57,8 @@ class EpochMember:
         self.member_id = id_text(UUID(int=rng.getrandbits(128), version=4))
         self.state = EpochMemberState.JOINING
         self.epoch = _JOIN_EPOCH
+        self.last_epoch = -1
+        """The latest epoch that the coordinator gave it."""
         self.target: Partitions | None = None
         self.owned: Partitions | None = None
         self._config = config
@@ -107,6 +109,7 @@ class EpochMember:
             raise BrokerError(code, response.error_message)
         elif not code:
             self.epoch, self._interval_ms = response.member_epoch, response.heartbeat_interval // ms(1)
+            self.last_epoch = self.epoch if self.epoch > 0 else self.last_epoch
             self._failures = self._retry_ms = 0
             if response.assignment is not None:
                 topics = response.assignment.topic_partitions

@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping
 from contextlib import suppress
 from itertools import count
-from typing import Literal, TypeVar
+from typing import Literal, NamedTuple, TypeVar
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
@@ -36,6 +36,15 @@ _EXPECTED = (
 )
 
 
+class GroupMetadata(NamedTuple):
+    """Identifies a member in a transaction (Java: `ConsumerGroupMetadata`). The defaults represent a non-member."""
+
+    group_id: str
+    generation_id: int = -1
+    member_id: str = ""
+    group_instance_id: str | None = None
+
+
 class Membership:
     """The group of a consumer that assigns its own partitions, and is therefore not a member."""
 
@@ -61,6 +70,11 @@ class Membership:
     def generation(self) -> Generation:
         """The generation or member epoch that owns the current assignment."""
         return Generation()
+
+    @property
+    def last_generation(self) -> Generation:
+        """The latest generation or epoch that the member had. It outlasts an eviction, so that commits are fenced."""
+        return self.generation
 
     @property
     def is_stable(self) -> bool:

@@ -162,14 +162,15 @@ class ChainGenerator:
         """Suspend a client for about its session or transaction timeout, and then resume it."""
         name = self._rng.choice(list(self._clients))
         client = self._clients[name]
-        config = "transaction.timeout.ms" if client.is_transactional else "session.timeout.ms"
+        config = "session.timeout.ms" if client.group or client.share_group else "transaction.timeout.ms"
         timeout_ms = int(client.config.get(config, CLIENT_TIMEOUT_MS))
         if client.has_member_epochs:
             timeout_ms = self._lock_ms if client.share_group else self._member_session_ms
         lasts_ms = timeout_ms * self._rng.uniform(1, 1.5)
         if self._rng.random() < 0.6:  # holding one API stops it at an exact point of the protocol
             heartbeat = "ConsumerGroupHeartbeat" if client.has_member_epochs else "Heartbeat"
-            apis = ["OffsetCommit", heartbeat] if client.group else ["Produce", "EndTxn"]
+            apis = ["Produce", "EndTxn"] if client.is_transactional else ["OffsetCommit"]
+            apis += [heartbeat] if client.group else []
             apis = ["ShareFetch", "ShareAcknowledge", "ShareGroupHeartbeat"] if client.share_group else apis
             apis += ["AddOffsetsToTxn", "TxnOffsetCommit"] if client.transact else []
             self._steps.at(at_ms, {"hold": f"{name} -> brokers", "apis": [self._rng.choice(apis)]}, lasts_ms)

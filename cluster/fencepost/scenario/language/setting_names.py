@@ -98,7 +98,7 @@ def _client_paths(scenario: Scenario) -> Iterator[str]:
         keys += ["library", "rack"]
         keys += ["acks", "rate", "size"] if client.produce else []
         keys += ["compression-ratio"] if client.size else []
-        keys += ["work", "commit"] if client.group else []
+        keys += ["work", "commit"] if client.consume and client.group else []
         yield from (f"clients/{name}/{key}" for key in keys)
 
 

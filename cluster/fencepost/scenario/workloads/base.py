@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 import signal
 from abc import ABC, abstractmethod
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable
 from contextlib import suppress
 from functools import partial
 from typing import Any, Literal
@@ -70,6 +70,9 @@ class Workload(CoroutineClient, ABC):
     @abstractmethod
     async def run(self) -> None:
         """Work while `should_run` is true. Called again after each restart."""
+
+    def meet(self, workloads: Iterable[Workload]) -> None:
+        """Learn of all the run's workloads, before any of them starts."""
 
     def reconfigure(self, client: Client) -> None:
         """Use new settings from now on."""

@@ -23,6 +23,7 @@ class Workloads:
         self.controls = {name: kind_of(client)(target, name, client, seed) for name, client in clients.items()}
         for workload in self.controls.values():
             workload.was_deleted = was_deleted
+            workload.meet(self.controls.values())
         self._initial = dict(clients)
         self._changes: dict[object, Reconfiguration] = {}
         self._with_changed_rate: set[str] = set()

@@ -32,7 +32,7 @@ class GroupConsumer(ConsumerWorkload):
     @classmethod
     def accepts(cls, client: Client) -> bool:
         """Accept consumers with a group."""
-        return client.group is not None
+        return client.consume is not None and client.group is not None
 
     async def run(self) -> None:
         """Consume, and start a new client whenever the application exits."""

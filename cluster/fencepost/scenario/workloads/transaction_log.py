@@ -22,6 +22,8 @@ class TransactionLog:
         self.deliveries: list[asyncio.Future[Any]] = []
         self._responded_s: dict[asyncio.Future[Any], float] = {}
         self.attempt = 0
+        self.is_ending = False
+        """Whether a commit or an abort was requested."""
         self.may_commit = False
         """Whether a commit was requested. Until then, the transaction can only end in an abort."""
 
@@ -33,7 +35,7 @@ class TransactionLog:
     async def begin(self, producer: Any) -> None:
         """Begin the next transaction."""
         self.attempt += 1
-        self.may_commit = False
+        self.is_ending = self.may_commit = False
         await producer.begin_transaction()
 
     async def send(self, producer: Any, record: Outgoing) -> None:
@@ -54,6 +56,7 @@ class TransactionLog:
     async def end(self, producer: Any, *, commit: bool, reason: str = ABORTED) -> None:
         """Commit or abort. If this raises, the caller must `resolve` the transaction."""
         self._emit(TransactionDecided(self._identity, self.attempt, commit))
+        self.is_ending = True
         self.may_commit |= commit
         await (producer.commit_transaction() if commit else producer.abort_transaction())
         self.resolve("committed" if commit else "aborted", reason)

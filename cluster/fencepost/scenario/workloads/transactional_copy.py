@@ -48,9 +48,14 @@ IDLE_POLLS = 10
 MARKER_TIMEOUT_US = 20 * US_PER_SECOND
 """How long to wait for the input's last transactions to end. One that hangs is not the copier's stall."""
 
+Polled = Mapping[Any, Sequence[Any]]
+"""The records of one poll, by partition."""
+
 
 class TransactionalCopy(Workload):
-    """Copies partition by partition. Its name is also its group and its transactional ID."""
+    """Copies all partitions, each to the one with the same number. Its name is its transactional ID and its group."""
+
+    batch_timeout_s: float | None = CALL_TIMEOUT_S
 
     def __init__(self, target: Target, name: str, client: Client, seed: int) -> None:
         super().__init__(target, name, client, seed)
@@ -63,14 +68,14 @@ class TransactionalCopy(Workload):
         elif client.library == "java":
             config.setdefault("max.poll.records", str(RECORDS_MAX))
         self._settings = client.model_copy(
-            update={"transactional_id": name, "group": name, "acks": "all", "config": config}
+            update={"transactional_id": name, "group": client.group or name, "acks": "all", "config": config}
         )
         self.problem = f"has not copied all of {client.topic}"
 
     @classmethod
     def accepts(cls, client: Client) -> bool:
-        """Accept clients with `transact`."""
-        return client.transact is not None
+        """Accept clients with `transact` and without a group."""
+        return client.transact is not None and client.group is None
 
     async def run(self) -> None:
         """Copy until the run ends and nothing is left."""
@@ -80,11 +85,7 @@ class TransactionalCopy(Workload):
                 async with asyncio.timeout(CALL_TIMEOUT_S):
                     await producer.start()
                     await consumer.start()
-                    consumer.assign(await partitions_to_read(self, consumer))
-                    committed = await consumer.seek_to_committed()
-                    lacks_offsets = any(committed.get(partition) is None for partition in self._committed)
-                    if lacks_offsets and self.client.library == "aiokafka":
-                        raise self.library.error_for(ErrorCode.COORDINATOR_NOT_AVAILABLE)
+                    await self._open_input(consumer)
                 await self._copy_all(producer, consumer)
             except (self.library.error, TimeoutError) as error:
                 self.abandon_pending(error_name(error))
@@ -101,6 +102,13 @@ class TransactionalCopy(Workload):
         """Report the open transaction."""
         self._log.resolve("unknown", reason)
 
+    async def _open_input(self, consumer: Any) -> None:
+        consumer.assign(await partitions_to_read(self, consumer))
+        committed = await consumer.seek_to_committed()
+        lacks_offsets = any(committed.get(partition) is None for partition in self._committed)
+        if lacks_offsets and self.client.library == "aiokafka":
+            raise self.library.error_for(ErrorCode.COORDINATOR_NOT_AVAILABLE)
+
     async def _copy_all(self, producer: Any, consumer: Any) -> None:
         await self.wait_for_first_tick()
         idle_polls = 0
@@ -115,25 +123,33 @@ class TransactionalCopy(Workload):
         """Copy the available records in one transaction. Return whether there were any."""
         limit = int(self.client.config.get("max.poll.records", RECORDS_MAX))
         polled = await consumer.getmany(timeout_ms=POLL_MS, max_records=limit)
-        records = [record for partition in sorted(polled) for record in polled[partition]]
-        if not records:
+        if not any(polled.values()):
             return False
-        async with asyncio.timeout(CALL_TIMEOUT_S):
-            await self._log.begin(producer)
-            for copy in self._copies(records):
-                await self._log.send(producer, copy)
-            self.emit(TransactionWritten())
-            await asyncio.gather(*self._log.deliveries)
-            ends = {partition: polled[partition][-1].offset + 1 for partition in polled}
-            await producer.send_offsets_to_transaction(ends, self.name)
-            commit = self._log.attempt % (self.client.abort_every or ABORTS_EVERY) != 0
-            await self._log.end(producer, commit=commit)
-        if commit:
+        async with asyncio.timeout(self.batch_timeout_s):
+            has_committed = await self._transact(producer, consumer, polled)
+        if has_committed:
             self._committed.update(polled)
         else:
             for partition in polled:
                 consumer.seek(partition, polled[partition][0].offset)
         return True
+
+    async def _transact(self, producer: Any, consumer: Any, polled: Polled) -> bool:
+        """Write the copies and the offsets, and end the transaction. Return whether it was committed."""
+        await self._log.begin(producer)
+        for copy in self._copies([record for partition in sorted(polled) for record in polled[partition]]):
+            await self._log.send(producer, copy)
+        self.emit(TransactionWritten())
+        await asyncio.gather(*self._log.deliveries)
+        ends = {partition: polled[partition][-1].offset + 1 for partition in polled}
+        await producer.send_offsets_to_transaction(ends, self._committer(consumer))
+        commit = self._log.attempt % (self.client.abort_every or ABORTS_EVERY) != 0
+        await self._log.end(producer, commit=commit)
+        return commit
+
+    def _committer(self, consumer: Any) -> object:
+        """Return on whose behalf the offsets are committed: a group, or a member of one."""
+        return self.name
 
     def _copies(self, records: Sequence[Any]) -> Iterator[Outgoing]:
         """Yield copies with the same keys and sizes. The name of a duplicate in the input includes its offset."""

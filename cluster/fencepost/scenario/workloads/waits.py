@@ -18,7 +18,7 @@ _Result = TypeVar("_Result")
 
 
 def started(name: str, client: Client) -> WorkloadStarted:
-    """Describe a workload. A copier is its own group, and may abort one transaction between two that commit."""
+    """Describe a workload. A copier's default group is its name. It may abort between two commits."""
     config, copier = client.config, name if client.transact else ""
     fetch_wait_ms = int(config.get("fetch.max.wait.ms", 500)) if int(config.get("fetch.min.bytes", 1)) > 1 else 0
     linger_us = round(float(config.get("linger.ms", 0)) * 1000)

@@ -64,7 +64,11 @@ def known_settings(plan: Plan) -> dict[str, str]:
         own |= {f"config/{key}": configs.text(config.name) for key, config in TOPIC_DEFINITIONS.items()}
         values |= {f"cluster/topics/{name}/{key}": value for key, value in own.items()}
     for name, client in plan.clients.items():
-        keys = ["starts", *(["keys", "count"] if client.produce else []), *(["on-poison"] if client.group else [])]
+        keys = [
+            "starts",
+            *(["keys", "count"] if client.produce else []),
+            *(["on-poison"] if client.consume and client.group else []),
+        ]
         paths += [f"clients/{name}/{key}" for key in keys if name in scenario.clients]
         values |= {f"clients/{name}/{key}": value for key, value in _client_values(client).items()}
     return {path: _default_text(values.get(path)) for path in paths}

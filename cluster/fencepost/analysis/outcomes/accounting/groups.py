@@ -219,8 +219,10 @@ class _GroupAccounting:
         )
 
     def _is_transact_workload(self) -> bool:
-        """Whether the group is that of a `transact` workload, which names it after itself."""
-        return is_workload(self._ledger.timeline.model, self._cursor.group)
+        """Whether the group is that of `transact` workloads. One without a `group` names it after itself."""
+        model, clients = self._ledger.timeline.model, self._cursor.clients
+        has_only_workloads = bool(clients) and all(is_workload(model, client) for client in clients)
+        return has_only_workloads or is_workload(model, self._cursor.group)
 
     def _count_committed_records(self, log: PartitionLog, appender: Leadership) -> None:
         """Count the committed records that one leader appended, and report those that were skipped."""

@@ -85,7 +85,7 @@ _PRODUCERS = {"java": JAVA_PRODUCER, "aiokafka": frozenset(PRODUCER_CONFIGS), "l
 _CONSUMERS = {"java": JAVA_CONSUMER, "aiokafka": frozenset(CONSUMER_CONFIGS), "librdkafka": LIBRDKAFKA_CONSUMER}
 
 _MEMBERSHIP = {ASSIGNORS, "auto.commit.interval.ms", "group.instance.id", "group.protocol", "group.remote.assignor"}
-_FIXED_IN_A_COPY = {"enable.auto.commit", "enable.idempotence"}
+_FIXED_IN_A_COPY = {"auto.commit.interval.ms", "enable.auto.commit", "enable.idempotence"}
 _CLASSIC_ONLY = ("session.timeout.ms", "heartbeat.interval.ms", ASSIGNORS)
 _SCENARIO_KEYS = {"acks": "acks", "group.id": "group", "transactional.id": "transactional-id"}
 _SET_BY_THE_SHARE_GROUP = {
@@ -113,7 +113,9 @@ def accepted_configs(client: Client, library: str) -> set[str]:
         accepted.update(_CONSUMERS[library])
     if client.transactional_id is not None:
         accepted.add(DELIVERY_TIMEOUT)
-    return accepted - _FIXED_IN_A_COPY - _MEMBERSHIP if client.read_topics and client.writes else accepted
+    if client.transact is not None:
+        accepted -= _FIXED_IN_A_COPY | _MEMBERSHIP if client.group is None else _FIXED_IN_A_COPY
+    return accepted
 
 
 def _newer_configs(client: Client) -> frozenset[str]:
@@ -183,6 +185,8 @@ def _name_problem(client: Client, name: str) -> str:
         return f"not a config of this client: use the key {_SCENARIO_KEYS[name]}, next to config"
     if client.share_group is not None and name in _SET_BY_THE_SHARE_GROUP:
         return f"the broker sets this for a share group: put {_SET_BY_THE_SHARE_GROUP[name]} in cluster/config"
+    if client.transact is not None and client.group is None and name in _MEMBERSHIP - _FIXED_IN_A_COPY:
+        return "needs a consumer group: add group: NAME"
     if name not in accepted:
         others = [library for library in _LIBRARY_ASSIGNORS if name in accepted_configs(client, library)]
         hint = f"; it needs library: {' or '.join(others)}" if others else did_you_mean(name, sorted(accepted))

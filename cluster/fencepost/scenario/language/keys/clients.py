@@ -123,7 +123,9 @@ class Client(Strict):
         if self.consume is None or self.share_group is None:
             self._reject("a consumer in a share group: consume: TOPIC, share-group: NAME", "share_group release reject")
         if self.consume is None or (self.group is None and self.share_group is None):
-            self._reject("a consumer in a group: consume: TOPIC, group: NAME", "group work commit lifetime on_poison")
+            self._reject("a consumer in a group: consume: TOPIC, group: NAME", "work commit lifetime on_poison")
+        if self.produce is not None:
+            self._reject("a consumer in a group, or a copier: consume: TOPIC, or transact: TOPIC", "group")
         if (self.transactional_id is None) != (self.transaction is None):
             raise ValueError("transactional-id and transaction (how long each stays open) must be used together")
         if self.produce is None:
@@ -149,6 +151,8 @@ class Client(Strict):
             raise ValueError("partitioner is for records without keys or a partition")
         if self.partitioner == "sticky" and self.library != "java":
             raise ValueError("partitioner: sticky needs library: java")
+        if self.transact is not None and self.group is not None and self.library != "java":
+            raise ValueError("a copier in a group needs library: java, the default of lab: v2")
         if self.version is not None and self.library != "java":
             raise ValueError("version needs library: java, the default of lab: v2")
         if self.size and self.format != "text":

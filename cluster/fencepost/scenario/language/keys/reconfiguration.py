@@ -68,7 +68,7 @@ class Reconfiguration(Strict):
             raise ValueError(f"there is no built-in client {self.client!r}{did_you_mean(self.client, clients)}")
         if self._is_for_producer and (client.produce is None or client.is_transactional):
             raise ValueError(f"this change is for producers without transactions, and {self.client} is not one")
-        if self._is_for_consumer and client.group is None:
+        if self._is_for_consumer and (client.consume is None or client.group is None):
             raise ValueError(f"work and commit are for consumers in a group, and {self.client} is not one")
         if (self.acks is not None or self.commit is not None) and client.library != "java":
             raise ValueError("changing acks or commit needs library: java, the default of lab: v2")

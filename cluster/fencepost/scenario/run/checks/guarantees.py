@@ -131,7 +131,7 @@ def _client(client: Client, plan: Plan) -> ClientSetting:
         idempotence=client.is_idempotent,
         transactional=client.is_transactional,
         isolation=client.isolation,
-        group=client.group or "",
+        group=(client.group or "") if client.consume else "",  # a copier does not report the records that it reads
         commit="before" if client.commits_before_work or _commits_poison(client, plan) else "after",
         offset_reset=client.offset_reset,
     )

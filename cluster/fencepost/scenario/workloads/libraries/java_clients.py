@@ -10,6 +10,7 @@ from typing import Any
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
+from fencepost.client.consumer.group import GroupMetadata
 from fencepost.client.errors import BrokerError, ClientError, Kafka, Timeout
 from fencepost.client.producer.batch import RecordMetadata
 from fencepost.lab import Target
@@ -62,9 +63,11 @@ class JavaProducer:
     async def begin_transaction(self) -> None:
         self._producer.begin_transaction()
 
-    async def send_offsets_to_transaction(self, offsets: Mapping[TopicPartition, int], group: str) -> None:
-        """Commit a group's offsets as part of the open transaction."""
-        await self._producer.send_offsets(offsets, group)
+    async def send_offsets_to_transaction(
+        self, offsets: Mapping[TopicPartition, int], group: str | GroupMetadata
+    ) -> None:
+        """Commit the offsets of a group, or of one member, as part of the open transaction."""
+        await self._producer.send_offsets(offsets, *(GroupMetadata(group) if isinstance(group, str) else group))
 
     async def commit_transaction(self) -> None:
         """Commit the open transaction, retrying on timeout."""

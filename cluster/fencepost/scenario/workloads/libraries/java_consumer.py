@@ -41,7 +41,12 @@ class JavaConsumer:
         self._consumer = Consumer(*connection_of(ConsumerConfig, target, name, client.consumer_properties))
         self.assign, self.assignment, self.seek = self._consumer.assign, self._consumer.assignment, self._consumer.seek
         self.position, self.end_offsets = self._consumer.position, self._consumer.end_offsets
-        self.stop = self._consumer.close
+        self.stop, self.group_metadata = self._consumer.close, self._consumer.group_metadata
+
+    @property
+    def is_stable(self) -> bool:
+        """Whether the consumer has its assignment, and knows of no rebalance."""
+        return self._consumer.is_stable
 
     async def start(self) -> None:
         """Do nothing, because the consumer connects on demand."""

@@ -181,7 +181,7 @@ export function settingChoices(player, target) {
         read_committed: "Read committed transactions only",
         read_uncommitted: "Read open and aborted transactions too",
       }),
-      ...(workload.group && String(config["enable.auto.commit"]) !== "true"
+      ...(workload.consume && workload.group && String(config["enable.auto.commit"]) !== "true"
         ? alternatives(`clients/${target}/commit`, workload.commit ?? (isJava ? "" : "after"), {
             before: "Commit before processing",
             after: "Commit after processing",
