@@ -30,6 +30,7 @@ def draw_work(draft: Draft, start: Moment) -> Work:
         "spare-broker": {_reassignment: 6},
         "transactions": {_transaction: 9, _late_transaction: 5, _loading: 1},
         "copier": {_transaction: 12, _late_transaction: 6, _loading: 2},
+        "shared-copiers": {_zombie_copier: 40, _rebalance: 9, _late_member: 6},
         "group": {_rebalance: 9, _late_member: 6, _loading: 1},
         "share-group": {_rebalance: 9, _late_member: 9, _loading: 1},
     }
@@ -281,9 +282,23 @@ def _late_member(draft: Draft, start: Moment, _partition: str) -> Work:
     if client.share_group:
         apis = ["ShareFetch", "ShareAcknowledge", "ShareGroupHeartbeat"]
     else:
-        apis = ["OffsetCommit", "OffsetCommit", "ConsumerGroupHeartbeat" if client.has_member_epochs else "Heartbeat"]
+        commit = "TxnOffsetCommit" if client.transact else "OffsetCommit"
+        apis = [commit, commit, "ConsumerGroupHeartbeat" if client.has_member_epochs else "Heartbeat"]
     late = _delay_client(draft, start + 400, member, apis)
     return Work(late, 1500, f"leader({OFFSETS})", OFFSETS, draft.rng.choice(("strike", "wait")))
+
+
+def _zombie_copier(draft: Draft, start: Moment, _partition: str) -> Work:
+    """Freeze a copier past its session timeout, so that another copies the records that it has already fetched."""
+    rng = draft.rng
+    copier = rng.choice([name for name in draft.members if draft.plan.clients[name].transact])
+    # Slow responses keep it between its records and its offsets.
+    slow = draft.add(start, {"slow": f"brokers -> {copier}", "apis": ["Produce"], "latency": "100ms"}, 2000)
+    writing = draft.when(slow, f"txn-state({copier}) == Ongoing", 500) + rng.choice((0, 0, rng.uniform(0, 300)))
+    lasts_ms = CLIENT_TIMEOUT_MS + rng.uniform(500, 2000)
+    paused = draft.add(writing, {"pause": copier}, lasts_ms)
+    partition, action = rng.choice((OFFSETS, TRANSACTIONS)), rng.choice(("strike", "wait"))
+    return Work(paused + (lasts_ms - 300), 600, f"leader({partition})", partition, action)
 
 
 def _delay_client(draft: Draft, start: Moment, client: str, apis: list[str]) -> Moment:

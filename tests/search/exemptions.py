@@ -5,6 +5,7 @@
 - A member waits for the leader epoch of a deleted topic.
 - A follower missed a tombstone or a transaction marker that had expired.
 - With `transaction.version` 1, a late request ends the next transaction (KAFKA-17754).
+- A transaction stays open, and its producer is stuck, because `transaction.version` was lowered to 0.
 - A coordinator loaded an unreplicated transaction, which its successor lacks.
 - Without the safeguards, a partition stays offline because ELR was switched on or off while it had no leader.
 - Without the safeguards, a broker leaves the ELR because it was stopped before it had registered.
@@ -17,7 +18,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from itertools import pairwise
 
-from tests.search.stuck_clients import CLIENTS_RECOVER, stuck_as_on_kafka
+from tests.search.stuck_clients import CLIENTS_RECOVER, needs_a_disabled_transaction_version, stuck_as_on_kafka
 
 from fencepost.analysis.causes.contract import LATE_END_TXN, MARKER_EXPIRED
 from fencepost.analysis.cluster.incarnations import with_incarnations
@@ -43,6 +44,7 @@ from fencepost.base.trace.events import (
 from fencepost.base.trace.selection import select
 from fencepost.scenario.run.phases.runner import Run
 
+_BLOCKED = ("transactions-atomic", "no-stuck-lso", "copied-exactly-once")
 _TORN = ("transactions-atomic", "aborted-never-read", "no-lost-acks", "copied-exactly-once")
 _BROKEN_BY_CAUSE = {
     MARKER_EXPIRED.code: (*_TORN, "no-stuck-lso"),
@@ -63,8 +65,8 @@ def exempting_known_patterns(run: Run, transaction_version: int = 2) -> RunResul
 
 
 def _is_exempt(check: CheckResult, run: Run, transaction_version: int) -> bool:
-    if check.outcome != "violated":
-        return False
+    if check.outcome != "violated":  # a partition that stays offline cannot be read back
+        return check.outcome == "unknown" and _elr_switch_left_no_candidate(run.trace)
     if check.id in ("recovered", CLIENTS_RECOVER) and _elr_switch_left_no_candidate(run.trace):
         return True
     if check.id == CLIENTS_RECOVER:
@@ -74,6 +76,8 @@ def _is_exempt(check: CheckResult, run: Run, transaction_version: int) -> bool:
     if check.id in (*_TORN, "read-committed-below-lso", "no-stuck-lso") and _wrote_in_forgotten_transaction(run.trace):
         return True
     if check.id in (*_TORN, "committed-offsets-kept") and _stop_during_startup_shrank_the_elr(run.trace):
+        return True
+    if check.id in _BLOCKED and _downgrade_left_a_transaction_open(run):
         return True
     causes = {anomaly.cause for anomaly in run.result.anomalies}
     if transaction_version >= 2:  # its epochs must fence a late request
@@ -100,6 +104,13 @@ def _elr_switch_left_no_candidate(trace: Sequence[Traced]) -> bool:
             elr_level = event.level
             stranded |= {partition for partition, state in states.items() if state.leader == NO_NODE}
     return any(not states[partition].isr and not states[partition].elr for partition in stranded)
+
+
+def _downgrade_left_a_transaction_open(run: Run) -> bool:
+    """Whether a transaction hangs, and its producer was rejected because transaction.version 0 cannot store its end."""
+    hangs = any((check.id, check.outcome) == ("no-stuck-lso", "violated") for check in run.result.checks)
+    stuck = stuck_as_on_kafka(run.trace)
+    return hangs and any(needs_a_disabled_transaction_version(client, run.trace) for client in stuck)
 
 
 def _wrote_in_forgotten_transaction(trace: Sequence[Traced]) -> bool:

@@ -5,6 +5,7 @@ Sizes and intervals are tiny, so that a few dozen records roll, clean and expire
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator
 from itertools import cycle
 from random import Random
 
@@ -57,6 +58,9 @@ RELEASES = {"3.9": 5, "4.0": 2, "4.1": 1, "4.3": 1, "4.4": 1}
 WITH_OTHER_RELEASE, WITH_UPGRADE = 0.25, 0.4
 
 WITH_COMBINED_NODES = 0.15
+
+WITH_SHARED_COPIERS = 0.5
+"""Among the seeds with a copier."""
 
 _EXCLUDES = {
     "unclean": ("transactions", "copier", "share-group", "group", "compaction"),  # their checks assume no loss
@@ -113,9 +117,16 @@ def draw_layout(seed: int) -> list[str]:
     return ["combined", *some_of(rng, {"quorum": 0.3})] if rng.random() < WITH_COMBINED_NODES else []
 
 
+def draw_sharing(seed: int, features: list[str]) -> list[str]:
+    """Return the feature that puts several copiers in one group, or none. It changes no other seed's scenario."""
+    return some_of(Random(f"{seed}/sharing"), {"shared-copiers": WITH_SHARED_COPIERS}) if "copier" in features else []
+
+
 def draw_scenario(rng: Random, features: list[str], release: str) -> Document:
     """Return a scenario without steps and checks."""
     clients = _producers(rng, features) | _consumers(rng, features, release)
+    if "shared-copiers" in features:
+        clients |= _shared_copiers(rng, clients["t1"], release)
     cluster = _cluster(rng, features, release)
     return {"lab": "v2", "name": "search", "duration": f"{DURATION_MS}ms", "cluster": cluster, "clients": clients}
 
@@ -123,6 +134,7 @@ def draw_scenario(rng: Random, features: list[str], release: str) -> Document:
 def _cluster(rng: Random, features: list[str], release: str) -> Document:
     spans_partitions = "group" in features or "transactions" in features
     partitions = rng.choice((1, 2, 2, 3) if spans_partitions else (1, 1, 1, 2))
+    partitions += "shared-copiers" in features  # a copier without a partition does nothing
     topics = {
         TOPIC: {"partitions": partitions, "replication-factor": 3, "config": topic_config(rng, features, release)}
     }
@@ -181,7 +193,7 @@ def _broker_config(rng: Random, features: list[str]) -> Document:
         config["log.dirs"] = ",".join(DIRECTORIES[: rng.randint(2, 3)])
     if "directories" in features or "small-fetches" in features:  # catching up or moving takes several steps
         config["replica.fetch.max.bytes"] = rng.choice((200, 500))
-    if "group" in features:
+    if "group" in features or "shared-copiers" in features:
         config["group.consumer.session.timeout.ms"] = CLIENT_TIMEOUT_MS
     if "share-group" in features:
         config |= {
@@ -236,6 +248,13 @@ def _producers(rng: Random, features: list[str]) -> Document:
     return producers
 
 
+def _shared_copiers(rng: Random, copier: Document, release: str) -> Document:
+    # A transaction that outlasts the session is fenced only by the group.
+    shared = _TRANSACTIONAL | {"transaction.timeout.ms": CLIENT_TIMEOUT_MS * rng.choice((1, 4, 4))}
+    configs = _member_configs(rng, ("t1", "t2", "t3")[: rng.choice((2, 2, 3))], _protocols(rng, release))
+    return {name: copier | {"group": "copiers", "config": shared | config} for name, config in configs}
+
+
 def _consumers(rng: Random, features: list[str], release: str) -> Document:
     def reading() -> Document:
         isolation = rng.choice(("read_committed", "read_committed", "read_uncommitted"))
@@ -246,14 +265,9 @@ def _consumers(rng: Random, features: list[str], release: str) -> Document:
     if "reader" in features:
         consumers["r1"] = {"consume": COPIES if "copier" in features else TOPIC, "config": reading()}
     if "group" in features:
-        protocols = rng.choice((["range"], ["cooperative-sticky"], ["consumer"], ["consumer"], ["range", "consumer"]))
-        if release == "3.9":
-            protocols = ["range" if protocol == "consumer" else protocol for protocol in protocols]
-        shared = reading()
-        for name, protocol in zip(("w1", "w2", "w3")[: rng.choice((1, 2, 2, 2, 3))], cycle(protocols)):
-            config = shared | _group_protocol(rng, protocol)
-            if rng.random() < 0.3:
-                config["group.instance.id"] = name
+        protocols, shared = _protocols(rng, release), reading()
+        for name, own in _member_configs(rng, ("w1", "w2", "w3")[: rng.choice((1, 2, 2, 2, 3))], protocols):
+            config = shared | own
             consumers[name] = {"consume": TOPIC, "group": "g1", "config": config, **_member_habits(rng)}
             if "commit" not in consumers[name]:
                 config["auto.commit.interval.ms"] = 500
@@ -264,6 +278,17 @@ def _consumers(rng: Random, features: list[str], release: str) -> Document:
         if "work" in consumer:  # a batch must take less than a member's lifetime, poll interval and locks
             consumer.setdefault("config", {})["max.poll.records"] = 5
     return consumers
+
+
+def _protocols(rng: Random, release: str) -> list[str]:
+    protocols = rng.choice((["range"], ["cooperative-sticky"], ["consumer"], ["consumer"], ["range", "consumer"]))
+    return ["range" if protocol == "consumer" and release == "3.9" else protocol for protocol in protocols]
+
+
+def _member_configs(rng: Random, names: Iterable[str], protocols: list[str]) -> Iterator[tuple[str, Document]]:
+    """Yield each member with its configs. They take the protocols in turn, and some are static."""
+    for name, protocol in zip(names, cycle(protocols)):
+        yield name, _group_protocol(rng, protocol) | ({"group.instance.id": name} if rng.random() < 0.3 else {})
 
 
 def _group_protocol(rng: Random, protocol: str) -> Document:

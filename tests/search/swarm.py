@@ -6,10 +6,10 @@ result. Several controllers have their own rounds meanwhile. A fifth of the seed
 
 - Settings: flushing, small segments and fetches, compaction, retention, snapshots, log directories, changes of voters,
   a release from 3.9 to 4.4, its rolling upgrade, unclean elections, the safeguards, combined nodes.
-- Clients: plain and transactional producers, a copier, a consumer, a group with either or both protocols, a share
-  group.
+- Clients: plain and transactional producers, a copier, a consumer, a group of consumers or of copiers with either or
+  both protocols, a share group.
 - Aims: a sync, cleaning, move, snapshot, election, ISR change, transaction or rebalance; a diverging replica or voter;
-  a late request or a lost response.
+  a late request or a lost response; a copier that its group replaces.
 - Actions: fail a node, recreate the topic, trim, add a partition, reassign, reconfigure, reuse an address.
 - Consequences: fail the other replicas, the next leader or the controller; return the leadership; restart a client or
   every node.
@@ -28,7 +28,7 @@ from random import Random
 from tests.search.consequences import expose
 from tests.search.draft import Draft, at
 from tests.search.exemptions import exempting_known_patterns
-from tests.search.settings import DURATION_MS, draw_features, draw_layout, draw_release, draw_scenario
+from tests.search.settings import DURATION_MS, draw_features, draw_layout, draw_release, draw_scenario, draw_sharing
 from tests.search.state.node_comparison import with_state_compared
 from tests.search.steps import add_rounds
 from tests.search.stuck_clients import CLIENTS_RECOVER
@@ -53,7 +53,7 @@ def scenario_of(seed: int) -> Document:
     """Return the scenario of a seed."""
     rng = Random(f"{seed}/search")
     release, features = draw_release(Random(f"{seed}/release"), draw_features(rng))
-    features += draw_layout(seed)
+    features += draw_layout(seed) + draw_sharing(seed, features)
     drawn = draw_scenario(rng, features, release)
     plan = make_plan(drawn)
     document = explored(drawn, seed) | {"clients": drawn["clients"]}

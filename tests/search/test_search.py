@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 from tests.mutants.controller_mutants import complete_a_reassignment_early
-from tests.mutants.coordinator_mutants import never_finish_loading
+from tests.mutants.coordinator_mutants import ignore_the_generation_in_a_transaction, never_finish_loading
 from tests.mutants.flusher_mutants import await_a_finished_sync, checkpoint_a_deleted_log
 from tests.mutants.replication_mutants import commit_what_the_leader_has
 from tests.search.__main__ import FIRST_UNSEARCHED, main, report
@@ -127,6 +127,14 @@ def test_seed_with_combined_nodes_raises_no_false_alarm(seed: int) -> None:
     assert scenario_of(seed)["cluster"]["combined"]
     trial = try_seed(seed)
     assert trial.failure is None, trial.text
+
+
+def test_search_finds_a_coordinator_that_accepts_a_replaced_copier() -> None:
+    seeds = (seed for seed in SEEDS[40:] if "t2" in scenario_of(seed)["clients"])
+    with pytest.MonkeyPatch.context() as patch:
+        ignore_the_generation_in_a_transaction(patch)
+        found = next(one for one in map(try_seed, seeds) if one.failure and "copied-exactly-once" in one.failure.checks)
+    assert try_seed(found.seed).failure is None
 
 
 def test_search_finds_a_reassignment_that_completes_early(monkeypatch) -> None:
