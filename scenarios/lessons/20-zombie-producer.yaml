@@ -60,7 +60,25 @@ lesson:
     - >-
       Treating transactional.id as a label. It is what fences the old process, so two processes with distinct IDs can
       both commit.
-  read: ["Kafka documentation: Design, Using Transactions", KIP-98, KIP-360, KIP-890]
+  read: ["Kafka documentation: Design, Using Transactions", KIP-98, KIP-360, KIP-447, KIP-890]
+  questions:
+    - ask: Can a frozen instance duplicate records after another has taken over?
+      subject: Clients
+      answer: >-
+        If the instances share a group and commit their offsets in their transactions, read_committed consumers see each
+        result once. The group's coordinator rejects the offsets of a member that it has removed, so that instance
+        aborts what it wrote.
+      also:
+        - Does exactly-once processing survive a long GC pause?
+        - How does a consumer group fence a zombie instance?
+        - Is exactly-once safe if each instance has its own transactional.id?
+      view: transactions
+      focus: copies-0
+      evidence:
+        - variant: frozen-instance
+          at: 22s
+          check: ["errors(t1, UNKNOWN_MEMBER_ID) > 0", failed(t1) > 0]
+          verdicts: {taken-over: holds, copied-once: holds, no-aborted: holds}
 cluster:
   brokers: 3
   controllers: 1
@@ -89,3 +107,34 @@ variants:
   distinct-ids:
     patch: {clients: {p2: {transactional-id: another-job}}}
     verdicts: {old-is-silent: violated, told-so: any, zombie-rejected: violated}
+  frozen-instance:             # two instances of an application that copies orders, each with its own transactional.id
+    patch:
+      cluster:
+        config: {offsets.topic.num.partitions: 1}
+        topics: {orders: {partitions: 2}, copies: {partitions: 2, replication-factor: 3}}
+      clients:
+        p1: {rate: 4/s, transactional-id: null, transaction: null}
+        p2: null
+        t1: &instance
+          transact: orders
+          to: copies
+          group: billing
+          rate: 2/s
+          abort-every: 1000
+          config: {session.timeout.ms: 6000, heartbeat.interval.ms: 1000, transaction.timeout.ms: 60000}
+        t2: *instance
+        r1: {consume: copies, config: {auto.offset.reset: earliest}}
+      steps:
+        cut: {at: 7s, isolate: null, hold: brokers -> t1, apis: [Produce], for: 3s, note: t1 waits with a transaction open}
+        freeze: {at: 9s, pause: t1, for: 11s, note: It has written copies but not yet committed its offsets}
+        replaced: null
+        long-back: null
+        still-later: null
+      expect:
+        old-is-silent: null
+        old-wrote-before: null
+        told-so: null
+        new-writes: null
+        zombie-rejected: null
+        taken-over: {always: "lag(group:billing) < 12", between: [freeze + 10s, freeze.end]}
+        copied-once: {finally: copied-exactly-once}
