@@ -1,6 +1,6 @@
-"""Measures what second runs add to the bundled scenarios: `python -m tests.bench.overtime_cost [SCENARIO...]`.
+"""Measures the bundled scenarios with and without overtime: `python -m tests.bench.overtime_cost [SCENARIO...]`.
 
-The targets against 0.9.0 are at most 1.05 for the scenarios without overtime, and 1.25 for all.
+The targets against 0.10.0 are at most 1.03 for the scenarios without overtime, and 0.85 for those with it.
 """
 
 from __future__ import annotations
@@ -32,17 +32,15 @@ def overtime_cost(scenarios: list[str]) -> None:
     if len(compared) == 1:
         print("Overtime is measured only against a BASELINE.")
         return
-    totals_s = {"without overtime": [0.0, 0.0], "all": [0.0, 0.0]}
+    totals_s = {"without overtime": [0.0, 0.0], "with overtime": [0.0, 0.0]}
     with tempfile.TemporaryDirectory() as directory:
         for program in compared:
             _run(program, "demo", directory)  # fills the bytecode cache
         for turn, scenario in enumerate(scenarios):
             runs = {side: _run(compared[side], scenario, directory) for side in in_turn(2, turn)}
-            _, has_overtime = runs[0]
+            has_overtime = any(has_own for _, has_own in runs.values())
             for side, (cpu_s, _) in runs.items():
-                totals_s["all"][side] += cpu_s
-                if not has_overtime:
-                    totals_s["without overtime"][side] += cpu_s
+                totals_s["with overtime" if has_overtime else "without overtime"][side] += cpu_s
     print("| scenarios | CPU time / baseline |\n| --- | ---: |")
     for name, (own_s, baseline_s) in totals_s.items():
         if baseline_s:

@@ -43,9 +43,9 @@ class _RepeatableEvaluation(evaluation.Evaluation):
         super().__init__(spec, setting, checks, **options)
         self._copy = lambda: evaluation.Evaluation(spec, setting, self.checks, **options)
 
-    def result(self, *arguments):
+    def found(self, *arguments):
         self._final_state = arguments
-        return super().result(*arguments)
+        return super().found(*arguments)
 
     def result_of(self, trace):
         """Evaluate the same checks on another trace. Those about the brokers' internals need no repetition."""
@@ -56,7 +56,7 @@ class _RepeatableEvaluation(evaluation.Evaluation):
             for traced in trace:
                 other.observer.on_event(traced)
         other.ledger.writes.end()
-        return other.result(*self._final_state)
+        return other.result(other.found(*self._final_state))
 
 
 @contextmanager

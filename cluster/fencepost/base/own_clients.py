@@ -34,7 +34,19 @@ OWN_CLIENTS = frozenset({OPERATOR, PROBE, READER, INPUT_WRITER, FEED, OUTPUT_REA
 
 RESERVED_NAMES = OWN_CLIENTS | {LAB}
 
+_PROBE_PREFIX = f"{PROBE}-"
+
 
 def probe_value(partition: str) -> str:
     """Return the value of the record that `PROBE` writes to a partition."""
-    return f"{PROBE}-{partition}"
+    return probe_name(partition)
+
+
+def probe_name(name: str) -> str:
+    """Return the name of a record that a built-in producer sends after the duration, only to try the cluster."""
+    return _PROBE_PREFIX + name
+
+
+def is_probe(value: object) -> bool:
+    """Whether a record is a probe, or a copy of one. Its wait is measured, but it is in no count."""
+    return isinstance(value, str) and value.startswith(_PROBE_PREFIX)

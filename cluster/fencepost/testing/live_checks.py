@@ -34,8 +34,8 @@ from fencepost.scenario.language.planning.check_planner import plan_check
 from fencepost.scenario.language.planning.plan import PlannedCheck
 from fencepost.scenario.language.planning.step_planner import StepPlanner
 from fencepost.scenario.language.validation_errors import describe_error_detail
+from fencepost.scenario.run.checks.doubts import Limits
 from fencepost.scenario.run.checks.evaluation import evaluate_trace, named_check
-from fencepost.scenario.run.checks.trace_limits import with_uncertain_clocks, without_events
 from fencepost.testing.expectations import DEFAULT_CHECK
 from fencepost.testing.goals.goal import Goal, read_goal
 from fencepost.testing.goals.observation import Observation
@@ -128,8 +128,9 @@ class LiveChecks:
                 timeout_s=timeout_s,
             )
         except TraceGone as gone:
-            run = await evaluate_invariants()
-            return GoalResult(_without_history(replace(run, checks=(own_check(goal), *run.checks)), str(gone)))
+            run = (await self._without_history(invariants_of(goal), {}, start, gone)).result
+            unchecked = replace(own_check(goal), outcome="unknown", detail=_missing_history(gone))
+            return GoalResult(replace(run, checks=(unchecked, *run.checks)))
 
     async def report(self, vocabulary: Vocabulary, start: TraceCheckpoint) -> str:
         """Return the HTML report, with the latest checks evaluated again."""
@@ -164,15 +165,31 @@ class LiveChecks:
     async def _evaluate(self, checks: Sequence[PlannedCheck], bindings: Bindings, start: TraceCheckpoint) -> Run:
         try:
             await self._settle(start)
-            run = await self._replay(checks, bindings, start, await self._log.events_since(start))
+            events = await self._log.events_since(start)
         except TraceGone as gone:
-            run = await self._replay(checks, bindings, self._log.checkpoint(), [])
-            run = Run(_without_history(run.result, str(gone)), run.trace)
-        return Run(_with_crashes(run.result, self._target.crashes_since(start.time_us)), run.trace)
+            return await self._without_history(checks, bindings, start, gone)
+        return await self._replay(checks, bindings, start, events, since_us=start.time_us)
+
+    async def _without_history(
+        self, checks: Sequence[PlannedCheck], bindings: Bindings, start: TraceCheckpoint, gone: TraceGone
+    ) -> Run:
+        """Return a run whose checks are unknown, because the trace since `start` is incomplete."""
+        now = self._log.checkpoint()
+        return await self._replay(checks, bindings, now, [], since_us=start.time_us, missing=_missing_history(gone))
 
     async def _replay(
-        self, checks: Sequence[PlannedCheck], bindings: Bindings, start: TraceCheckpoint, events: Sequence[Traced]
+        self,
+        checks: Sequence[PlannedCheck],
+        bindings: Bindings,
+        start: TraceCheckpoint,
+        events: Sequence[Traced],
+        *,
+        since_us: int,
+        missing: str = "",
     ) -> Run:
+        """Evaluate the events after `start`. A crash since `since_us` is a failure, even with `missing` events."""
+        clocks = self._target.tracing.subscription
+        is_causal = clocks.is_causal_since(start.time_us)
         faults, now_us = self._supervisor.faults, self._target.now_us()
         counting = [entry.fault for entry in faults.active if entry.fault.is_counting]
         missed = [Traced(now_us, LAB, fault.report(final=True)) for fault in counting if fault.has_missed]
@@ -190,11 +207,11 @@ class LiveChecks:
             replicas=await self._read_logs(checks, _first_offsets(events, start.time_us)),
             bindings=bindings,
             optional_steps=[entry.fault_id for entry in faults.history if entry.request.written.get("optional")],
+            limits=Limits(missing, clock_error_us=clocks.clock_error_us, is_causal=is_causal),
+            certain=_check_crashes(self._target.crashes_since(since_us)),
         )
         gc.collect()  # the evaluation's reference cycles hold every event, and automatic collections are rare
-        clocks = self._target.tracing.subscription
-        is_causal = clocks.is_causal_since(start.time_us)
-        return Run(with_uncertain_clocks(result, checks, clocks.clock_error_us, is_causal=is_causal), trace)
+        return Run(result, trace)
 
     async def _read_logs(
         self, checks: Sequence[PlannedCheck], first_offsets: Mapping[TopicPartition, int]
@@ -224,20 +241,15 @@ def _first_offsets(events: Sequence[Traced], since_us: int) -> dict[TopicPartiti
     return offsets
 
 
-def _with_crashes(result: RunResult, crashes: Sequence[NodeExit]) -> RunResult:
-    """Fail a result if a node has crashed. The other nodes can hide that from every check."""
-    if not crashes:
-        return result
+def _check_crashes(crashes: Sequence[NodeExit]) -> list[CheckResult]:
+    """Return a violated check if a node has crashed. The other nodes can hide that from every other check."""
     detail = "; ".join(f"{end.name} has crashed: {end.description}" for end in crashes)
-    failed = CheckResult("no-node-crash", "always", "no node crashes", "violated", "holds", detail)
-    return replace(result, verdict="different", checks=(*result.checks, failed))
+    return [CheckResult("no-node-crash", "always", "no node crashes", "violated", "holds", detail)] if crashes else []
 
 
-def _without_history(result: RunResult, cause: str) -> RunResult:
-    """Return the result with every check marked unknown, because the trace is incomplete."""
+def _missing_history(gone: TraceGone) -> str:
     remedy = "Set a mark before the activity to check; a longer history needs a higher --trace-limit"
-    detail = f"the history since the last mark is incomplete: {cause}. {remedy}"
-    return without_events(result, detail)
+    return f"the history since the last mark is incomplete: {gone}. {remedy}"
 
 
 def _plan(entry: Mapping[str, Any], planner: StepPlanner) -> PlannedCheck:

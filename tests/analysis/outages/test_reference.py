@@ -22,7 +22,6 @@ from fencepost.base.trace.selection import select
 from fencepost.base.trace.waits import WorkloadEnded
 from fencepost.scenario import make_plan, run_in_simulation
 from fencepost.scenario.language.conditions.expressions import Vocabulary, parse_expression
-from fencepost.scenario.run.backends import launch
 from fencepost.scenario.run.checks.evaluation import Evaluation
 from fencepost.scenario.run.output.records import records_of
 
@@ -125,19 +124,15 @@ def expected_ranges(case, rows, exits_s, window):
 
 
 def measure(case, seed):
-    """Return the result's run, the run that measured its waits, and the scope of the latter's checks."""
-    with (
-        patch.object(Evaluation, "result", autospec=True, side_effect=Evaluation.result) as result,
-        patch.object(launch, "with_second_run", wraps=launch.with_second_run) as merge,
-    ):
+    """Return the run, and the scope of its checks."""
+    with patch.object(Evaluation, "result", autospec=True, side_effect=Evaluation.result) as result:
         run = run_in_simulation(make_plan(case.document), seed, "", is_hashing=False)
-    last_run = merge.call_args.args[-1] if merge.called else run
-    return run, last_run, result.call_args.args[0].observer.scope
+    return run, result.call_args.args[0].observer.scope
 
 
 def comparisons(seed):
     case = generate(seed)
-    run, last_run, scope = measure(case, seed)
+    run, scope = measure(case, seed)
     rows, figures = list(records_of(run)), figures_of(run.result).by_name()
     for name, count in reference.counts(rows).items():
         yield Comparison(name, getattr(run.result, name), count, count)
@@ -145,8 +140,7 @@ def comparisons(seed):
     yield Comparison("unsent", figures["unsent"], unsent - 1, unsent + 1)
     throughput = reference.records_per_second(rows, case.window)
     yield Comparison("records_per_second", figures["records_per_second"], throughput, throughput)
-    rows = list(records_of(last_run))
-    exits_s = {one.node: (one.time_us - scope.began_us) / 1e6 for one in select(last_run.trace, WorkloadEnded)}
+    exits_s = {one.node: (one.time_us - scope.began_us) / 1e6 for one in select(run.trace, WorkloadEnded)}
     in_window = Window(*(scope.began_us + round(time_s * 1e6) for time_s in case.window))
     for label, window, window_us in ("", reference.WHOLE_RUN, WHOLE_RUN), (" in window", case.window, in_window):
         for term, (low, high) in expected_ranges(case, rows, exits_s, window).items():

@@ -48,7 +48,7 @@ NOT_IN_TESTS = {"untried", "unfired", "missed", "overlap", "preset", "difference
 def add_every_kind(patch):
     remarks = [Remark(kind, f"remark_{kind}") for kind in get_args(Kind) if kind != "caveat"]
     patch.setattr("fencepost.scenario.run.checks.evaluation.kafka_notes", lambda *_, **__: remarks)
-    patch.setattr("fencepost.scenario.run.checks.evaluation.latency_caveat", lambda *_: "remark_caveat")
+    patch.setattr("fencepost.scenario.run.checks.doubts.latency_caveat", lambda *_: "remark_caveat")
 
 
 def omitted(output):
@@ -102,7 +102,7 @@ def test_explore_omits_remarks_on_steps_and_figures(run, monkeypatch):
     monkeypatch.setattr("fencepost.scenario.explore.trial.run_in_simulation", lambda *_, **__: run)
     trials = [try_document(DOCUMENT, seed, "") for seed in (1, 2)]
     of_steps = {"untried", "unfired", "missed", "duration", "repeats", "overlap"}
-    assert omitted(warnings_of(trials)) == of_steps | {"probes", "throughput"}
+    assert omitted(warnings_of(trials)) == of_steps | {"throughput"}
     assert warnings_of(trials) == warnings_of(trials[:1])
     assert not warnings_of(trials, printed=trials[1:])
 
@@ -112,7 +112,7 @@ def test_why_shows_the_remarks_that_a_change_adds(run, monkeypatch):
     failed = replace(run.result.checks[0], outcome="violated")
     experiment = why.Experiment(make_plan(DOCUMENT), replace(run.result, checks=(failed,), run_remarks=()), seeds=1)
     experiment.tested[0].runs.append(why.observe(DOCUMENT, 1))
-    assert omitted(findings_of(experiment).to_json()) == {"untried", "probes", "throughput"}
+    assert omitted(findings_of(experiment).to_json()) == {"untried", "throughput"}
 
 
 def test_cluster_warns_once_of_what_limits_a_pass(run, monkeypatch):

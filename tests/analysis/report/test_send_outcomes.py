@@ -9,6 +9,8 @@ from fencepost.analysis.clients.client_values import count, result_totals
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.report.figures.measurement import figures_of
 from fencepost.analysis.report.harm import harms
+from fencepost.base.trace.events import RecordSent
+from fencepost.base.trace.selection import select
 
 REJECTING = """
 lab: v2
@@ -48,10 +50,10 @@ def test_send_is_unknown_if_its_topic_is_deleted_after_the_append():
 
 
 @pytest.mark.thorough
-def test_result_names_the_records_beyond_a_count():
-    result = run(REJECTING, "clients/p/count=4").result
-    assert result.sent == 5 and "p sent 1 record beyond its count of 4" in result.warnings[-1]
-    assert run(REJECTING, "clients/p/count=5").result.warnings == ()
+def test_probe_after_the_healing_is_in_no_count():
+    done = run(REJECTING, "clients/p/count=4")
+    assert len(list(select(done.trace, RecordSent))) == 5
+    assert (done.result.sent, done.result.acked + done.result.failed, done.result.warnings) == (4, 4, ())
 
 
 @pytest.mark.thorough

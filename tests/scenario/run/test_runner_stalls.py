@@ -1,14 +1,17 @@
 """A stall of the runner is not blamed on the cluster, and proves nothing in its favor."""
 
 import asyncio
+from dataclasses import replace
+from unittest.mock import patch
 
 import pytest
 import yaml
 
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.run.backends.launch import run_in
-from fencepost.scenario.run.checks.runner_stalls import RunnerStall, recording_stalls, with_runner_stalls
-from fencepost.scenario.run.phases import runner
+from fencepost.scenario.run.checks.doubts import Limits
+from fencepost.scenario.run.checks.evaluation import Evaluation
+from fencepost.scenario.run.checks.runner_stalls import RunnerStall, RunnerStalls, recording_stalls
 
 SCENARIO = """
 lab: v2
@@ -31,11 +34,9 @@ expect:
 
 @pytest.fixture(scope="module")
 def finished():
-    calls = []
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(runner, "with_runner_stalls", lambda *arguments: calls.append(arguments) or arguments[0])
+    with patch.object(Evaluation, "result", autospec=True, side_effect=Evaluation.result) as result:
         run_in("sim", make_plan(yaml.safe_load(SCENARIO)), 1, "")
-    return calls[0][:2]
+    return result.call_args_list[0].args
 
 
 @pytest.mark.thorough
@@ -49,9 +50,11 @@ def finished():
     ],
 )
 def test_stall_withdraws_only_the_outcomes_that_it_could_have_changed(finished, at_s, length_s, unknown):
-    before, evaluation = finished
-    stall = RunnerStall(evaluation.observer.phases["faults"] + at_s * 10**6, int(length_s * 10**6))
-    result = with_runner_stalls(before, evaluation, [stall])
+    evaluation, found = finished
+    before, phases = evaluation.result(found), evaluation.observer.phases
+    stall = RunnerStall(phases["faults"] + at_s * 10**6, int(length_s * 10**6))
+    run = replace(found[0].run, limits=Limits(stalls=RunnerStalls.of([stall], phases, is_read_back=True)))
+    result = evaluation.result([replace(own, run=run) for own in found])
     if unknown is None:
         assert result == before
     else:

@@ -20,8 +20,8 @@ from fencepost.scenario import ScenarioError, make_plan
 from fencepost.scenario.run.backends.attached import RunScope
 from fencepost.scenario.run.backends.attached_plan import adapted_plan
 from fencepost.scenario.run.backends.launch import run_in_simulation
+from fencepost.scenario.run.checks.doubts import Limits
 from fencepost.scenario.run.checks.evaluation import evaluate_trace
-from fencepost.scenario.run.checks.trace_limits import with_uncertain_clocks, without_events
 
 DOCUMENT = yaml.safe_load("""
 lab: v2
@@ -51,16 +51,17 @@ def run():
 def test_wrong_estimate_of_the_leaders_clock_is_inconclusive(run, offset_us):
     plan = make_plan(DOCUMENT)
     moved = [Traced(max(0, one.time_us + offset_us * (one.node == "b1")), one.node, one.event) for one in run.trace]
-    result = evaluate_trace(plan.cluster, sorted(moved, key=lambda traced: traced.time_us), plan.checks)
-    assert with_uncertain_clocks(result, plan.checks, 0).verdict == "different"
-    corrected = with_uncertain_clocks(result, plan.checks, abs(offset_us))
+    moved.sort(key=lambda traced: traced.time_us)
+    assert evaluate_trace(plan.cluster, moved, plan.checks).verdict == "different"
+    corrected = evaluate_trace(plan.cluster, moved, plan.checks, limits=Limits(clock_error_us=abs(offset_us)))
     assert corrected.verdict == "inconclusive"
     assert not re.search(r'": -\d+\.\d', json.dumps(corrected.to_json()))
 
 
 def test_run_with_a_gap_does_not_pass(run):
     assert run.result.verdict == "as-expected"
-    result = without_events(run.result, "a gap")
+    plan = make_plan(DOCUMENT)
+    result = evaluate_trace(plan.cluster, run.trace, plan.checks, limits=Limits(missing_events="a gap"))
     assert result.verdict == "inconclusive"
     assert {check.outcome for check in result.checks} == {"unknown"}
 

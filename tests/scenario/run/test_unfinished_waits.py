@@ -120,7 +120,7 @@ def test_loss_that_only_the_healing_prevented_is_reported(lasts, outcome):
     cut = f"{{at: 6s, partition: {{one: [b1], other: [b2, b3, c1]}}{lasts}}}"
     outcomes = dict.fromkeys(("finally: no-lost-acks", "finally: lost == 0", "always: isr-full"), outcome)
     result = run("shop: {produce: orders, rate: 2/s, acks: 1}", cut, outcomes)
-    assert ("also lost" in " ".join(harm.summary(result))) == (outcome == "violated")
+    assert (result.lost > 0) == ("were lost" in harm.summary(result)[0]) == (outcome == "violated")
 
 
 @pytest.mark.thorough
@@ -145,7 +145,7 @@ def test_failover_after_the_duration_is_measured_to_its_end(config):
     }
     shop = f"shop: {{produce: orders, rate: 2/s, acks: 1, config: {{{config}}}}}"
     result = run(shop, "{id: crash, at: 6s, kill: b1}", outcomes)
-    assert result.healing_s == 8 < result.overtime.until_s
+    assert result.overtime.from_s == 8 < result.overtime.until_s == result.healing_s
 
 
 @pytest.mark.thorough
@@ -165,14 +165,14 @@ def test_rebalance_after_the_duration_is_watched_although_no_record_waits(partit
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize(("duration_s", "outcome"), [(8, "unknown"), (40, "violated")])
+@pytest.mark.parametrize("duration_s", [8, 40])
 @pytest.mark.parametrize("action", ["kill: b2, for: 1s", "note: behind"])
-def test_follower_that_keeps_up_only_without_load_is_not_taken_for_in_sync(action, duration_s, outcome):
+def test_follower_that_keeps_up_only_without_load_is_not_taken_for_in_sync(action, duration_s):
     shop = "shop: {produce: orders, rate: 4/s, size: 4KB, acks: 1}"
     one_is_enough = "{at: 1s, config: {topic: orders, set: {min.insync.replicas: 1}}}"
     steps = f"{one_is_enough}, {{at: 5s, throttle: b1 -> b2, bandwidth: 8KB/s}}, {{id: mark, at: 6s, {action}}}"
     conditions = ("isr-full", "isr(orders-0).size == 2", "metric(UnderReplicatedPartitions) == 0")
-    outcomes = {f"eventually: {condition}, within: 30s, of: mark": outcome for condition in conditions}
+    outcomes = {f"eventually: {condition}, within: 30s, of: mark": "violated" for condition in conditions}
     run(f"{shop}, reader: {{consume: orders}}", steps, outcomes, duration_s)
 
 
@@ -191,6 +191,7 @@ def test_catching_up_in_overtime_does_not_violate_a_check():
         "eventually: lag(reader) < 5, within: 20s, of: stall": "unknown",
         "eventually: 'latency(shop, max, 3s) < 3s', within: 20s, of: stall": "unknown",
         "eventually: 'latency(shop, max) > 3s', within: 20s, of: stall": "holds",
+        "finally: delay(reader) < 1m": "holds",  # more load could lengthen this wait, so there is none
     }
     clients = "shop: {produce: orders, rate: 10/s}, reader: {consume: orders, group: g, work: 30ms}"
     run(clients, "{id: stall, at: 6s, pause: b2, for: 4s}", outcomes)
@@ -275,7 +276,7 @@ def test_reader_waits_for_a_whole_long_transaction(duration_s):
         ("slow: b1 -> reader, latency: 1500ms", "Records waited up to", 11),
         ("isolate: reader", "Reads had not resumed", 318),
         ("pause: reader", "waiting for reader", 48),
-        ("pause: shop", "waiting for shop", 138),
+        ("pause: shop", "Sends of shop were still waiting", 138),
     ],
 )
 def test_headline_and_overtime_for_a_waiting_reader(fault, headline, until_s):
@@ -308,9 +309,16 @@ def test_fault_that_would_end_later_is_not_taken_for_permanent(lasts, outcome):
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    ("fault", "outcome"), [("isolate: shop", "unknown"), ("isolate: shop, for: 1s", "holds"), ("kill: logger", "holds")]
+    ("fault", "outcome"),
+    [
+        ("isolate: shop", "holds"),
+        ("isolate: shop, for: 1s", "holds"),
+        ("kill: logger", "holds"),
+        ("kill: b2", "violated"),
+        ("kill: b2, for: 30m", "unknown"),
+    ],
 )
-def test_final_lag_of_a_waiting_group_is_a_lower_bound(fault, outcome):
+def test_final_lag_fails_only_if_a_record_waits_for_the_group_for_good(fault, outcome):
     outcomes = {"finally: metric(lag) < 90": outcome, "finally: lag(orders-0) == 0": "holds"}
     run(f"{SHOP}, {LOGGER}, reader: {{consume: orders, group: g}}", f"{{at: 3s, {fault}}}", outcomes)
 
@@ -421,14 +429,13 @@ def test_healthy_reader_of_a_producer_that_is_cut_off_just_before_the_end_keeps_
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize(("paused_at", "is_final_count"), [("2.92s", True), ("1s", False)])
-def test_counts_that_stalled_together_are_reported_as_they_were_compared(paused_at, is_final_count):
+@pytest.mark.parametrize("paused_at", ["2.92s", "1s"])
+def test_counts_that_stalled_together_are_reported_as_they_were_compared(paused_at):
     clients = "shop: {produce: orders, rate: 20/s, config: {linger.ms: 400}}, reader: {consume: orders}"
     outcomes = {"finally: consumed(reader) == acked(shop)": "holds"}
     result = run(clients, f"{{at: {paused_at}, pause: shop}}", outcomes, duration_s=3)
     (_, consumed), (_, acked) = result.checks[0].term_values
-    assert consumed == acked
-    assert (acked == result.acked) == is_final_count
+    assert consumed == acked == result.consumed == result.acked
 
 
 @pytest.mark.thorough

@@ -9,11 +9,15 @@ import re
 
 import pytest
 
+from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.report import CheckResult, Outcome, terminal_text
 from fencepost.analysis.report.html.page import render_page, summarize_run
 from fencepost.base.trace.events import StepFired
 from fencepost.scenario import ScenarioError, make_plan, read_document, run_in
-from fencepost.scenario.run.checks.verdicts import checks_without_steps
+from fencepost.scenario.language.conditions.expressions import Scope
+from fencepost.scenario.run.checks.doubts import Found, RunFacts, settle
+from fencepost.scenario.run.checks.lower_bounds import LongerWaits
+from fencepost.scenario.run.checks.verdicts import checks_of_steps
 
 SCENARIO = """
 lab: v1
@@ -111,9 +115,11 @@ def test_unfired_fault_makes_unexpected_outcomes_unknown_except_safety_violation
     kind: str, outcome: Outcome, expected: str, reported: Outcome
 ) -> None:
     check = CheckResult("it", kind, "lost == 0", outcome, expected, "seen")
-    evaluated, steps = checks_without_steps(["crash"], [check])
+    longer = LongerWaits((), Scope(ClusterState(), {}))
+    evaluated = settle(Found(check, None, None, None, RunFacts(longer, missed_steps="without crash")))
+    (steps,) = checks_of_steps(["crash"], [])
     assert evaluated.outcome == reported
     assert evaluated == check or evaluated.detail == f"{outcome}, but without crash"
     assert (steps.id, steps.outcome, steps.is_as_expected) == ("steps", "unknown", False)
     assert steps.detail == "without crash. Correct the step, or mark it `optional`"
-    assert checks_without_steps([], [check]) == (check,)
+    assert (settle(Found(check, None, None, None, RunFacts(longer))), checks_of_steps([], [])) == (check, [])

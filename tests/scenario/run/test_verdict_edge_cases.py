@@ -70,7 +70,7 @@ def test_unobservable_check_decides_verdict_only_if_required(check, verdict):
     planned = plan("", "finally: brokers.size == 1", check)
     evaluation = Evaluation(planned.cluster, setting_of(planned), planned.checks, sees_inside=False)
     evaluation.observer.on_event(Traced(0, "lab", PhaseBegan("faults")))
-    assert evaluation.result(Evidence(1, read_back=True)).verdict == verdict
+    assert evaluation.result(evaluation.found(Evidence(1, read_back=True))).verdict == verdict
 
 
 @pytest.mark.thorough

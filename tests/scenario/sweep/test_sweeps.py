@@ -402,7 +402,7 @@ def test_sweep_without_clients_leads_with_the_controllers():
 def test_sweep_does_not_deny_a_loss_in_overtime():
     results, figures = results_with(planned(), []), Figures({LOST: 0, Figure("acked"): 9})
     results.add(MeasuredRun(*next(iter(results.plan.runs())), "as-expected", figures, has_lost_in_overtime=True))
-    assert "lost records when the faults stayed beyond the duration" in results.headline()
+    assert "lost probes that were sent after the duration" in results.headline()
     assert "No acknowledged record was lost" not in results.headline()
 
 

@@ -25,7 +25,7 @@ class Counts:
         """Count a record that one of Fencepost's built-in producers has sent. Only those sends have a `record`."""
         if send.record is not None:
             report = self._state.client(send.producer.name)
-            report.sent += 1
+            report.sent += not send.is_probe
             report.topics.add(send.record.topic)
             report.size_bytes += send.record.size
             # A producer that writes during the start phase only prepares the topics, and is left out of totals.
@@ -66,11 +66,12 @@ class Counts:
         if send.record is not None:
             report.latency.at(send.ended_us).add(send.ended_us - send.called_us)
         if send.outcome == "acknowledged":
-            report.acked += 1
             report.topics.add(send.partition.topic)
             report.ack_times_us.append(send.ended_us)
-        elif self._state.probes_from_us is not None and send.called_us > self._state.probes_from_us:
-            report.sent -= 1
+        if send.is_probe:
+            return
+        if send.outcome == "acknowledged":
+            report.acked += 1
         elif send.outcome == "failed":
             report.failed += 1
         else:
@@ -105,5 +106,5 @@ class Counts:
         if delivery.traced is None or not self._state.incarnations.is_of_deleted_topic(delivery.traced):
             report.positions[delivery.partition] = position
         if delivery.acknowledgement in ("", "accept"):
-            report.consumed += 1
+            report.consumed += not delivery.is_probe
             report.consume_times_us.append(delivery.time_us)

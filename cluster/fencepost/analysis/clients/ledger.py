@@ -29,12 +29,14 @@ from fencepost.analysis.clients.inference.repetitions import Repetitions
 from fencepost.analysis.clients.shares import LedgerShares
 from fencepost.analysis.cluster.deleted_names import DeletedNames
 from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.cluster.ranges import Ranges
 from fencepost.analysis.logs.acknowledgements import Acknowledgements
 from fencepost.analysis.logs.batch import LedgerBatch
 from fencepost.analysis.logs.connections import Connections
-from fencepost.analysis.logs.timeline import Timeline
+from fencepost.analysis.logs.timeline import Leadership, Timeline
 from fencepost.analysis.logs.transactions import LedgerTransactions
 from fencepost.analysis.logs.writes import Writes
+from fencepost.base.ids import TopicPartition
 
 __all__ = ["Ledger", "LedgerBatch"]
 
@@ -66,6 +68,13 @@ class Ledger:
         self.read_handlers: list[Handlers] = [self.shares.handlers, self.reads.handlers]
         if keeps_details:
             self.read_handlers.append(self.repetitions.handlers)
+
+    def probes(self, partition: TopicPartition, appender: Leadership) -> Ranges:
+        """Return the offsets at which a leader appended built-in producers' probes. Groups' counts leave them out."""
+        workloads = self.clients.workloads
+        if workloads.first_probe_us is None or partition not in workloads.probe_offsets:
+            return Ranges()
+        return workloads.probe_offsets[partition].within(first=appender.end_before(workloads.first_probe_us))
 
     def forget(self, gone: DeletedNames) -> None:
         """Release what is known about deleted names, and the connections that have closed."""

@@ -11,6 +11,7 @@ from fencepost.analysis.cluster.meters import Timer
 from fencepost.analysis.logs.batch import LedgerBatch
 from fencepost.analysis.logs.connections import ObservedConnection
 from fencepost.base.ids import TopicPartition
+from fencepost.base.own_clients import is_probe
 from fencepost.base.trace.events import ABORTED, RecordConsumed, RecordSent, Traced
 
 Source = Literal["workload", "history", "brokers"]
@@ -156,6 +157,11 @@ class Send(Struct, eq=False):
     """The batch whose acknowledgement the caller saw."""
 
     @property
+    def is_probe(self) -> bool:
+        """Whether a built-in producer made it after the duration, so that it is in no count."""
+        return self.record is not None and is_probe(self.record.value)
+
+    @property
     def is_acknowledged(self) -> bool:
         """Whether it succeeded. With acks=0 it has no offset, and no broker need have seen it."""
         return self.outcome == "acknowledged"
@@ -221,6 +227,7 @@ class Delivery(Struct):
     """Its event, if that shows which incarnation of the topic had the records."""
     is_redelivery: bool = False
     """Whether a broker had given these records to the share group before."""
+    is_probe: bool = False
 
 
 class Interruption(Struct, frozen=True):

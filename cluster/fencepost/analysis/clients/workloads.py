@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from collections import defaultdict, deque
+from collections import Counter, defaultdict, deque
 from collections.abc import Callable
 
 from fencepost.analysis.clients.model import ANY_PARTITION, Client, Delivery, Send, SendStage
 from fencepost.analysis.clients.subscribers import Subscribers
 from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.cluster.ranges import Ranges
 from fencepost.base.ids import TopicPartition, partition_key
+from fencepost.base.own_clients import is_probe
 from fencepost.base.trace.clients import ProduceCompleted
 from fencepost.base.trace.events import (
     CLIENT_EXITS,
@@ -44,6 +46,11 @@ class Workloads:
         self._keeps_details = keeps_details
         self.clients: dict[str, Client] = {}
         """By name: the workloads, which are the producers and consumers that are built into Fencepost."""
+        self.probe_counts: Counter[str] = Counter()
+        """By workload: how many probes it has sent."""
+        self.probe_offsets: defaultdict[TopicPartition, Ranges] = defaultdict(Ranges)
+        """The offsets at which a client last saw a probe."""
+        self.first_probe_us: int | None = None
         self._topics: dict[str, str] = {}
         """By workload: the topic that it writes."""
         self._is_run_ending = False
@@ -142,6 +149,9 @@ class Workloads:
             producer, partition_key(event.topic, event.partition), called_us, waiting_us, record=event, queued_us=now_us
         )
         producer.pending[event.value] = send
+        if is_probe(event.value):
+            self.probe_counts[traced.node] += 1
+            self.first_probe_us = self.first_probe_us or now_us
         if self._keeps_details:
             self._without_offset[event.value] = send
         if producer.transactional_id:  # its outcome comes with the transaction's end, so only brokers show its own wait
@@ -162,6 +172,8 @@ class Workloads:
         if event.offset >= 0 and self._without_offset.pop(event.value, None) is not None:
             self._report_offset(send, event.offset)
         send.offset = event.offset
+        if self.probe_counts and event.offset >= 0:
+            self._note_offset(send.partition, event.offset, event.value)
         for notify in self._subscribers.ended:
             notify(send)
 
@@ -193,6 +205,13 @@ class Workloads:
             )
         send.outcome, send.ended_us = outcome, now_us
         return send
+
+    def _note_offset(self, partition: TopicPartition, offset: int, value: str) -> None:
+        """Record whether an offset holds a probe. After a truncation, another record may have taken it."""
+        if is_probe(value):
+            self.probe_offsets[partition].add(offset, offset + 1)
+        else:
+            self.probe_offsets[partition].remove(offset, offset + 1)
 
     def _report_offset(self, send: Send, offset: int) -> None:
         send.offset = offset
@@ -246,6 +265,9 @@ class Workloads:
         delivery = Delivery(
             consumer, partition, (event.offset,), traced.time_us, "processed", record=event, traced=traced
         )
+        if self.probe_counts:
+            delivery.is_probe = is_probe(event.value)
+            self._note_offset(partition, event.offset, event.value)
         for notify in self._subscribers.delivered:
             notify(delivery)
 
@@ -261,6 +283,7 @@ class Workloads:
         consumer = self.client(traced.node, traced.time_us)
         delivery = Delivery(consumer, partition, (event.offset,), traced.time_us, "processed", traced=traced)
         delivery.share_group, delivery.acknowledgement = event.group, event.acknowledgement
+        delivery.is_probe = is_probe(event.value)
         for notify in self._subscribers.delivered:
             notify(delivery)
 

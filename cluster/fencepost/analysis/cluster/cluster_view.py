@@ -103,8 +103,6 @@ class ClusterView:
         self.now_us = 0
         self.skips = Skips()
         self.phase = ""
-        self.probes_from_us: int | None = None
-        """From when built-in producers send only to see whether service has returned. Those failures do not count."""
         self.is_verifying = False
         self.controller: str | None = None
         self.highest_controller_epoch = NO_EPOCH
@@ -408,7 +406,7 @@ class ClusterView:
     def reports_itself(self, client_id: str) -> bool:
         """Whether this is a built-in workload, whose records appear in its own events as well as in the brokers'."""
         own = self.workloads.get(client_id) or self.visitors.get(client_id)
-        return own is not None and bool(own.sent or own.acked or own.failed or own.consumed or own.owned is not None)
+        return own is not None and bool(own.topics or own.failed or own.consumed or own.owned is not None)
 
     def consumer_lag(self, client: str) -> int | None:
         """The number of committed records that a consumer has not yet received, or None before its first record."""

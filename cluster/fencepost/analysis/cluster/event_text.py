@@ -333,4 +333,6 @@ _TEXTS: Mapping[type[TraceEvent], Callable[[Any, Name], Phrase | None]] = {
     events.StepFired: _fired,
     events.StepEnded: lambda event, _: Phrase(event.outcome, MAJOR, "lab", subject=f"{event.step}:"),
     events.PhaseBegan: lambda event, _: Phrase("begins", NOTABLE, "lab", subject=f"the {event.phase} phase"),
+    events.OvertimeBegan: lambda event, _: Phrase("begins, and the faults stay", NOTABLE, "lab", subject="overtime"),
+    events.LoadStopped: lambda event, _: Phrase("stops", NOTABLE, "lab", subject="the load"),
 }

@@ -140,14 +140,15 @@ class InvariantSet:
         else:
             explain = PolledCauses(evidence, history).explain
             for finding in history_findings(evidence, history, explain):
-                findings.add(finding)
+                findings.add_unless_probe(finding)
 
         # Give each record its outcome in its topic and for each group. This adds the other findings.
         topics = _account_for_topics(evidence, versions, logs)
         consumption = account_for_groups(evidence) if history is None else account_for_workloads(evidence, history)
         consumption += account_for_share_groups(evidence, traced_causes.explain)
 
-        self.summaries = summarize((finding, explain(finding)) for finding in findings.all())
+        bugs_of_probes = (finding for finding in findings.of_probes if explain(finding) is None)
+        self.summaries = summarize((finding, explain(finding)) for finding in (*findings.all(), *bugs_of_probes))
         self.evidence = replace(evidence, topics=topics, groups=totals(consumption), consumption=consumption)
         for invariant in self.by_name.values():
             if invariant.can_finish(evidence):
@@ -173,7 +174,7 @@ class InvariantSet:
                 versions = self._versions(operations, evidence.time_us if evidence.read_back else None, incarnation)
                 causes_by_incarnation[incarnation] = Causes(evidence, versions, losses)
             for finding in compare_reports(evidence, operations, versions, logs, incarnation):
-                evidence.findings.add(finding)
+                evidence.findings.add_unless_probe(finding)
         return lambda finding: causes_by_incarnation.get(finding.incarnation, causes).explain(finding)
 
     def _with_trace(self, evidence: Evidence) -> Evidence:

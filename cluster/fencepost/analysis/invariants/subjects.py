@@ -13,6 +13,7 @@ from fencepost.analysis.invariants import coverage
 from fencepost.analysis.outcomes.counts import ShareGroupRecords
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.analysis.plurals import noun_for
+from fencepost.base.own_clients import is_probe
 from fencepost.base.trace.clients import RecordsFetched
 from fencepost.base.trace.event import TraceEvent
 from fencepost.base.trace.events import (
@@ -79,8 +80,11 @@ def _in_scope(evidence: Evidence) -> Iterable[LedgerBatch]:
 
 
 def _reports(evidence: Evidence, *kinds: type[TraceEvent]) -> Iterable[Traced]:
-    """Return what the workloads in scope reported about their own records."""
-    reports, scope = select(evidence.trace, *kinds), evidence.scope
+    """Return what the workloads in scope reported about their own records, apart from probes."""
+    reports: Iterable[Traced] = select(evidence.trace, *kinds)
+    scope = evidence.scope
+    if evidence.ledger.clients.workloads.probe_counts:
+        reports = (report for report in reports if not is_probe(getattr(report.event, "value", "")))
     if not scope.fields:
         return reports
     return (report for report in reports if scope.includes(getattr(report.event, "topic", ""), (report.node,)))

@@ -13,6 +13,7 @@ from fencepost.analysis.outages.periods import Period
 from fencepost.analysis.outages.producers import ProducerWaits
 from fencepost.analysis.outages.reader import Reader
 from fencepost.analysis.outages.thresholds import DEGRADED_FACTOR, DEGRADED_LATENCY_US, OUTAGE_US, STARTUP_US
+from fencepost.analysis.outages.tracker import OutageTracker
 from fencepost.analysis.outages.wait_times import Window
 
 _SAMPLES = 100
@@ -85,7 +86,7 @@ def _lag(explanation: Explanation, reader: Reader) -> ClientService:
     """
     fault_us = explanation.tracker.first_fault_us
     end_us = explanation.tracker.observed_until_us(reader, explanation.now_us)
-    samples = _lag_samples(reader, end_us, explanation.now_us)
+    samples = _lag_samples(explanation.tracker, reader, end_us, explanation.now_us)
     before_fault = (sample.records for sample in samples if fault_us is not None and sample.time_us < fault_us)
     peak_before = max(before_fault, default=None)
     peak = max((sample for sample in samples if sample.time_us >= (fault_us or 0)), default=_LagSample(0, end_us))
@@ -102,7 +103,7 @@ def _lag(explanation: Explanation, reader: Reader) -> ClientService:
     return replace(service, is_degraded=True, events=events)
 
 
-def _lag_samples(reader: Reader, end_us: int, now_us: int) -> list[_LagSample]:
+def _lag_samples(tracker: OutageTracker, reader: Reader, end_us: int, now_us: int) -> list[_LagSample]:
     """Return the total lag of a group or consumer at regular times, and where it peaks: when work resumes.
 
     The lag that builds up while it first joins is normal, so that time is not sampled.
@@ -116,6 +117,4 @@ def _lag_samples(reader: Reader, end_us: int, now_us: int) -> list[_LagSample]:
         for stall in reader.stalls(key, now_us):
             resumed_us = [stall.ended_us, *(work.began_us for work in position.stay_during(stall).other_work)]
             times_us.update(time_us for time_us in resumed_us if time_us >= began_us)
-    return [
-        _LagSample(sum(reader.lag(key, time_us) for key in reader.positions), time_us) for time_us in sorted(times_us)
-    ]
+    return [_LagSample(tracker.counted_lag(reader, reader.positions, time_us), time_us) for time_us in sorted(times_us)]

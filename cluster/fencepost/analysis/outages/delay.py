@@ -111,7 +111,7 @@ class Delay:
     last_end_s: float = 0.0
     """When the last wait ended."""
     is_lower_bound: bool = False
-    """Whether the final healing cut a wait short, and no second run showed that wait to end without an error."""
+    """Whether the final healing cut a wait short."""
 
     @property
     def certainly_failed(self) -> int:

@@ -69,7 +69,8 @@ class _Measurement:
         waiting = [producer.waiting(self._now_us) for producer in instances]
         waits = self._merged((producer.delays for producer in instances), waiting)
         failures = self._failures[name]
-        failed, records = len(failures), sum(producer.records for producer in instances)
+        probes = self._tracker.clients.workloads.probe_counts[name]
+        failed, records = len(failures), sum(producer.records for producer in instances) - probes
         unknown = sum(map(_is_unknown, failures))
         # Without the producer's recorded calls, only requests are known, and a failed one may have been retried. So a
         # record counts as failed if it was never acknowledged, unless it was aborted or arrived with acks=0.
@@ -116,14 +117,16 @@ class _Measurement:
         waits = self._merged((table for reader in instances for table in reader.tables), waiting)
         pending = sum(tracker.waiting_for(reader, self._now_us, stored_only=True).count for reader in instances)
         finished = sum(position.delays.finished for reader in instances for position in reader.positions.values())
+        probes = sum(map(tracker.probes_for, instances))
+        unread_probes = sum(tracker.probes_for(reader, unread_only=True) for reader in instances)
         started_us = self._started_us(instances[0], waits)
         is_unusual = self._is_unusual(instances, waits, started_us)
         return Delay(
             instances[0].name,
             instances[0].kind,
             longest_s=None if waits.longest_us < 0 else _seconds(waits.longest_us),
-            pending=pending,
-            records=finished + sum(records.count for records in waiting),
+            pending=max(0, pending - unread_probes),
+            records=max(0, finished + sum(records.count for records in waiting) - probes),
             topics=tuple(sorted({topic for reader in instances for topic in reader.topics})),
             source=self._source(instances),
             longest_end_s=_seconds(max(0, waits.longest_end_us - self._origin_us)),
@@ -221,7 +224,10 @@ class _Measurement:
 
         Of an instance's records that still wait, only the oldest is added.
         """
+        tracker = self._tracker
         waits = WaitTimes.merged(finished)
+        if tracker.loaded_checks:  # that load has its own queues, which none of the counted records was in
+            waits = waits.begun_by(tracker.duration_end_us(self._now_us))
         for records in waiting:
             if records.longest_us > 0:
                 waits.add(records.until_us - records.longest_us, records.until_us)

@@ -274,7 +274,7 @@ class Explanation:
         """Return the outage for a producer's simultaneous waits, with the numbers of sends that waited and failed."""
         coordinator = self._coordinator_partition(TRANSACTION_TOPIC, producer.transactional_id)
         outage = self._of_client("producer", producer.name, waits, sorted(producer.names), coordinator)
-        records, failed = producer.sends_during(waits)
+        records, failed = producer.sends_during(waits, self.tracker.duration_end_us(self.now_us))
         return replace(outage, problem="unwritable", records=records, failed=failed)
 
     def _of_reader(self, reader: Reader, waits: Sequence[Period]) -> Outage:
@@ -293,7 +293,7 @@ class Explanation:
 
         # The lag peaks when the first partition resumes, or else when the longest stall ends.
         possible_peaks_us = min(wait.ended_us for wait in waits), longest.ended_us
-        peak_lag = max(sum(reader.lag(key, time_us) for key in keys) for time_us in possible_peaks_us)
+        peak_lag = max(self.tracker.counted_lag(reader, keys, time_us) for time_us in possible_peaks_us)
         return replace(
             outage, problem="stopped" if self._were_stopped(reader, longest) else "stalled", records=peak_lag
         )

@@ -16,7 +16,7 @@ _COMMIT_INTERVAL_US = 5 * US_PER_SECOND
 
 
 def growing_lags(tracker: OutageTracker, now_us: int) -> Iterator[UnfinishedWait]:
-    """Yield a wait for each such lag. This reads the present state, so call it before the final healing.
+    """Yield a wait for each such lag. This reads the present state, so call it at the time in question.
 
     A follower's lag grows if it is out of sync. A group's grows if it has not committed since a second after the latest
     fault, although it had read beyond its committed offset more than a commit interval ago.

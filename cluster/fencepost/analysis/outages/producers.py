@@ -350,8 +350,8 @@ class ProducerWaits:
             calls_us += writes.acked_calls_us[first:end]
         return sorted(calls_us + self._pending_calls_us(outage))
 
-    def sends_during(self, outages: Sequence[Period]) -> tuple[int, int]:
-        """Return how many sends waited in some outages, and how many of those failed."""
+    def sends_during(self, outages: Sequence[Period], due_until_us: int) -> tuple[int, int]:
+        """Return how many sends waited in some outages, and how many of those failed. Later ones are probes."""
         # Brokers see only requests, and a transaction's sends end together. Neither shows each record's own wait.
         if not self.reports_its_sends or self.transactional_id:
             return 0, 0
@@ -359,15 +359,17 @@ class ProducerWaits:
         for outage in outages:
             assert outage.partition is not None
             writes = self.partitions[outage.partition]
-            failed += len(writes.failures_in(outage))
-            waited += outage.count_of(writes.acked_calls_us) + len(self._pending_calls_us(outage))
+            failed += sum(not failure.send.is_probe for failure in writes.failures_in(outage))
+            counted = Period(outage.began_us, min(outage.ended_us, due_until_us))
+            if counted.length_us > 0:
+                waited += counted.count_of(writes.acked_calls_us) + counted.count_of(self._pending_calls_us(outage))
         return waited + failed, failed
 
     def _pending_calls_us(self, outage: Period) -> list[int]:
         """Return since when each send has waited that began during an outage, and is still pending in its partition."""
         sends = (send for send in self.client.pending.values() if send.partition == outage.partition)
         calls_us = (send.waiting_us for send in sends if send.waiting_us is not None)
-        return [called_us for called_us in calls_us if outage.began_us <= called_us < outage.ended_us]
+        return sorted(called_us for called_us in calls_us if outage.began_us <= called_us < outage.ended_us)
 
     def _add_failure(self, key: TopicPartition, failure: Failure) -> None:
         self._extend_failure_run(key, failure.called_us, failure.ended_us)
@@ -377,7 +379,7 @@ class ProducerWaits:
     def _end_without_outcome(self, send: Send, now_us: int) -> None:
         """End the delay of a send that is never going to get an outcome. Its record, if it has one, stays pending."""
         self.delays.add(send.called_us, now_us)
-        if send.count:
+        if send.count and not send.is_probe:
             earlier = self._left_without_outcome.get(send.partition.topic, Waiting())
             self._left_without_outcome[send.partition.topic] = earlier.plus(
                 1, send.called_us, now_us, self.expected_delay_us

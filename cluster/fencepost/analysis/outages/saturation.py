@@ -1,4 +1,4 @@
-"""Which brokers ran at full capacity, and whether a run's load was still too high when its capacity was lifted."""
+"""Which brokers ran at full capacity, and whether a run's load was still too high when its duration ended."""
 
 from __future__ import annotations
 
@@ -45,14 +45,14 @@ def saturations(trace: Sequence[Traced], since_us: int, start_us: int) -> Iterat
         yield f"{broker} used all of its {_RESOURCES[resource]} for {total} (between {first_s:.1f}s and {last_s:.1f}s)"
 
 
-def overloads_at_healing(tracker: OutageTracker, trace: Sequence[Traced], heal_us: int) -> Iterator[UnfinishedWait]:
-    """Yield a wait for each partition and client of a broker that was saturated when its capacity was lifted.
+def overloads_at(tracker: OutageTracker, trace: Sequence[Traced], end_us: int) -> Iterator[UnfinishedWait]:
+    """Yield a wait for each partition and client of a broker that was saturated just before a time.
 
     Their queues were growing, even if no record was late yet.
     """
-    state, period = tracker.state, Period(heal_us - OUTAGE_US, heal_us)
+    state, period = tracker.state, Period(end_us - OUTAGE_US, end_us)
     for sample in _saturated(trace):
-        if sample.time_us > period.began_us:
+        if period.began_us < sample.time_us <= end_us + MEASUREMENT_US_MAX:
             overload = f"{sample.node} was still using all of its {_RESOURCES[sample.event.resource]}"
             wait_of = partial(UnfinishedWait, period=period, overload=overload)
             keys = [key for key in state.partitions if sample.node in state.replicas(key)]

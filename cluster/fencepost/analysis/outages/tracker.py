@@ -21,7 +21,7 @@ from fencepost.analysis.outages.thresholds import OUTAGE_US, STARTUP_US, TRANSAC
 from fencepost.analysis.outages.wait_times import Waiting
 from fencepost.base.fault_catalogue import BY_VERB, kind_of
 from fencepost.base.ids import TopicPartition
-from fencepost.base.trace.events import PhaseBegan, StepFired, Traced, base_step
+from fencepost.base.trace.events import LoadStopped, OvertimeBegan, PhaseBegan, StepFired, Traced, base_step
 from fencepost.base.trace.groups import OffsetCommitted
 from fencepost.base.trace.waits import WorkloadEnded, WorkloadStarted
 
@@ -55,6 +55,12 @@ class OutageTracker:
         self.reads = ConsumerOutages(self.state, self.backlog, self.clients)
         self.phases: dict[str, int] = {}
         """By name: when each phase of the run began."""
+        self.overtime_us: int | None = None
+        """When the duration ended, if the faults stayed beyond it."""
+        self.load_stopped_us: int | None = None
+        """When the load stopped in overtime."""
+        self.loaded_checks: tuple[str, ...] = ()
+        """The checks for whose deadlines the load went on beyond the duration."""
         self.first_fault_us: int | None = None
         self.faulted_clients: set[str] = set()
         """The targets of steps that stop, kill or pause a process."""
@@ -67,6 +73,7 @@ class OutageTracker:
         self._last_exit_us = 0
         """When a workload last exited."""
         self.paused_at_healing: set[str] = set()
+        self._unread_at_healing: set[Reader] = set()
         self.last_commit_us: dict[str, int] = {}
         """By group."""
         self._fired_us: dict[str, int] = {}
@@ -80,6 +87,14 @@ class OutageTracker:
         self._ended_before_healing: set[tuple[object, ...]] = set()
         model.subscribe({PhaseBegan.kind: self._on_phase, WorkloadStarted.kind: self._on_workload})
         model.subscribe({WorkloadEnded.kind: self._on_workload_ended})
+        model.subscribe({OvertimeBegan.kind: self._on_overtime, LoadStopped.kind: self._on_load_stopped})
+
+    def _on_overtime(self, traced: Traced, event: OvertimeBegan) -> None:
+        self.overtime_us, self.loaded_checks = traced.time_us, event.loaded_checks
+        self.sends.end_load(traced.time_us)
+
+    def _on_load_stopped(self, traced: Traced, event: LoadStopped) -> None:
+        self.load_stopped_us = traced.time_us
 
     def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
         """Begin to measure when the fault phase begins, and record when each phase began."""
@@ -174,6 +189,7 @@ class OutageTracker:
         self._was_healthy_at_healing = are_all_running and not state.active_steps
         self._is_healing_idle = self._was_healthy_at_healing and not self._has_workloads
         self.paused_at_healing = self._paused()
+        self._unread_at_healing = {reader for reader in self.reads.readers() if self.has_unread(reader, now_us)}
         periods = chain(
             cluster.controllers.periods(now_us),
             *(track.periods(now_us) for track in (*cluster.brokers.values(), *cluster.unreadable.values())),
@@ -318,6 +334,36 @@ class OutageTracker:
         return reader.ended_us or (now_us if reader.is_built_in else self.phases.get("heal", now_us))
 
     # --- delays -------------------------------------------------------------------------------------
+
+    def duration_end_us(self, now_us: int) -> int:
+        """Return until when records were due. A running cluster has no end."""
+        return self.overtime_us or self.phases.get("heal", now_us)
+
+    def probes_for(self, reader: Reader, *, unread_only: bool = False) -> int:
+        """Return how many of the records in a reader's partitions are probes."""
+        probes, count = self.clients.workloads.probe_offsets, 0
+        for key in reader.positions.keys() & probes.keys():
+            ranges = probes[key].within(first=reader.positions[key].offset if unread_only else 0)
+            count += sum(self.backlog.partitions[key].sent.count(offsets.start, offsets.stop) for offsets in ranges)
+        return count
+
+    def has_unread(self, reader: Reader, now_us: int) -> bool:
+        """Whether a stored record waits for a reader, apart from probes."""
+        return self.waiting_for(reader, now_us).count > self.probes_for(reader, unread_only=True)
+
+    def is_starved(self, reader: Reader, now_us: int) -> bool:
+        """Whether a reader had finished every stored record when the final healing began, or else now."""
+        return reader not in self._unread_at_healing if "heal" in self.phases else not self.has_unread(reader, now_us)
+
+    def counted_lag(self, reader: Reader, keys: Iterable[TopicPartition], time_us: int) -> int:
+        """Return how many records of some partitions waited for a reader just before a time, apart from probes."""
+        lag, probes = 0, self.clients.workloads.probe_offsets
+        for key in keys:
+            lag += reader.lag(key, time_us)
+            if key in probes:
+                first, end = reader.positions[key].offset_at(time_us - 1), reader.records(key).end_at(time_us)
+                lag -= len(probes[key].within(first, end))
+        return max(0, lag)
 
     def clients_until_us(self, now_us: int) -> int:
         """Return the end of the time that the clients' delays cover.

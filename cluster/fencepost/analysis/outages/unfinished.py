@@ -36,6 +36,8 @@ class UnfinishedWait:
     """The partition in which a follower or a group's commits fall behind, if nothing but that lag grows."""
     is_first_transaction: bool = False
     """Whether a producer's records waited only for the planned end of its first transaction."""
+    is_starved: bool = False
+    """Whether a reader had finished every record, and waited only because producers could not write more."""
 
     @property
     def is_of_application(self) -> bool:
@@ -179,8 +181,9 @@ class _ClientWaits:
     ) -> UnfinishedWait | None:
         """Return the unfinished wait of a group or consumer. It also waits if all producers of a topic are blocked."""
         tracker = self._tracker
+        is_starved = tracker.is_starved(reader, self._now_us)
         if outage := self._outage(tracker.stalls(reader, self._now_us)):
-            return UnfinishedWait(reader.kind, reader.name, outage, reader.names)
+            return UnfinishedWait(reader.kind, reader.name, outage, reader.names, is_starved=is_starved)
         for topic in sorted(reader.topics):
             of_topic = [
                 wait
@@ -189,7 +192,7 @@ class _ClientWaits:
             ]
             blocked = [wait for wait in of_topic if wait is not None and not wait.is_backlog]
             if blocked and len(blocked) == len(of_topic) and not self._read_in_overtime(reader):
-                return UnfinishedWait(reader.kind, reader.name, blocked[0].period, reader.names)
+                return UnfinishedWait(reader.kind, reader.name, blocked[0].period, reader.names, is_starved=is_starved)
         waits = self._records(reader, reader.tables, tracker.waiting_for(reader, self._now_us))
         if reader.reads_committed:
             waits = [wait for wait in waits if not tracker.is_usual_transaction(wait, reader.topics)]
@@ -197,7 +200,7 @@ class _ClientWaits:
 
     def _read_in_overtime(self, reader: Reader) -> bool:
         """Whether new records still reached a reader. Their producer can fail anyway, if its responses are late."""
-        overtime_us = self._tracker.state.probes_from_us
+        overtime_us = self._tracker.overtime_us
         if overtime_us is None:
             return False
         has_read = any(table.ends_us for table in reader.tables)

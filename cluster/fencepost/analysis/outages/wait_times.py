@@ -91,6 +91,14 @@ class WaitTimes:
             whole.longest_end_us, whole.longest_us = max(rows, key=itemgetter(1))
         return whole
 
+    def begun_by(self, time_us: int) -> WaitTimes:
+        """Return a table of the waits that began no later than a time."""
+        earlier = WaitTimes()
+        for began_us, ended_us in self.rows():
+            if began_us <= time_us:
+                earlier.add(began_us, ended_us)
+        return earlier
+
     def add(self, began_us: int, ended_us: int) -> None:
         """Insert a wait in the order of the ends, and update the longest wait and the index of the long ones."""
         ends_us, length_us = self.ends_us, ended_us - began_us

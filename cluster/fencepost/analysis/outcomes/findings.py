@@ -11,6 +11,7 @@ from fencepost.analysis.logs.attempts import Repetition
 from fencepost.analysis.logs.batch import LedgerBatch
 from fencepost.analysis.logs.timeline import Leadership
 from fencepost.base.ids import TopicPartition
+from fencepost.base.own_clients import is_probe
 
 Value = str | int
 """A record's value, which is unique within its key.
@@ -128,6 +129,8 @@ class Findings:
     def __init__(self, findings: Iterable[Finding] = ()) -> None:
         self.kept: dict[str, list[Finding]] = {}
         self.counts: dict[str, int] = {}
+        self.of_probes: list[Finding] = []
+        """These are in neither `kept` nor `counts`."""
         self.inconclusive: dict[str, list[InconclusiveReason]] = {}
         for finding in findings:
             self.add(finding)
@@ -136,6 +139,13 @@ class Findings:
         assert finding.anomaly in ANOMALIES or finding.anomaly in (*UNREADABLE, *SHARE_ANOMALIES), finding.anomaly
         self.counts[finding.anomaly] = self.counts.get(finding.anomaly, 0) + finding.count
         self.kept.setdefault(finding.anomaly, []).append(finding)
+
+    def add_unless_probe(self, finding: Finding) -> None:
+        """Add a finding about a built-in producer's record. One about a probe is kept apart, and fails no check."""
+        if is_probe(finding.value):
+            self.of_probes.append(finding)
+        else:
+            self.add(finding)
 
     def add_inconclusive(self, anomaly: str, inconclusive: InconclusiveReason) -> None:
         """Record why an anomaly cannot be ruled out. The first reason for each topic, client and group is enough."""

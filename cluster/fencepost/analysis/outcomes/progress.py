@@ -145,7 +145,7 @@ class GroupProgress:
         done = cursor.processed.get(appender, Ranges()) if self.is_reported else delivered
         done_end = self._last_done(log, appender, done) + 1
         delivered, done = delivered.within(offsets.start, offsets.stop), done.within(offsets.start, offsets.stop)
-        records = self._in_scope(log, appender, offsets, done)
+        records = self._in_scope(log, appender, offsets, done) - self._ledger.probes(log.key, appender)
         unfinished = records - done
         done &= records
         committed = self._committed_offset(log, appender)

@@ -6,6 +6,7 @@ Each restates a figure of the result. None says why it happened, or that a clien
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from operator import attrgetter
 
 from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.outages.amount import Amount
@@ -21,7 +22,7 @@ from fencepost.analysis.report.figures.measurement import (
     figures_of,
     worst_downtime,
 )
-from fencepost.analysis.report.result import Anomaly, RunResult
+from fencepost.analysis.report.result import Anomaly, Overtime, RunResult
 from fencepost.base.plain_text import shown
 
 LOSSES = ("vanished", "unseen")
@@ -71,7 +72,7 @@ def harms(result: RunResult) -> list[str]:
 
 def summary(result: RunResult) -> list[str]:
     """Return the harms, what is known about loss if there was none, and the checked topics if there are others."""
-    sentences = _harms_and_loss(result)
+    sentences = [*_harms_and_loss(result), *_overtime_span(result)]
     if topics := result.checked_topics:
         names = ", ".join(map(shown, topics))
         sentences.append(f"Only the {noun_for(len(topics), 'topic')} {names} {_were(len(topics))} checked.")
@@ -174,8 +175,11 @@ def _unresumed(result: RunResult, _figures: Figures) -> Iterator[str]:
     of_cluster = [
         outage for outage in outages if outage.kind in ("partition", "controllers") and not outage.is_internal
     ]
+    frozen = {name for kind, name in waiting if kind == "producer"}  # a paused producer has no outage
     if of_clients:
         yield _unresumed_clients(of_clients)
+    elif frozen and result.has_outlasted_timeouts:
+        yield f"Sends of {_some_of(frozen)} were still waiting when the run ended."
     elif of_cluster:
         yield of_cluster[0].sentence
         if not result.has_outlasted_timeouts:
@@ -183,33 +187,43 @@ def _unresumed(result: RunResult, _figures: Figures) -> Iterator[str]:
     else:
         return
     if result.has_outlasted_timeouts:
-        yield f"{'Service' if of_clients else 'It'} did not recover by itself."
+        yield f"{'Service' if of_clients or frozen else 'It'} did not recover by itself."
 
 
 def _overtime(result: RunResult, _figures: Figures) -> Iterator[str]:
-    """Say what happened after the duration, in the run that kept the faults."""
+    """Describe the backlog with which the duration ended, and the probes that were lost after it."""
     if (overtime := result.overtime) is None:
         return
-    catching_up_s = overtime.backlog_s - _remaining_outage_s(result)
-    if catching_up_s >= NOTABLE_WAIT_S and any(delay.unusual_s for delay in result.delays):
+    if _had_backlog(result, overtime):
+        if backlog := max(overtime.backlogs, key=attrgetter("records"), default=None):
+            total = next(own.records for own in result.delays if (own.kind, own.name) == (backlog.kind, backlog.name))
+            reader, done = f"{backlog.kind} {shown(backlog.name)}", total - backlog.records
+            yield f"At {overtime.from_s:,.0f} s, {reader} had processed only {done:,} of {_counted(total)}."
         yield f"After the load had stopped, the backlog took {wait_text(overtime.backlog_s)} to clear."
-    consequences = []
     if overtime.lost:
-        consequences.append(f"lost {_counted(overtime.lost, 'acknowledged record')}")
-    if overtime.unacknowledged:
-        consequences.append(f"ended {_counted(overtime.unacknowledged, 'send')} with an error")
-    if overtime.duplicates:
-        consequences.append(f"added {_counted(overtime.duplicates, 'duplicate')}")
-    if consequences:
-        yield f"Keeping the faults until {overtime.until_s:,.0f} s also {listed(consequences)}."
+        yield f"{_counted(overtime.lost, 'acknowledged probe')} sent after the duration {_were(overtime.lost)} lost."
 
 
-def _remaining_outage_s(result: RunResult) -> float:
-    """Return how long partitions stayed unavailable after the load had stopped. That time is no sign of a backlog."""
-    stop_s = result.healing_s or 0.0
+def _overtime_span(result: RunResult) -> Iterator[str]:
+    """Say why the run went on beyond its duration, if that shows in its waits or its load."""
+    if (overtime := result.overtime) is None or not overtime.from_s:  # release 0.10.0 saved no start
+        return
+    ends_s = [outage.end_s for outage in result.outages if not outage.is_internal]
+    ends_s += (delay.longest_end_s for delay in result.delays if delay.unusual_s)
+    if checks := overtime.loaded_checks:
+        names = f"{noun_for(len(checks), 'check')} {_some_of(set(checks))}"
+        yield f"The load went on, uncounted, until {overtime.load_until_s:,.0f} s for {names}."
+    elif max(ends_s, default=0) - overtime.from_s >= NOTABLE_WAIT_S and not _had_backlog(result, overtime):
+        yield f"Overtime kept the faults from {overtime.from_s:,.0f} s to {overtime.until_s:,.0f} s."
+
+
+def _had_backlog(result: RunResult, overtime: Overtime) -> bool:
+    """Whether clients needed long to catch up without load. The time in which partitions were out does not count."""
+    stop_s = overtime.load_until_s or result.healing_s or 0.0
     ongoing = [outage for outage in result.outages if outage.start_s <= stop_s < outage.end_s]
     ends_s = [outage.end_s for outage in ongoing if outage.kind == "partition" and not outage.is_lower_bound]
-    return max(ends_s, default=stop_s) - stop_s
+    catching_up_s = overtime.backlog_s - (max(ends_s, default=stop_s) - stop_s)
+    return catching_up_s >= NOTABLE_WAIT_S and any(delay.unusual_s for delay in result.delays)
 
 
 def _actions(outages: Sequence[Outage]) -> str:

@@ -24,7 +24,6 @@ Kind = Literal[
     "untried",  # the run never reached a setting
     "unrecovered",  # the run does not show that a client or a node recovers
     "unobserved",  # a part of the run was not observed, or not exactly
-    "probes",  # the totals include records that only tested the recovery
     "throughput",  # a producer's own settings limit its throughput
     "preset",  # Fencepost changed a default of Kafka's
     "difference",  # Kafka may have behaved differently
@@ -37,11 +36,11 @@ NOT_BESIDE_CHECKS: frozenset[Kind] = NOT_IN_TEXT | {"caveat"}
 """An output that lists the checks has each caveat with its check."""
 
 NOT_IN_EXPLORE: frozenset[Kind] = NOT_IN_TEXT.union(
-    ("unfired", "missed", "duration", "repeats", "overlap", "probes", "throughput")
+    ("unfired", "missed", "duration", "repeats", "overlap", "throughput")
 )
 """It draws its own steps, and shows no figures."""
 
-NOT_IN_WHY: frozenset[Kind] = NOT_IN_TEXT | {"probes", "throughput"}
+NOT_IN_WHY: frozenset[Kind] = NOT_IN_TEXT | {"throughput"}
 """The row of a change compares only harm."""
 
 NOT_IN_TESTS: frozenset[Kind] = NOT_IN_TEXT | {"unfired", "missed", "overlap", "preset", "difference"}

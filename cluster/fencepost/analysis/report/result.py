@@ -209,17 +209,31 @@ class TopicResult:
 
 
 @dataclass(frozen=True, slots=True)
-class Overtime:
-    """A second run of the same seed, which stopped the load at `duration` and kept the faults until `until_s`.
+class Backlog:
+    """The readable records that a late group or consumer had not finished when the duration ended."""
 
-    Its counts are in addition to the result's. `backlog_s` is how long the clients that caught up needed for that.
-    """
+    kind: str
+    name: str
+    records: int
+
+
+@dataclass(frozen=True, slots=True)
+class Overtime:
+    """The part of a run from the end of its duration (`from_s`) until the final healing (`until_s`)."""
 
     until_s: float
     backlog_s: float
-    unacknowledged: int
-    lost: int
-    duplicates: int
+    """How long the clients that caught up needed for that after the load had stopped."""
+    from_s: float = 0.0
+    load_until_s: float = 0.0
+    """It is later than `from_s` only if the load went on for the deadlines of `loaded_checks`."""
+    loaded_checks: tuple[str, ...] = ()
+    backlogs: tuple[Backlog, ...] = ()
+    lost: int = 0
+    """The acknowledged probes that were lost. The result's own counts have no probes."""
+    unacknowledged: int = 0
+    duplicates: int = 0
+    """No run sets these two. They remain because the JSON of released versions has them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -375,7 +389,8 @@ RESULT_FIELDS = JsonFields(
             story replay trace_hash virtual_s wall_s anomalies changes unfired given_up slowest_start_s history topics
             warnings records groups obstacles outages clients delays healing_s suggested_duration_s
             has_outlasted_timeouts overtime remarks""",
-        Overtime: "until_s backlog_s unacknowledged lost duplicates",
+        Overtime: "from_s load_until_s until_s loaded_checks backlog_s backlogs unacknowledged lost duplicates",
+        Backlog: "kind name records",
         Remark: "kind text subject limits_the_pass",
         CheckResult: """
             id kind statement outcome expected detail violations violation_count sightings unseen evidence

@@ -60,15 +60,7 @@ def worst_harm(result: RunResult) -> Harm | None:
         *(_rebalance(check) for check in failed if not check.is_as_expected or check is leading_check(result)),
         (_instead_of(failed, harm) for harm in _harms(result, figures)),
     )
-    harm = next(candidates, None)
-    return harm and _within_trace(harm, result)
-
-
-def _within_trace(harm: Harm, result: RunResult) -> Harm:
-    """Cut off what happened in overtime, because the trace has the final healing in its place."""
-    if result.overtime is None or result.healing_s is None or harm.kind == "final-state":
-        return harm
-    return replace(harm, start_s=min(harm.start_s, result.healing_s), end_s=min(harm.end_s, result.healing_s))
+    return next(candidates, None)
 
 
 def _final_state(check: CheckResult, result: RunResult) -> Iterator[Harm]:

@@ -550,3 +550,17 @@ class PhaseBegan(TraceEvent, frozen=True):
     """The run entered a phase: start, faults, heal, recover, read-back, end."""
 
     phase: str
+
+
+class OvertimeBegan(TraceEvent, frozen=True):
+    """The duration is over, but the faults stay. More time could change `open_checks`.
+
+    The producers keep their rate for the deadlines of `loaded_checks`, if there are any, until `LoadStopped`.
+    """
+
+    open_checks: tuple[str, ...] = ()
+    loaded_checks: tuple[str, ...] = ()
+
+
+class LoadStopped(TraceEvent, frozen=True):
+    """In overtime, the producers no longer keep their rate."""

@@ -25,3 +25,7 @@ class TraceRecording:
 
     events: list[Traced] = field(default_factory=list)
     gaps: list[TraceGap] = field(default_factory=list)
+    clock_error_us: int = 0
+    """How far the clocks of the nodes' hosts may differ."""
+    estimated_until_us: int = 0
+    """Until when an event may precede its causes on other nodes."""

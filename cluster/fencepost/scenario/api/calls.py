@@ -140,7 +140,7 @@ def _replay(file: Path | None, on: World, combination: Combination, seed: int) -
 
 def _run(document: Document, combination: Combination, seed: int, on: World, replay: str) -> ScenarioRun:
     done = run_in(on, make_plan(document, combination.variant, combination.overrides), seed, replay)
-    return ScenarioRun(done.result, figures_of(done.result, done.second_trace or done.trace), list(records_of(done)))
+    return ScenarioRun(done.result, figures_of(done.result, done.trace), list(records_of(done)))
 
 
 def _sweep(planned: SweepPlan, jobs: int | None, scheduler: str) -> None:

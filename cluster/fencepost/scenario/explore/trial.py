@@ -155,7 +155,7 @@ def try_document(
     began_s = time.perf_counter()
     try:
         if execution is None:
-            run = run_in_simulation(plan, seed, replay, is_hashing=is_hashing, measures_waits=False)
+            run = run_in_simulation(plan, seed, replay, is_hashing=is_hashing)
         else:
             run = run_in("local", replace(plan, execution=execution), seed, replay)
     except (SimulationError, AssertionError, LabError) as error:

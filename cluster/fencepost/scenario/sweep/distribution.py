@@ -58,7 +58,7 @@ def headline_of(table: Table, runs_by_row: _RunsByRow, *, has_faults: bool) -> s
     sentences = [*map(_harm_sentence, harms, harms.values()), _errors_text(runs), _unknown_loss_text(table)]
     lost_later = _Affected.of(table, runs_by_row, lambda run: run.has_lost_in_overtime and not run.figures.harm(LOST))
     if lost_later.runs:
-        sentences.append(lost_later.sentence("lost records when the faults stayed beyond the duration"))
+        sentences.append(lost_later.sentence("lost probes that were sent after the duration"))
     is_harmless = not any(sentences)
     sentences.append(_recovery_text(table, runs_by_row, has_faults=has_faults))
     named = [total for total, harmed in harms.items() if harmed.shared]

@@ -62,7 +62,7 @@ class MeasuredRun:
             combination,
             result.seed,
             result.verdict,
-            with_checked_terms(figures_of(result, run.second_trace or run.trace), result.checks),
+            with_checked_terms(figures_of(result, run.trace), result.checks),
             "; ".join(problems),
             send_errors=tuple(errors),
             remarks=result.remarks,

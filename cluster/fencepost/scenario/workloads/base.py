@@ -54,8 +54,12 @@ class Workload(CoroutineClient, ABC):
         self._is_reported_running = False
         self.has_run = False
         self.was_killed = False
+        self.awaits_records: Callable[[], bool] = lambda: False
+        """Whether a reader has yet to get the last records of its producers, at the end of a run."""
+        self.is_duration_over = False
+        """Whether a producer's further records are probes, which are in no count."""
         self.is_load_over = False
-        """Whether the duration is over. A producer then sends only after a failure, to see when service returns."""
+        """Whether a producer sends only after a failure, to see when service returns."""
         self.is_run_ending = False
         self._is_stop_requested = False
         self._delay_us = client.starts
@@ -89,22 +93,19 @@ class Workload(CoroutineClient, ABC):
         self.problem = problem
         self.emit(WorkloadFailed(problem))
 
-    def warnings(self) -> list[str]:
-        """Return the ways in which the client departed from its settings."""
-        return []
-
     def abandon_pending(self, reason: str) -> None:
         """Report the outcome of unfinished work as unknown. Called whenever the client's process has ended."""
 
     @property
     def should_run(self) -> bool:
-        """Whether to begin more work. At the end of a run, a client with a problem gets time to recover."""
+        """Whether to begin more work. At the end of a run, a client gets time to recover and to finish reading."""
         if self._is_stop_requested:
             return False
         if not self.is_run_ending:
             return True
         deadline_us = self._recovery_deadline_us
-        return bool(self.problem) and (deadline_us is None or self.target.now_us() < deadline_us)
+        has_time = deadline_us is None or self.target.now_us() < deadline_us
+        return has_time and (bool(self.problem) or self.awaits_records())
 
     @property
     def extra_recovery_s(self) -> float:
@@ -168,7 +169,7 @@ class Workload(CoroutineClient, ABC):
 
     def stop_sending(self) -> None:
         """Begin no new work, except to recover from a problem. Called just before all faults are healed."""
-        self.is_run_ending = True
+        self.is_duration_over = self.is_run_ending = True
 
     async def finish(self, timeout_s: float) -> None:
         """Wait until the client has recovered and exited. Called when the cluster is healthy again."""
@@ -240,10 +241,10 @@ class Workload(CoroutineClient, ABC):
         delay_us, self._delay_us = self._delay_us, 0
         if delay_us:
             await self.idle(delay_us / US_PER_SECOND)
-            while self.is_load_over and self.should_run and not self.is_run_ending:  # its start came too late
+            while self.is_duration_over and self.should_run and not self.is_run_ending:  # its start came too late
                 await self.idle(RETRY_S)
-            if self.is_run_ending:
-                self.problem = ""  # it never started, so it has nothing to recover from
+            if self.is_run_ending:  # it never started, so it has nothing to recover from or to finish
+                self.problem, self._is_stop_requested = "", True
         self.has_run |= self.should_run
         if self.should_run:
             self._is_reported_running = True

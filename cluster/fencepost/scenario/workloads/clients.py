@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
+from functools import partial
 
 from fencepost.lab import Target
 from fencepost.runtime.sim.phases import seeded_phases
@@ -64,6 +65,11 @@ class Workloads:
         is_fixed = client.produce is not None and not client.has_max_rate and name not in self._with_changed_rate
         return client.rate if is_fixed else None
 
+    def end_duration(self) -> None:
+        """Make every further record a probe."""
+        for workload in self.controls.values():
+            workload.is_duration_over = True
+
     def stop_load(self) -> None:
         """Let every client run on, but without new records."""
         for workload in self.controls.values():
@@ -73,22 +79,31 @@ class Workloads:
         """Have the producers send where they have not since a fault. Return the most seconds until they do."""
         return max((workload.try_fault(fault_us) for workload in self.controls.values()), default=0.0)
 
-    def stop_sending(self) -> None:
-        """Let every client finish its outstanding work and begin nothing new."""
-        for workload in self.controls.values():
+    def stop_sending(self, behind: Collection[str], awaits_records: Callable[[str], bool]) -> None:
+        """Let every client finish its outstanding work and begin nothing new.
+
+        A consumer stays while it `awaits_records`, or a copier may write more. One that is `behind` only has to show
+        that it works, because catching up after the healing proves nothing.
+        """
+        for name, workload in self.controls.items():
             workload.stop_sending()
+            if workload.client.consume is not None and name not in behind:
+                workload.awaits_records = partial(self._awaits_records, workload, awaits_records)
+
+    def _awaits_records(self, reader: Workload, awaits_records: Callable[[str], bool]) -> bool:
+        copiers = (other for other in self.controls.values() if other.client.to in reader.client.read_topics)
+        return any(copier.state == "running" for copier in copiers) or awaits_records(reader.name)
 
     async def finish(self, timeout_s: float) -> None:
         """Wait for the clients to recover and exit, and kill those that exceed the timeout.
 
-        A recovering client may still write, so a copier finishes after the clients that write its input.
+        A recovering client may still write, so a client finishes after those that write its input.
         """
         waiting = list(self.controls.values())
         while waiting:
-            written = {control.client.writes for control in waiting} - {None}
-            ready = [
-                control for control in waiting if control.client.transact not in written
-            ] or waiting  # the latter in a cycle
+            written = {control.client.writes for control in waiting}
+            ready = [control for control in waiting if written.isdisjoint(control.client.read_topics)]
+            ready = ready or waiting  # copiers may form a cycle
             await asyncio.gather(*(control.finish(timeout_s + self._extra_recovery_s(control)) for control in ready))
             waiting = [control for control in waiting if control not in ready]
 
@@ -108,10 +123,6 @@ class Workloads:
     def stalled(self) -> dict[str, str]:
         """After `finish`, return the clients that did not recover, each with its symptom."""
         return {name: workload.problem for name, workload in self.controls.items() if workload.problem}
-
-    def warnings(self) -> list[str]:
-        """Return the warnings of all clients."""
-        return [warning for workload in self.controls.values() for warning in workload.warnings()]
 
     async def close(self) -> None:
         """Kill any remaining clients, regardless of how the run ended."""

@@ -7,7 +7,6 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
-from fencepost.analysis.cluster.wording import count
 from fencepost.base.errors import ErrorCode
 from fencepost.base.trace.events import RecordAcknowledged, RecordFailed, RecordSent, RecordUnknown
 from fencepost.base.trace.waits import METADATA
@@ -67,13 +66,6 @@ class ProducerWorkload(Workload):
         self._untried = {partition for partition, sent_us in self._last_sent_us.items() if sent_us <= fault_us}
         return 1 / self.client.rate if self._untried and self._may_send() else 0.0
 
-    def warnings(self) -> list[str]:
-        """Report the probes that exceeded `count`, because the totals include them."""
-        if self._records.remaining >= 0:
-            return []
-        excess = f"{count(int(-self._records.remaining))} beyond its count of {self.client.count}"
-        return [f"{self.name} sent {excess}, to test its recovery"]
-
     async def run(self) -> None:
         """Produce, and wait for the outcome of every record."""
         acks, producer = self.client.acks, self.new_producer(self.client)
@@ -91,7 +83,7 @@ class ProducerWorkload(Workload):
                 await asyncio.sleep(0)
             while self.should_run and self.problem:
                 is_cluster_healthy = self._recovery_deadline_us is not None
-                if not is_cluster_healthy:  # a probe could expire, and would count as a failed send
+                if not is_cluster_healthy:  # a probe could expire
                     await asyncio.sleep(RETRY_S)
                 elif not await self._probe(producer):
                     break
@@ -175,22 +167,23 @@ class ProducerWorkload(Workload):
         """Send a record, and return whether the producer has queued it."""
         record: Outgoing | None = None
         topic, called_us = self._records.topic, self.target.now_us()
+        begin = partial(self._begin, partition, is_probe=self.is_duration_over)  # the call may block beyond it
         try:
             self._partitions = len(await self.calls.watch(METADATA, producer.partitions_for(topic))) or self._partitions
-            record = self._begin(partition, self.sticky_partition(producer) if partition is None else None)
+            record = begin(self.sticky_partition(producer) if partition is None else None)
             if record.event.partition >= self._partitions:
                 raise self.library.error_for(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
             future = await producer.send(record.event.topic, **record.arguments)
         except self.library.error as error:  # no metadata, or no room in a batch: the record was never sent
             blocked_us = 0 if record else self.target.now_us() - called_us
-            sent = (record or self._begin(partition)).event
+            sent = (record or begin()).event
             self._complete(RecordFailed(sent.topic, sent.partition, sent.value, error_name(error), blocked_us), error)
             return False
         future.add_done_callback(partial(self._on_response, record.event))
         return True
 
-    def _begin(self, partition: int | None, sticky: int | None = None) -> Outgoing:
-        record = self._records.next(self._partitions, prefer=partition, sticky=sticky)
+    def _begin(self, partition: int | None, sticky: int | None = None, *, is_probe: bool) -> Outgoing:
+        record = self._records.next(self._partitions, prefer=partition, sticky=sticky, is_probe=is_probe)
         if partition not in (None, record.event.partition):
             # The partition count changed, so this partition gets no more records.
             self._errors.pop(partition or 0, None)

@@ -10,6 +10,7 @@ from typing import Any
 
 from msgspec import Struct
 
+from fencepost.base.own_clients import probe_name
 from fencepost.base.trace.events import RecordSent
 from fencepost.client.producer.partitioner import key_hash
 from fencepost.scenario.language.keys.clients import Client
@@ -66,7 +67,15 @@ class RecordSource:
         keys = self._client.keys
         return len(keys) if isinstance(keys, list) else keys or 0
 
-    def next(self, partitions: int, suffix: str = "", prefer: int | None = None, sticky: int | None = None) -> Outgoing:
+    def next(
+        self,
+        partitions: int,
+        suffix: str = "",
+        prefer: int | None = None,
+        sticky: int | None = None,
+        *,
+        is_probe: bool = False,
+    ) -> Outgoing:
         """Return the next record, for the partition `prefer` if one of the keys belongs there.
 
         The partition is chosen here, so that the trace has it before the record is sent. `sticky` is the partition
@@ -76,6 +85,8 @@ class RecordSource:
         self._number += 1
         self.remaining -= 1
         name = f"{self._name}-{number:06d}{suffix}"
+        if is_probe:
+            name = probe_name(name)
         key, hashed = ("", number) if client.keys is None else self._key(number)
         if prefer is not None:
             fitting = (

@@ -107,12 +107,14 @@ class TransactionalProducer(Workload):
         assert self.client.transaction is not None, "required by the scenario schema"
         end_s = loop.time() + self.client.transaction / US_PER_SECOND
         while True:
+            is_probe = self.is_duration_over  # the next call may block beyond the duration
             partitions = len(await self.calls.watch(METADATA, producer.partitions_for(self.client.topic)))
             if partitions <= (self.client.partition or 0):
                 raise self.library.error_for(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
             needs_record = not (self.is_load_over and self._log.deliveries)
             if self._records.remaining > 0 and needs_record:
-                record = self._records.next(partitions, self._log.suffix, sticky=self.sticky_partition(producer))
+                sticky = self.sticky_partition(producer)
+                record = self._records.next(partitions, self._log.suffix, sticky=sticky, is_probe=is_probe)
                 await self._log.send(producer, record)
             await self.idle(1.0 / self.client.rate)
             if loop.time() >= end_s or self.is_run_ending or not self.should_run:

@@ -94,7 +94,7 @@ def _measured(plan: Plan, folder: Path) -> tuple[RunResult, ChartRecorder | None
         chart = ChartRecorder(incident.chart, plan, sees_inside=evaluation.sees_inside)
         evaluation.observer.on_sample = chart.sample
     _replay(trace, evaluation.observer)
-    return evaluation.result(Evidence(trace[-1].time_us)), chart
+    return evaluation.result(evaluation.found(Evidence(trace[-1].time_us))), chart
 
 
 def _replay(trace: Sequence[Traced], observer: Observer) -> None:

@@ -15,6 +15,7 @@ from fencepost.analysis.invariants.invariant import Invariant, Violation
 from fencepost.analysis.invariants.subjects import Observations, Subject
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.base.ids import TopicPartition
+from fencepost.base.own_clients import is_probe
 from fencepost.base.trace.events import RecordAcknowledged, RecordConsumed, RecordSent, Traced
 from fencepost.base.trace.selection import select
 
@@ -31,7 +32,7 @@ def original_name(value: str) -> str | None:
 def _copies(evidence: Evidence) -> Observations:
     """Return the number of copies of acknowledged records that were read back."""
     events = [traced.event for traced in select(evidence.trace, RecordAcknowledged, RecordConsumed)]
-    originals = {event.value for event in events if type(event) is RecordAcknowledged}
+    originals = {event.value for event in events if type(event) is RecordAcknowledged and not is_probe(event.value)}
     final = (event.value for event in events if type(event) is RecordConsumed and event.final)
     return [(evidence.time_us, sum(original_name(value) in originals for value in final))]
 
@@ -65,7 +66,8 @@ class CopiedExactlyOnce(Invariant):
             self._copies.setdefault((name, event.topic), [])
 
     def _on_acknowledged(self, traced: Traced, event: RecordAcknowledged) -> None:
-        self._acknowledged[event.value] = (traced.time_us, event)
+        if not is_probe(event.value):
+            self._acknowledged[event.value] = (traced.time_us, event)
 
     def _on_consumed(self, traced: Traced, event: RecordConsumed) -> None:
         """Count the records of the final read-back, which shows what each topic holds."""

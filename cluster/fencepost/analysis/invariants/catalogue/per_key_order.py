@@ -21,6 +21,7 @@ from fencepost.analysis.invariants.subjects import KEYED_IN_ORDER
 from fencepost.analysis.outcomes.accounting.processing import PROCESSING_ORDER, LateReport, late_reports
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.base.ids import TopicPartition
+from fencepost.base.own_clients import is_probe
 from fencepost.base.plain_text import shown
 from fencepost.base.trace.events import RecordConsumed, RecordSent, Traced
 
@@ -61,7 +62,7 @@ class PerKeyOrder(Invariant):
 
     def _on_event(self, traced: Traced, event: RecordSent | RecordConsumed) -> None:
         """Check the records of built-in workloads as they are consumed."""
-        if isinstance(event, RecordSent) and event.key:
+        if isinstance(event, RecordSent) and event.key and not is_probe(event.value):
             self._sent[event.value] = traced.node, len(self._sent)
         elif isinstance(event, RecordConsumed) and event.value in self._sent:
             self._on_consumed(traced, event)

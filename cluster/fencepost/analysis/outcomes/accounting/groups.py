@@ -31,7 +31,7 @@ from fencepost.analysis.outcomes.evidence import Consumption, Evidence
 from fencepost.analysis.outcomes.findings import Finding
 from fencepost.analysis.outcomes.progress import GroupProgress, Outcomes
 from fencepost.base.ids import TopicPartition
-from fencepost.base.own_clients import probe_value
+from fencepost.base.own_clients import is_probe
 from fencepost.base.plain_text import shown
 from fencepost.base.trace.histories import LATEST
 
@@ -108,18 +108,16 @@ def account_for_workloads(evidence: Evidence, history: HistoryReport) -> list[Co
         group = evidence.setting.client(operation.process).group if operation.polls else ""
         if group:
             for partition, records in operation.polls:
-                processed.setdefault((group, partition), Counter()).update(offset for offset, _ in records)
+                counted = (offset for offset, value in records if not is_probe(value))
+                processed.setdefault((group, partition), Counter()).update(counted)
                 times_us.setdefault((group, partition), []).append((operation.ended_us, len(records)))
                 clients.setdefault(group, {})[operation.process] = None
     skipped = Counter((skip.consumer_group, skip.key) for skip in evidence.findings.kept.get("group-skip", ()))
     consumption = []
     for (group, partition), offsets in processed.items():
-        # The final read shows what is stored. The probe is a record that the run itself wrote at its end.
-        stored = [
-            offset
-            for offset, value in history.versions[partition].final_read_at.items()
-            if value != probe_value(partition)
-        ]
+        if not offsets:
+            continue
+        stored = [offset for offset, value in history.versions[partition].final_read_at.items() if not is_probe(value)]
         first, last = min(offsets), max(offsets)
         repeated = sum(count > 1 for count in offsets.values())
         outcomes = GroupRecords(
@@ -193,7 +191,8 @@ class _GroupAccounting:
             self._count_aborted_records(appender)
         for repeat in cursor.repeats:
             # Work that is done again after an abort is no certain repeat, because the abort may have undone it.
-            for offsets in Ranges(repeat.offsets) - self._reported_before_abort:
+            repeated = Ranges(repeat.offsets) - self._reported_before_abort
+            for offsets in repeated - self._ledger.probes(cursor.key, repeat.appender):
                 self._add_repeat_finding(repeat, offsets)
         self._check_reused_offsets()
         # The application may have reported an offset as processed that no record had at the time.

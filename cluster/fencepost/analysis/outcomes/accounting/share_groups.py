@@ -93,7 +93,7 @@ class _ShareAccounting(Struct):
         cursor = self.cursor
         for appender in cursor.log.leaders:
             seen = cursor.records[appender]
-            records = self._in_scope(appender, seen)
+            records = self._in_scope(appender, seen) - self.evidence.ledger.probes(cursor.log.key, appender)
             self._count_finished(appender, seen, records)
             self._count_unfinished(appender, seen, records - seen.accepted - seen.rejected)
             self._count_repeats(appender, seen, records)
@@ -240,6 +240,7 @@ class _ShareAccounting(Struct):
         self.counts["redelivered"] += len(redelivered & records)
         self.counts["repeated"] += len(repeated & records)
         self.counts["processed"] += len((seen.processed & records) - repeated)
+        repeated -= self.evidence.ledger.probes(partition, appender)
         self._add_findings("share-repeat", appender, repeated, f"{verb} {{}} again")
         if redelivered and not self._reports_processing:
             remedy = f"Brokers cannot see processing: {how_to_report(self.cursor.group)}"

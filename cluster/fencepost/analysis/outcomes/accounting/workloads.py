@@ -27,6 +27,7 @@ from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.analysis.outcomes.explanations import REMOVALS, Explain
 from fencepost.analysis.outcomes.findings import REORDERINGS, Finding, Findings, Value
 from fencepost.base.ids import TopicPartition
+from fencepost.base.own_clients import is_probe
 from fencepost.base.trace.events import TopicDeleted
 from fencepost.base.trace.selection import select
 
@@ -231,9 +232,12 @@ def count_workloads(evidence: Evidence, by_partition: Versions, counts: Counts) 
     }
     for partition_name, versions in by_partition.items():
         partition = TopicPartition.parse(partition_name)
-        unread = versions.senders.keys() - versions.values_in_final_read.keys()
+        sent = versions.senders
+        if evidence.ledger.clients.workloads.probe_counts:
+            sent = {value: send for value, send in sent.items() if not is_probe(value)}
+        unread = sent.keys() - versions.values_in_final_read.keys()
         topic_counts = counts[partition.topic]
-        topic_counts["stored"] += len(versions.senders) - len(unread)
+        topic_counts["stored"] += len(sent) - len(unread)
         for value in unread:
             outcome_of_finding = outcome_by_finding.get((partition_name, value))
             outcome = outcome_of_finding or _unread_outcome(evidence, partition, versions.senders[value])

@@ -102,7 +102,7 @@ def _recovery_sentence(result: RunResult) -> str:
     if not outages:
         return f"No topic or running client had an outage.{still_failing}"
     end = duration_text(outages[-1].end_s)
-    if result.overtime and result.healing_s is not None and outages[-1].end_s > result.healing_s:
+    if result.overtime and outages[-1].end_s > result.overtime.load_until_s > 0:
         end += ", after the load had stopped"
     has_recurred = len({(outage.kind, outage.name, outage.problem) for outage in outages}) < len(outages)
     if has_recurred:

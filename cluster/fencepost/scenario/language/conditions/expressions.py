@@ -235,6 +235,15 @@ class Expression:
         """Whether a longer wait would change it only through the number of records that were served."""
         return bool(self.sensitivities) and all(side.term.is_progress for side in self.sensitivities)
 
+    @property
+    def measures_backlog(self) -> bool:
+        """Whether it reads a lag or a count of progress, which catching up changes."""
+        return any(side.term.is_progress or side.term.measure == "lag" for side in self.sensitivities)
+
+    def limits_lag(self, scope: Scope) -> bool:
+        """Whether a high enough lag makes it false."""
+        return any(side.term.measure == "lag" and not side.is_true_at(scope, math.inf) for side in self.sensitivities)
+
     def limits_backlog(self, scope: Scope) -> bool:
         """Whether it is true once a lag or a latency has fallen to zero."""
         return any(side.term.measure in ("lag", "latency") and side.is_true_at(scope, 0) for side in self.sensitivities)

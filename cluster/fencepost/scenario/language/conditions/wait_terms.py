@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Literal, NamedTuple
 
 from fencepost.analysis.cluster.state import ClusterState
@@ -36,17 +36,21 @@ class WaitTerm(NamedTuple):
         """Whether it is the lag of a group's committed offsets."""
         return self.measure == "lag" and self.kinds == ("group",)
 
+    @property
+    def is_replica_lag(self) -> bool:
+        """Whether it is the lag of a partition's followers."""
+        return self.measure == "lag" and self.kinds == ("broker",)
+
     def depends_on(self, wait: UnfinishedWait, state: ClusterState) -> bool:
         """Whether the term would change if a wait went on."""
         if wait.is_first_transaction and self.measure not in ("delay", "latency"):
             return False
         if wait.is_backlog and self.measure in ("outage", "reads"):
             return False
-        is_replica_lag = self.measure == "lag" and self.kinds == ("broker",)
         if wait.lagging_in:
-            is_of_follower = is_replica_lag and wait.kind == "broker" and self.name in ("", wait.lagging_in)
+            is_of_follower = self.is_replica_lag and wait.kind == "broker" and self.name in ("", wait.lagging_in)
             return is_of_follower or (self.is_group_lag and wait.kind == "group" and self.name in ("", wait.name))
-        if is_replica_lag:
+        if self.is_replica_lag:
             replicas = [name for key in state.partitions if str(key) == self.name for name in state.replicas(key)]
             return len(replicas) > 1 and wait.name in replicas
         if self.is_group_lag and OFFSETS_TOPIC in wait.aliases:  # a group may read on, and be unable to commit
@@ -54,7 +58,11 @@ class WaitTerm(NamedTuple):
             return not self.name or wait.name == f"{OFFSETS_TOPIC}-{number}"
         if not self.name and any(topic in wait.aliases for topic in COORDINATOR_TOPICS):
             return False
-        return wait.kind in self.kinds and self.name in ("", wait.name, *wait.aliases)
+        return self.is_about(wait.kind, (wait.name, *wait.aliases))
+
+    def is_about(self, kind: str, names: Collection[str]) -> bool:
+        """Whether it measures a subject that has some names."""
+        return kind in self.kinds and (not self.name or self.name in names)
 
 
 def metric_term(metric: str, selection: Mapping[str, str]) -> WaitTerm | None:

@@ -137,6 +137,9 @@ class Scenario(Strict):
     """Whether a seed draws the phases of periodic timers. By default it does, except for the file's own seed and in a
     run that expects a violation."""
     duration: DurationUs = 60_000_000
+    overtime: bool | None = None
+    """Whether the faults stay beyond `duration` while something waits. By default they do, but a lesson or an imported
+    scenario has overtime only for an open check."""
     step_jitter: DurationUs = Field(0, description="each seed delays each timed step by up to this much, such as 500ms")
     measure: Measure | None = None
     cluster: ClusterSection = Field(default_factory=ClusterSection)

@@ -16,7 +16,7 @@ from fencepost.analysis.report.remarks import Remark, remarks_of
 from fencepost.base.errors import ErrorCode
 from fencepost.base.own_clients import OWN_CLIENTS, POLLER
 from fencepost.base.trace.clients import LoginFailed, RequestFailed
-from fencepost.base.trace.events import PhaseBegan, Traced, TraceEvent
+from fencepost.base.trace.events import Traced, TraceEvent
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.client.security import require_published
 from fencepost.lab.errors import USAGE, LabError
@@ -30,7 +30,6 @@ from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.run.backends.attached_plan import adapted_plan, differences, step_problems
 from fencepost.scenario.run.backends.external import groups_of
-from fencepost.scenario.run.checks.trace_limits import with_uncertain_clocks
 from fencepost.scenario.run.phases.runner import Run, run_plan
 from fencepost.server.broker.coordinator import INTERNAL_TOPICS
 
@@ -81,10 +80,15 @@ async def _run(
     target.after_start = partial(_prepare, plan, target)
     if on_event is not None:
         target.subscribe(on_event)
-    run = await run_plan(plan, target, seed, replay, recorder=target.tracing.complete_recording)
-    began_us = next(traced.time_us for traced in run.trace if traced.event == PhaseBegan("faults"))
-    is_causal = subscription.is_causal_since(began_us)
-    result = with_uncertain_clocks(run.result, plan.checks, subscription.clock_error_us, is_causal=is_causal)
+
+    async def recorder() -> TraceRecording:
+        recording = await target.tracing.complete_recording()
+        recording.clock_error_us = subscription.clock_error_us
+        recording.estimated_until_us = subscription.estimated_until_us
+        return recording
+
+    run = await run_plan(plan, target, seed, replay, recorder=recorder)
+    result = run.result
     elapsed_s = round(target.now_us() / US_PER_SECOND, 3)
     unlike_stated = remarks_of("ignored", differences(given.cluster, plan.cluster))
     remarks = (Remark("unobserved", _OTHERS_UNCHECKED), *result.run_remarks, *unlike_stated)

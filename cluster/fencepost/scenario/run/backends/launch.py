@@ -36,7 +36,6 @@ from fencepost.scenario.language.planning.target_support import (
     unsupported_features,
     with_few_controllers,
 )
-from fencepost.scenario.run.backends.second_run import needs_second_run, with_second_run
 from fencepost.scenario.run.phases.external_programs import launcher_of
 from fencepost.scenario.run.phases.lab import Lab
 from fencepost.scenario.run.phases.overtime import SIMULATED_S_MAX
@@ -161,8 +160,8 @@ def run_in_simulation(
 
     `on_model` receives the model of the checks before the first event, and `on_simulation` the simulation.
 
-    If something waits at the end, a `second_run` shows how that ends. The listeners do not see it. Without
-    `measures_waits`, it is made only for a check that is undecided.
+    If something waits at the duration, the run goes into overtime. Without `measures_waits`, it does so only for an
+    open check.
 
     The trace hash, which is used to compare runs, costs about 5 % of the time; `is_hashing=False` skips it. Raises the
     simulation's errors: a node crashed by a bug, a deadlock or a livelock.
@@ -176,19 +175,15 @@ def run_in_simulation(
             simulation.watch_messages(on_message)
         if on_simulation is not None:
             on_simulation(simulation)
-        return await run_plan(plan, SimTarget(simulation, plan.cluster), seed, replay, tap, on_model=on_model)
-
-    async def with_overtime(simulation: Simulation) -> Run:
-        simulation.unsubscribe(simulation.trace.events.append)
-        return await run_plan(plan, SimTarget(simulation, plan.cluster), seed, replay, has_overtime=True)
+        target = SimTarget(simulation, plan.cluster)
+        return await run_plan(
+            plan, target, seed, replay, tap, on_model=on_model, has_overtime=True, measures_waits=measures_waits
+        )
 
     _import_simulated_code(plan)  # import time is not part of the run
     began_s = time.perf_counter()
     simulated = _simulate(main, plan, seed, is_hashing=is_hashing)
     run = simulated.value
-    if needs_second_run(plan, run, measures_waits=measures_waits):
-        second = _simulate(with_overtime, plan, seed, is_hashing=False, overtime_s=SIMULATED_S_MAX)
-        run = with_second_run(plan, run, second.value)
     result = replace(
         run.result,
         trace_hash=simulated.trace_hash or None,
@@ -201,7 +196,7 @@ def run_in_simulation(
 def record_in_simulation(
     plan: Plan, seed: int, on_simulation: Callable[[Simulation], None], *, is_hashing: bool = True
 ) -> tuple[Sequence[Traced], str]:
-    """Return the trace and the trace hash of `run_in_simulation`, without the time and memory that its checks take."""
+    """Return the trace and the trace hash of `run_in_simulation`, without evaluating its checks."""
 
     async def main(simulation: Simulation) -> Sequence[Traced]:
         simulation.unsubscribe(simulation.trace.events.append)
@@ -222,9 +217,9 @@ def _import_simulated_code(plan: Plan) -> None:
 
 
 def _simulate(
-    main: Callable[[Simulation], Awaitable[_Value]], plan: Plan, seed: int, *, is_hashing: bool, overtime_s: float = 0.0
+    main: Callable[[Simulation], Awaitable[_Value]], plan: Plan, seed: int, *, is_hashing: bool
 ) -> SimulationResult[_Value]:
-    faults_s_max = (plan.scenario.duration + plan.scenario.step_jitter) / US_PER_SECOND + overtime_s
+    faults_s_max = (plan.scenario.duration + plan.scenario.step_jitter) / US_PER_SECOND + SIMULATED_S_MAX
     with collection_postponed():
         return run_simulation(
             main,

@@ -81,7 +81,7 @@ def checked_values(
 ) -> Iterator[tuple[Figure, float]]:
     """Yield the value of each measured term: the final one, or else the extreme that decides a check over time.
 
-    `compared_counts` replaces the final values of the terms that were compared earlier.
+    `compared_counts` replaces the final values of the terms that were compared when the load stopped.
     """
     assert check.expression is not None
     scope = replace(scope, window=window_of(check, moments))

@@ -1,4 +1,4 @@
-"""Withdraws the verdicts that a longer wait could change.
+"""Finds the unfinished waits that could change a check's outcome.
 
 A check is evaluated again as if each unfinished wait went on forever. Its outage, delay, latency, lag and errors then
 have no bound, and no record is served after the healing began. If the outcome stays the same, it stands.
@@ -30,37 +30,39 @@ class LongerWaits:
     heal_us: int | None = None
     counts_at_healing: Mapping[str, Value] = field(default_factory=dict)
     """By the text of each term that counts progress."""
-
-    def that_could_break(self, condition: Expression) -> UnfinishedWait | None:
-        """Return a wait that could falsify a condition that is true now."""
-        return next((wait for _, wait in self._changes(condition, "finally", is_true=True)), None)
+    has_duration: bool = False
+    """Whether a `duration` ends the run, and not a test."""
 
     def that_could_change(
         self, check: PlannedCheck, moments: MomentTimes, watch: Watch | None, *, holds: bool
-    ) -> UnfinishedWait | None:
-        """Return an unfinished wait that could change the outcome of a check if it went on, or None.
+    ) -> Iterator[UnfinishedWait]:
+        """Yield each unfinished wait that could change the outcome of a check if it went on.
 
         For example, `always: outage(shop) < 30s` is undecided if shop had waited for 10 s when the run ended. A
         violated `always` is final. A check whose window closed earlier is affected only by a wait that it includes.
         """
         if holds:
-            is_undisturbed = isinstance(watch, RecoveryWatch) and watch.is_undisturbed
-            is_reversible = check.kind in ("always", "never", "finally") or is_undisturbed
+            is_reversible = check.kind in ("always", "never", "finally") or self._may_yet_fail(watch)
         else:
             is_reversible = check.kind in ("sometimes", "finally") and self.heal_us is not None
         if check.expression is None or not is_reversible:
-            return None
+            return
         window = window_of(check, moments)
         ends_with_healing = (
             check.between is not None and check.moments[-1].is_end and window.until_us >= (self.heal_us or inf)
         )
-        # An `eventually` that was never false is followed beyond its deadline.
+        # An `eventually` that was never false, or saw only a dip, is followed beyond its deadline.
         lasts_to_the_end = window.until_us == inf or ends_with_healing or check.kind == "eventually"
         for side, wait in self._changes(check.expression, check.kind, is_true=holds and check.kind != "never"):
             counts_in_full = side.is_windowed and window.includes(wait.period.began_us, wait.period.ended_us, OUTAGE_US)
             if lasts_to_the_end or counts_in_full:
-                return wait
-        return None
+                yield wait
+
+    def _may_yet_fail(self, watch: Watch | None) -> bool:
+        if not isinstance(watch, RecoveryWatch):
+            return False
+        has_relapsed = self.has_duration and watch.may_have_only_dipped and watch.false_since_us is not None
+        return watch.is_undisturbed or has_relapsed
 
     def _changes(
         self, condition: Expression, kind: str, *, is_true: bool
@@ -104,8 +106,3 @@ def untried_fault_caveat(check: PlannedCheck, tracker: OutageTracker) -> str:
             if not is_waiting and all(table.last_end_us < fault_us for table in tables):
                 return f"{shown(name)} had no record after the last fault began, so this does not cover that fault."
     return ""
-
-
-def wait_in_test(wait: UnfinishedWait) -> str:
-    """Return why a test's check is inconclusive."""
-    return f"{wait.clause}, and a longer wait could change this. Heal the fault or wait for the recovery first"

@@ -14,6 +14,7 @@ import asyncio
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from functools import partial
+from math import inf
 
 from msgspec import Struct
 
@@ -37,6 +38,7 @@ class Moments(Steps):
 
     origin_us: int | None = None
     """When the fault phase began."""
+    limits_until_us: float = inf
 
     def time_us(self, moment: StepTime) -> int | None:
         """Return the time of a moment, or None if it has not occurred."""

@@ -15,6 +15,9 @@ from itertools import islice
 from math import inf
 
 from fencepost.analysis.cluster.steps import StepExecution
+from fencepost.analysis.outages.growing_lags import growing_lags
+from fencepost.analysis.outages.thresholds import OUTAGE_US
+from fencepost.analysis.outages.unfinished import unfinished_waits
 from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.scenario.language.conditions.expressions import RATE_WINDOW_US, Scope
 from fencepost.scenario.language.planning.plan import PlannedCheck
@@ -38,6 +41,10 @@ class RecoveryWatch(Watch):
         """When the condition was last true again, but counted an unnoticed failure."""
         self.relapsed_us: int | None = None
         """Since when the condition has been false again, after it recovered."""
+        self.may_have_only_dipped = False
+        """Whether it limits a lag and has recovered, and no later step explains why that lag would rise again."""
+        self.false_since_us: int | None = None
+        """Like `relapsed_us`, but followed beyond the deadline while it may have only dipped."""
         self.fault: StepExecution | None = None
         """The last fault before the deadline."""
         self.later_fault: StepExecution | None = None
@@ -75,7 +82,11 @@ class RecoveryWatch(Watch):
             for step in islice(moments.executions.values(), self._steps_seen, None):
                 if step.event.action in _DISTURBING_VERBS:
                     self._on_fault(step, start_us, end_us)
+                if self.may_have_only_dipped and step.event.action not in ("note", "when"):
+                    self.may_have_only_dipped = self._is_behind(scope)
             self._steps_seen = len(moments.executions)
+        if self.may_have_only_dipped:
+            self.false_since_us = None if self.expression.is_true(scope) else self.false_since_us or scope.now_us
         if end_us is not None and scope.now_us > end_us:
             if self.is_undisturbed:
                 self._observe_after_deadline(self._in_window(scope, moments))
@@ -92,6 +103,17 @@ class RecoveryWatch(Watch):
         """Update the unnoticed failures, which can appear without an event that affects the condition's value."""
         if self.is_undisturbed and self.ended_us is None:
             self._note_unnoticed(scope)
+
+    def _is_behind(self, scope: Scope) -> bool:
+        """Whether the lag is over its limit because of a wait, and not only until the next batch or commit."""
+        assert scope.outages is not None
+        if self.false_since_us is None:
+            return False
+        terms = [side.term for side in self.expression.sensitivities]
+        if any(term.is_replica_lag for term in terms):
+            return scope.now_us - self.false_since_us >= OUTAGE_US
+        waits = [*unfinished_waits(scope.outages, scope.now_us), *growing_lags(scope.outages, scope.now_us)]
+        return any(term.depends_on(wait, scope.view) for wait in waits for term in terms)
 
     def _on_fault(self, step: StepExecution, start_us: int | None, end_us: int | None) -> None:
         """Note a fault. One that precedes the time window must make the condition false anew."""
@@ -143,6 +165,7 @@ class RecoveryWatch(Watch):
             self.caught_up_us = self.ended_us = scope.now_us
         else:
             self.recovered_us = scope.now_us
+            self.may_have_only_dipped = self.expression.limits_lag(scope)
 
     def _has_caught_up(self, scope: Scope) -> bool:
         has_isr_grown = _in_sync_replicas(scope) > self._fewest_in_sync

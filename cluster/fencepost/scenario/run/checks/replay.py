@@ -41,8 +41,6 @@ class Replay:
         for check in live.checks[len(evaluation.checks) :]:
             added_us = live.watches[check.id].added_us if check.id in live.watches else None
             actions.append((added_us or 0, partial(evaluation.expect, check, added_us)))
-        if live.load_ended_us is not None:
-            actions.append((live.load_ended_us, partial(evaluation.stop_load, live.load_ended_us)))
         for gap in gaps:
             actions += [(at_us, partial(_set_unobserved, evaluation, gaps, at_us)) for at_us in _bounds(gap)]
         feed_trace(evaluation, trace, live.observer.phases, actions)

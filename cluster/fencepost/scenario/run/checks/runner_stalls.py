@@ -1,4 +1,4 @@
-"""Notices when the runner's own process stalls, and withdraws the outcomes that this may have changed.
+"""Notices when the runner's own process stalls, and finds the outcomes that this may have changed.
 
 The built-in clients and the steps share the runner's event loop. While it stalls, records wait and faults outlast their
 time, through no fault of the cluster. Nothing is sent either, so an outage can go unseen.
@@ -7,18 +7,17 @@ time, through no fault of the cluster. Nothing is sent either, so an outage can 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from math import inf
 
 from fencepost.analysis.outages.thresholds import OUTAGE_US
-from fencepost.analysis.report import CheckResult, RunResult, verdict_of
+from fencepost.analysis.report import CheckResult, Verdict
 from fencepost.analysis.report.remarks import Remark
 from fencepost.base.units import US_PER_SECOND
+from fencepost.scenario.language.conditions.expressions import Scope
 from fencepost.scenario.language.planning.plan import PlannedCheck
-from fencepost.scenario.run.checks.evaluation import Evaluation
-from fencepost.scenario.run.checks.watches import window_of
 
 _TICK_US = 50_000
 _NOTICED_US = 200_000
@@ -58,48 +57,55 @@ def recording_stalls(stalls: list[RunnerStall], now_us: Callable[[], int]) -> It
         timer.cancel()
 
 
-def with_runner_stalls(result: RunResult, evaluation: Evaluation, recorded: Sequence[RunnerStall]) -> RunResult:
-    """Return the result with a warning about the stalls, and without the outcomes that they may have changed."""
-    phases = evaluation.observer.phases
-    # Reading the records back keeps the runner busy, but the clients have finished by then.
-    until_us = phases["read-back"] if result.is_read_back else inf
-    noticed = [
-        stall for stall in recorded if phases["faults"] < stall.began_us + stall.length_us and stall.began_us < until_us
-    ]
-    stalls = [stall for stall in noticed if stall.length_us >= OUTAGE_US]
-    if not stalls and not (noticed and result.verdict == "different"):
-        return result
-    observed = _describe(stalls or noticed, phases["faults"])
-    stated = {check.id: check for check in evaluation.checks}
-    checks = tuple(
-        _withdrawn(check, observed) if _may_have_changed(check, stated.get(check.id), evaluation, stalls) else check
-        for check in result.checks
-    )
-    if any(stall.length_us >= _LONG_US and stall.began_us < phases["heal"] for stall in stalls):
-        checks += (CheckResult("runner", "always", "the clients and steps ran on time", "unknown", "holds", observed),)
-    warning = (
-        f"{observed}. Its clients and steps did not run then, so waits and timeouts include time that the cluster "
-        "did not cause. Run it again on a machine with less load"
-    )
-    remarks = (Remark("unobserved", warning), *result.run_remarks)
-    return replace(result, checks=checks, verdict=verdict_of(checks), run_remarks=remarks)
+@dataclass(frozen=True, slots=True)
+class RunnerStalls:
+    """The stalls of one run while its clients ran. The faults began at `zero_us`."""
+
+    noticed: Sequence[RunnerStall] = ()
+    zero_us: int = 0
+
+    @classmethod
+    def of(cls, recorded: Sequence[RunnerStall], phases: Mapping[str, int], *, is_read_back: bool) -> RunnerStalls:
+        """Reading the records back keeps the runner busy, but the clients have finished by then."""
+        since_us, until_us = phases["faults"], phases["read-back"] if is_read_back else inf
+        return cls(
+            [own for own in recorded if since_us < own.began_us + own.length_us and own.began_us < until_us], since_us
+        )
+
+    @property
+    def long(self) -> list[RunnerStall]:
+        """Those that are as long as an outage."""
+        return [stall for stall in self.noticed if stall.length_us >= OUTAGE_US]
+
+    @property
+    def text(self) -> str:
+        """A description of the long ones, or else of all."""
+        stalls = self.long or self.noticed
+        longest = max(stalls, key=lambda stall: stall.length_us)
+        began_s = max(0, longest.began_us - self.zero_us) / US_PER_SECOND
+        text = f"the runner itself stalled for {longest.length_us / US_PER_SECOND:.1f} s at {began_s:.1f}s"
+        total_s = sum(stall.length_us for stall in stalls) / US_PER_SECOND
+        return f"{text}, and for {total_s:.1f} s in all" if len(stalls) > 1 else text
+
+    def checks(self, heal_us: int) -> list[CheckResult]:
+        """Return the check `runner`, if a stall may have hidden a failover."""
+        if not any(stall.length_us >= _LONG_US and stall.began_us < heal_us for stall in self.noticed):
+            return []
+        return [CheckResult("runner", "always", "the clients and steps ran on time", "unknown", "holds", self.text)]
+
+    def remarks(self, verdict: Verdict) -> list[Remark]:
+        """Return a warning. Short stalls get one only beside a failure."""
+        if not self.long and not (self.noticed and verdict == "different"):
+            return []
+        warning = (
+            f"{self.text}. Its clients and steps did not run then, so waits and timeouts include time that the cluster "
+            "did not cause. Run it again on a machine with less load"
+        )
+        return [Remark("unobserved", warning)]
 
 
-def _describe(stalls: Sequence[RunnerStall], zero_us: int) -> str:
-    longest = max(stalls, key=lambda stall: stall.length_us)
-    began_s = max(0, longest.began_us - zero_us) / US_PER_SECOND
-    text = f"the runner itself stalled for {longest.length_us / US_PER_SECOND:.1f} s at {began_s:.1f}s"
-    total_s = sum(stall.length_us for stall in stalls) / US_PER_SECOND
-    return f"{text}, and for {total_s:.1f} s in all" if len(stalls) > 1 else text
-
-
-def _withdrawn(check: CheckResult, observed: str) -> CheckResult:
-    detail = f"{observed}. With that stall: {check.detail or 'it held'}"
-    return CheckResult(check.id, check.kind, check.statement, "unknown", check.expected, detail)
-
-
-def _may_have_changed(
-    result: CheckResult, check: PlannedCheck | None, evaluation: Evaluation, stalls: Sequence[RunnerStall]
+def may_have_changed(
+    result: CheckResult, check: PlannedCheck | None, scope: Scope, stalls: Sequence[RunnerStall]
 ) -> bool:
     """Whether a check might have had another outcome without the stalls. A lost or repeated record is always real.
 
@@ -107,10 +113,9 @@ def _may_have_changed(
     doubt with a wait of 6 s, but not of 9 s. Any other condition, and a check of recovery, is in doubt only if its
     outcome was unexpected. A violation from before all stalls stands.
     """
-    zero_us = evaluation.observer.phases["faults"]
-    violated_us = zero_us + result.sightings[0].at_s * US_PER_SECOND if result.sightings else inf
+    violated_us = scope.began_us + result.sightings[0].at_s * US_PER_SECOND if result.sightings else inf
     is_decided_earlier = all(violated_us < stall.began_us for stall in stalls)
-    if is_decided_earlier or result.outcome == "unknown":
+    if is_decided_earlier:
         return False
     if check is None or check.expression is None:
         is_timed = (check.invariant if check else result.id) in _TIMED_CHECKS
@@ -121,8 +126,6 @@ def _may_have_changed(
     only_limits_waits = len(condition.waits) == len(condition.terms) and condition.constants
     if not only_limits_waits:
         return not result.is_as_expected
-    observer = evaluation.observer
-    scope = replace(observer.scope, now_us=observer.phases["end"], window=window_of(check, observer.moments))
     stalled_ms = sum(stall.length_us + _TICK_US for stall in stalls) / 1000
     pairs = [(wait(scope), limit(scope)) for wait in condition.waits for limit in condition.constants]
     return not all(

@@ -62,12 +62,10 @@ def _advice_to_wait(failed: set[str], condition: str) -> str:
     )
 
 
-def with_skipped_time(
+def doubt_about_check(
     result: CheckResult, check: PlannedCheck, watch: Watch | None, moments: MomentTimes, scope: Scope
-) -> CheckResult:
-    """Make a result unknown if skipped time could change its waits, or either end of its scope."""
-    if not scope.view.skips or result.outcome == "unknown":
-        return result
+) -> str:
+    """Return why skipped time could change a check's waits or either end of its scope, or an empty string."""
     window = window_of(check, moments)
     decided_us = _decided_us(result, watch, scope)
     deadline = check.of if check.between is None else check.between[1]
@@ -75,26 +73,16 @@ def with_skipped_time(
         counted_from_us = _earliest_skip_us(deadline, moments) - deadline.plus_us
         skipped_us = scope.view.skips.total_us(counted_from_us, decided_us - 1)
         if skipped_us and decided_us + skipped_us > window.until_us:
-            return _withdrawn(result, _PAST_DEADLINE)
+            return _PAST_DEADLINE
     rests_on_whole_scope = decided_us == -inf
     if rests_on_whole_scope and check.moments and _is_delayed_by_skip(check.moments[0], moments, scope):
-        return _withdrawn(result, _PAST_START)
+        return _PAST_START
     if check.expression is None:
-        return result
+        return ""
     if check.moments:
         window = Window(_earliest_skip_us(check.moments[0], moments), window.until_us)
-    return with_skipped_waits(result, check.expression, replace(scope, window=window), watch)
-
-
-def with_skipped_waits(
-    result: CheckResult, condition: Expression, scope: Scope, watch: Watch | None = None
-) -> CheckResult:
-    """Make a result unknown if the waits in `scope.window` would change it by lasting through a skip."""
-    if not scope.view.skips or result.outcome == "unknown":
-        return result
     was_true = (result.outcome == "holds") != (result.kind == "never")
-    reason = doubt_from_skips(condition, scope, watch, was_true=was_true)
-    return _withdrawn(result, reason) if reason else result
+    return doubt_from_skips(check.expression, replace(scope, window=window), watch, was_true=was_true)
 
 
 def doubt_from_skips(condition: Expression, scope: Scope, watch: Watch | None = None, *, was_true: bool) -> str:
@@ -160,7 +148,3 @@ def _decided_us(result: CheckResult, watch: Watch | None, scope: Scope) -> float
         return -inf
     recovered_us = watch.recovered_us if isinstance(watch, RecoveryWatch) else None
     return recovered_us or watch.first_true_us or -inf
-
-
-def _withdrawn(result: CheckResult, reason: str) -> CheckResult:
-    return replace(result, outcome="unknown", detail=f"no evidence: {reason}", observed="")

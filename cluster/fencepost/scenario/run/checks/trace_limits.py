@@ -1,4 +1,4 @@
-"""Withdraws the outcomes that a trace cannot support, because it has a gap or the order of its events is uncertain.
+"""Finds the checks that a gap in the trace could have changed.
 
 A run with a gap is evaluated twice. Loss, duplicates, order and clients' waits come from the clients' histories and the
 read-back, as on Apache Kafka. The other checks come from the nodes' events, and stand unless they needed a missing one.
@@ -11,18 +11,16 @@ from dataclasses import replace
 
 from fencepost.analysis.invariants.invariant import Invariant
 from fencepost.analysis.invariants.registry import INVARIANTS, OF_CONTROLLERS
-from fencepost.analysis.report import CheckResult, RunResult, verdict_of
 from fencepost.analysis.report.remarks import Remark
 from fencepost.base.trace import events, groups
 from fencepost.base.trace.event import Traced
 from fencepost.lab.targets.trace_recording import TraceGap
 from fencepost.scenario.language.planning.plan import PlannedCheck
 from fencepost.scenario.run.checks.built_in_checks import check_invariants
+from fencepost.scenario.run.checks.doubts import Found
 from fencepost.scenario.run.checks.evaluation import Evaluation
-from fencepost.scenario.run.checks.verdicts import require_one_observable
 from fencepost.scenario.run.checks.watches import scope_of
 
-_BROKER_INVARIANTS = "invariants"
 _RECOVERED = "recovered"
 
 _VISIBLE_FROM_OUTSIDE = (
@@ -51,52 +49,54 @@ def seen_from_outside(trace: Iterable[Traced], nodes: Collection[str]) -> list[T
     return [traced for traced in trace if traced.node not in nodes or isinstance(traced.event, _VISIBLE_FROM_OUTSIDE)]
 
 
-def with_gaps(of_clients: RunResult, of_nodes: RunResult, traced: Evaluation, gaps: Sequence[TraceGap]) -> RunResult:
-    """Combine the two results of a run whose trace has gaps. `traced` is the evaluation behind `of_nodes`.
+def with_gaps(
+    of_clients: Sequence[Found],
+    of_nodes: Sequence[Found],
+    traced: Evaluation,
+    gaps: Sequence[TraceGap],
+    *,
+    has_loss: bool,
+) -> list[Found]:
+    """Choose from the two evaluations of a run whose trace has gaps. `traced` is the one behind `of_nodes`.
 
-    A check takes its outcome from `of_clients`, which does not rely on a complete trace, unless it needs the nodes'
-    events. It is then unknown if a gap could have changed it. An exempt check may be unknown in a run that passes.
+    A check is taken from `of_clients`, which does not rely on a complete trace, unless it needs the nodes' events. It
+    then names the gaps that could have changed it.
     """
-    results = {check.id: check for check in of_clients.checks}
-    from_nodes = {check.id: check for check in of_nodes.checks}
-    withdrawn = []
+    chosen = {found.result.id: found for found in of_clients}
+    from_nodes = {found.result.id: found for found in of_nodes}
 
-    def withdraw(check_id: str, relevant: Sequence[TraceGap], *, is_exempt: bool) -> None:
-        detail = f"the trace has a gap: {_causes(relevant)}"
-        results[check_id] = replace(_unknown(results[check_id], detail), unseen=is_exempt)
-        withdrawn.append(check_id)
+    def choose(found: Found, relevant: Sequence[TraceGap], *, is_exempt: bool) -> None:
+        chosen[found.result.id] = replace(found, gaps=_causes(relevant), is_exempt=is_exempt and bool(relevant))
 
     for check in traced.checks:
-        relevant = []
+        is_exempt = check.is_optional or check.expected == "any"
         if _needs_nodes(check):
-            results[check.id] = from_nodes[check.id]
-            relevant = _gaps_affecting(check, traced, gaps)
-        elif of_clients.lost and _reads_consumers_waits(check, traced):
+            choose(from_nodes[check.id], _gaps_affecting(check, traced, gaps), is_exempt=is_exempt)
+        elif has_loss and _reads_consumers_waits(check, traced):
             # Those waits are followed by offset, and only a broker reports when a lost record's offset is reused.
-            results[check.id] = from_nodes[check.id]
-            relevant = [gap for gap in gaps if gap.node in traced.observer.view.brokers]
-        if relevant:
-            withdraw(check.id, relevant, is_exempt=check.is_optional or check.expected == "any")
+            of_brokers = [gap for gap in gaps if gap.node in traced.observer.view.brokers]
+            choose(from_nodes[check.id], of_brokers, is_exempt=is_exempt)
 
     first_gap_us = min(gap.since_us for gap in gaps)
-    results[_BROKER_INVARIANTS] = check_invariants(traced.invariants, traced.observer.phases["faults"], first_gap_us)
-    if results[_BROKER_INVARIANTS].outcome != "violated":
-        withdraw(_BROKER_INVARIANTS, gaps, is_exempt=True)
+    before_gap = check_invariants(traced.invariants, traced.observer.phases["faults"], first_gap_us)
+    hiding = () if before_gap.outcome == "violated" else gaps
+    choose(replace(from_nodes[before_gap.id], result=before_gap), hiding, is_exempt=True)
 
-    # A node that never responded again may have recovered unseen.
-    if results[_RECOVERED].outcome == "violated" and (unended := [gap for gap in gaps if gap.is_open]):
-        withdraw(_RECOVERED, unended, is_exempt=False)
+    if chosen[_RECOVERED].result.outcome == "violated":  # a node that never responded again may have recovered unseen
+        choose(chosen[_RECOVERED], [gap for gap in gaps if gap.is_open], is_exempt=False)
+    return list(chosen.values())
 
-    results |= {result.id: result for result in require_one_observable(results[check.id] for check in traced.checks)}
-    checks = tuple(results.values())
-    unchecked = f" Not checked: {', '.join(withdrawn)}." if withdrawn else ""
-    also_inexact = "consumers' waits and " if of_clients.lost else ""
+
+def gap_warning(found: Sequence[Found], gaps: Sequence[TraceGap], *, has_loss: bool) -> Remark:
+    """Describe the gaps, and what they hide."""
+    hidden = [own.result.id for own in found if own.gaps]
+    unchecked = f" Not checked: {', '.join(hidden)}." if hidden else ""
+    also_inexact = "consumers' waits and " if has_loss else ""
     warning = (
         f"the trace has a gap: {_causes(gaps)}.{unchecked} Records are counted from the "
         f"clients' reports and the read-back, and {also_inexact}the outages of partitions and brokers may be inexact"
     )
-    remarks = (Remark("unobserved", warning), *of_clients.run_remarks)
-    return replace(of_clients, checks=checks, verdict=verdict_of(checks), run_remarks=remarks)
+    return Remark("unobserved", warning)
 
 
 def _causes(gaps: Iterable[TraceGap]) -> str:
@@ -151,41 +151,3 @@ def _gaps_affecting_invariant(
     is_checked_as_it_happens = type(invariant).at_end is Invariant.at_end and not check.scope.fields
     is_violated_before = any(first_us <= violation.time_us < first_gap_us for violation in invariant.violations)
     return [] if is_checked_as_it_happens and is_violated_before else relevant
-
-
-def without_events(result: RunResult, detail: str) -> RunResult:
-    """Return the result with every check unknown. It is for a cluster in use, whose records are not read back."""
-    return replace(result, checks=tuple(_unknown(check, detail) for check in result.checks), verdict="inconclusive")
-
-
-def with_uncertain_clocks(
-    result: RunResult, planned: Sequence[PlannedCheck], error_us: int, *, is_causal: bool = False
-) -> RunResult:
-    """Return the result without the violations that could come from the wrong order of two hosts' events.
-
-    Invariants hold in any order that `is_causal`. A condition that compares nodes at one instant still needs the times.
-    """
-    if not error_us:
-        return result
-    compares_nodes = {_BROKER_INVARIANTS, *(check.id for check in planned if _compares_nodes(check))}
-    if is_causal:
-        compares_nodes -= {_BROKER_INVARIANTS, *(check.id for check in planned if check.invariant is not None)}
-    reason = f"the hosts' clocks are known only to {error_us / 1000:.1f} ms, so events may be out of order"
-    checks = tuple(
-        _unknown(check, f"{reason}. In this order: {check.detail}")
-        if check.id in compares_nodes and check.outcome == "violated"
-        else check
-        for check in result.checks
-    )
-    return replace(result, checks=checks, verdict=verdict_of(checks))
-
-
-def _compares_nodes(check: PlannedCheck) -> bool:
-    if check.invariant is not None:
-        return INVARIANTS[check.invariant].needs_insight
-    is_about_every_moment = check.kind in ("always", "never")
-    return is_about_every_moment and check.expression is not None and check.expression.needs_insight
-
-
-def _unknown(check: CheckResult, detail: str) -> CheckResult:
-    return CheckResult(check.id, check.kind, check.statement, "unknown", check.expected, detail)

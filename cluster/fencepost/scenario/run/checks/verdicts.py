@@ -8,24 +8,23 @@ the user asked for, and is inconclusive.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
 from fencepost.analysis.cluster import unnoticed
 from fencepost.analysis.invariants.invariant import Invariant, Violation
-from fencepost.analysis.invariants.registry import WHITE_BOX
+from fencepost.analysis.invariants.registry import INVARIANTS, WHITE_BOX
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.analysis.report import CheckResult, Outcome, ViolationLocation
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.quantities import seconds_text
-from fencepost.scenario.language.conditions.expressions import RATE_WINDOW_US, Scope
+from fencepost.scenario.language.conditions.expressions import RATE_WINDOW_US, Expression, Scope
 from fencepost.scenario.language.planning.plan import PlannedCheck, PlannedStep, StepTime
 from fencepost.scenario.run.checks.observer import Moments
 from fencepost.scenario.run.checks.recovery_watch import RecoveryWatch
-from fencepost.scenario.run.checks.watches import MomentTimes, Watch, current_values, scope_of, window_of
+from fencepost.scenario.run.checks.watches import MomentTimes, Watch, current_values, scope_of
 
 NOT_READ_BACK = "not everything could be read back"
 NEEDS_READ_BACK = f"{NOT_READ_BACK}. To decide it, remove the cause that the check `recovered` reports"
-NO_RECORDS = "no evidence: no record was sent. Send one before the check"
 _CUT_SHORT = "the run ended before the deadline. Raise `duration`"
 _CORRECT_STEP = "Correct the step, or mark it `optional`"
 
@@ -39,14 +38,27 @@ VIOLATIONS_SHOWN_MAX = 20
 """The maximum number of violations that a result describes for one check. The rest are only counted."""
 
 
+def is_observable(needs: type[Invariant] | Expression, *, sees_inside: bool, sees_disks: bool) -> bool:
+    """Whether a backend provides what an invariant or a condition needs: the nodes' trace, or their logs."""
+    has_disks = sees_disks or isinstance(needs, Expression) or not needs.needs_disks
+    return has_disks and (sees_inside or not needs.needs_insight)
+
+
+@dataclass(frozen=True, slots=True)
 class CheckEvaluator:
     """Evaluates the checks of one run after it has ended."""
 
-    def __init__(self, moments: MomentTimes, start_us: int, faults_end_us: int, evidence: Evidence) -> None:
-        self.moments = moments
-        self.start_us = start_us
-        self.faults_end_us = faults_end_us
-        self.evidence = evidence
+    moments: MomentTimes
+    start_us: int
+    faults_end_us: int
+    evidence: Evidence
+    sees_inside: bool = True
+    sees_disks: bool = True
+
+    def sees(self, check: PlannedCheck) -> bool:
+        """Whether the backend provides what a check needs."""
+        needs = check.expression or INVARIANTS[check.invariant or ""]
+        return is_observable(needs, sees_inside=self.sees_inside, sees_disks=self.sees_disks)
 
     def of_invariant(self, check: PlannedCheck, invariant: Invariant) -> CheckResult:
         """Evaluate an invariant within the check's time window."""
@@ -62,7 +74,7 @@ class CheckEvaluator:
                 check, "violated", f"{count}: first {messages[0]}", messages, count=count, sightings=sightings
             )
             result = replace(result, pending=all(violation.is_pending for violation in violations))
-        elif missing := self._missing(check):
+        elif missing := self.missing_moment(check):
             result = _result(check, "unknown", f"{missing} never happened. Correct the step, or raise `duration`")
         elif undated := self._undated_violation(check, invariant):
             detail = f"the run does not show whether this happened in the check's scope: {undated.message}"
@@ -74,15 +86,15 @@ class CheckEvaluator:
             result, evidence=subject.describe(checked), evidence_count=checked, caveat=subject.caveat(evidence)
         )
 
-    def with_scope_caveat(self, check: PlannedCheck, result: CheckResult) -> CheckResult:
-        """Add a caveat if the check's time window covers less than it may seem to."""
-        caveats = [result.caveat]
+    def scope_caveat(self, check: PlannedCheck) -> str:
+        """Return a caveat if the check's time window covers less than it may seem to."""
+        caveats = []
         firings = [self.moments.times_fired(moment.step) for moment in check.moments]
         if min(firings, default=0) > 1 and check.kind != "sometimes":
             caveats.append(f"Its scope follows only the first of the {firings[0]} firings of {check.moments[0].step}.")
         if check.invariant is not None and self._is_cut_short(check):
             caveats.append(f"Its scope was cut short at {self._when(self.faults_end_us)}. Raise `duration`.")
-        return replace(result, caveat=" ".join(filter(None, caveats)))
+        return " ".join(caveats)
 
     def unseen(self, check: PlannedCheck) -> CheckResult:
         """Evaluate a check that the backend cannot observe.
@@ -104,9 +116,19 @@ class CheckEvaluator:
             return self._of_eventually(check, watch, watch.first_true_us)
         return _result(check, "holds", f"seen {watch.true_count} times from {self._when(watch.first_true_us)}")
 
+    def of_growing_lag(self, check: PlannedCheck, watch: Watch) -> CheckResult:
+        """Evaluate an `eventually` condition on a lag that dipped under its limit on its way up."""
+        return self._of_unmet(check, watch, "true only in dips of a lag that was still growing when the load stopped")
+
+    def at_load_stop(self, check: PlannedCheck, values: str, reader: str, *, is_true: bool) -> CheckResult:
+        """Evaluate a final lag or count of a reader that was too slow for its load, and caught up only without it."""
+        if is_true:
+            return _result(check, "holds")
+        return _result(check, "violated", f"{values} when the load stopped, and {reader} could not keep up with it")
+
     def _of_unmet(self, check: PlannedCheck, watch: Watch, finding: str) -> CheckResult:
         """Evaluate a condition that was awaited in vain."""
-        if missing := self._missing(check):
+        if missing := self.missing_moment(check):
             return _result(check, "unknown", f"{missing} never happened. Correct the step, or raise `duration`")
         _, end_us = scope_of(check, self.moments)
         if end_us is not None and end_us > self.faults_end_us and check.within_us is not None:
@@ -201,27 +223,23 @@ class CheckEvaluator:
     def of_waits(
         self, check: PlannedCheck, scope: Scope, totals: Mapping[str, Invariant], watch: Watch | None
     ) -> CheckResult:
-        """Evaluate a condition on waits. It is unknown if one may have been longer, and that would matter.
+        """Evaluate a condition on waits.
 
         A `finally` check has no `watch`, and is evaluated on the final lengths. An `always` or `never` that was not
         violated during the run is evaluated on them too. If it has a time window, that cannot turn it into a pass.
         """
         assert check.expression is not None
-        scope.now_us, scope.window = self.evidence.time_us, window_of(check, self.moments)
+        scope.now_us = self.evidence.time_us
         result = None if watch is None else self.of_watch(check, watch)
-        if result is not None and result.outcome == "unknown" and self._missing(check):
+        if result is not None and result.outcome == "unknown" and self.missing_moment(check):
             return result
         is_final = result is None or (check.kind in ("always", "never") and result.outcome != "violated")
         if result is None or (is_final and not check.expression.lacks_waits(scope)):
             final = self.at_end(check, scope, totals)  # a wait may outlast the window, or the fault phase
             if result is None or not check.moments or final.outcome != "holds":
                 result = final
-        measured = [read(scope) for read in check.expression.outages]
-        if (outage := check.expression.uncertain_outage(scope)) and (is_final or not outage.is_open):
-            result = replace(_result(check, "unknown", f"no evidence: {outage.uncertainty}"), pending=outage.is_open)
-        return replace(
-            result, caveat=next((measurement.caveat for measurement in measured if measurement.caveat), result.caveat)
-        )
+        caveats = (read(scope).caveat for read in check.expression.outages)
+        return replace(result, caveat=next(filter(None, caveats), result.caveat))
 
     def _of_always(self, check: PlannedCheck, watch: Watch) -> CheckResult:
         """Evaluate `always` or `never`. One wrong value violates it, but it holds only if its window was watched."""
@@ -230,7 +248,7 @@ class CheckEvaluator:
             location = ViolationLocation(self._seconds(wrong_us))
             detail = _with_values(f"first at {self._when(wrong_us)}", str(watch.seen))
             return replace(_result(check, "violated", detail, sightings=(location,)), observed=str(watch.seen))
-        if missing := self._missing(check):
+        if missing := self.missing_moment(check):
             return _result(check, "unknown", f"{missing} never happened. Correct the step, or raise `duration`")
         start_us, _ = scope_of(check, self.moments)
         if watch.evaluations == 0 and (start_us or 0) <= self.faults_end_us:
@@ -274,7 +292,7 @@ class CheckEvaluator:
             return False
         return is_included and violation.time_us >= self.evidence.since_us
 
-    def _missing(self, check: PlannedCheck) -> str:
+    def missing_moment(self, check: PlannedCheck) -> str:
         """Return the name of the first moment of a check's window that never occurred, or an empty string."""
         for moment in check.moments:
             if self.moments.time_us(moment) is None:
@@ -341,36 +359,16 @@ def require_one_observable(checks: Iterable[CheckResult]) -> tuple[CheckResult, 
     return tuple(replace(check, unseen=False) if is_blind else check for check in results)
 
 
-def checks_without_steps(
-    missed: Sequence[str], checks: Sequence[CheckResult], idle: Sequence[str] = ()
-) -> tuple[CheckResult, ...]:
-    """Return the checks of a run in which the `missed` steps did not fire and the `idle` faults hit nothing.
-
-    A safety violation stands regardless. Any other unexpected outcome may be due to the missing fault.
-    """
-    gaps = []
+def checks_of_steps(missed: Sequence[str], idle: Sequence[str]) -> list[CheckResult]:
+    """Return the checks `steps` and `faults`, if the `missed` steps did not fire or the `idle` faults hit nothing."""
+    checks = []
     if missed:
-        statement, detail = "every required step ran", f"without {', '.join(missed)}"
-        gaps.append(CheckResult("steps", "finally", statement, "unknown", "holds", detail))
+        detail = f"without {', '.join(missed)}. {_CORRECT_STEP}"
+        checks.append(CheckResult("steps", "finally", "every required step ran", "unknown", "holds", detail))
     if idle:
-        gaps.append(CheckResult("faults", "finally", "every fault took effect", "unknown", "holds", "; ".join(idle)))
-    adjusted = (
-        check if not gaps or _is_certain(check) else _made_inconclusive(check, gaps[0].detail) for check in checks
-    )
-    return (*adjusted, *(replace(gap, detail=f"{gap.detail}. {_CORRECT_STEP}") for gap in gaps))
-
-
-def _is_certain(check: CheckResult) -> bool:
-    """Whether a check's outcome stands despite a missing fault. An unknown outcome keeps its own reason."""
-    return (
-        check.is_as_expected
-        or check.outcome == "unknown"
-        or (check.outcome == "violated" and check.kind in ("always", "never", "finally"))
-    )
-
-
-def _made_inconclusive(check: CheckResult, why: str) -> CheckResult:
-    return replace(check, outcome="unknown", detail=f"{check.outcome}, but {why}")
+        detail = f"{'; '.join(idle)}. {_CORRECT_STEP}"
+        checks.append(CheckResult("faults", "finally", "every fault took effect", "unknown", "holds", detail))
+    return checks
 
 
 def _with_values(text: str, values: str) -> str:

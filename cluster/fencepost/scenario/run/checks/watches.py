@@ -8,7 +8,7 @@ from typing import Protocol
 
 from fencepost.analysis.cluster import unnoticed
 from fencepost.analysis.cluster.steps import StepExecution
-from fencepost.analysis.outages.wait_times import WHOLE_RUN, Window
+from fencepost.analysis.outages.wait_times import Window
 from fencepost.scenario.language.conditions.comparisons import Value
 from fencepost.scenario.language.conditions.expressions import RATE_WINDOW_US, Expression, Scope, Term
 from fencepost.scenario.language.planning.plan import PlannedCheck, StepTime
@@ -18,6 +18,8 @@ class MomentTimes(Protocol):
     """When steps fired and ended."""
 
     executions: dict[str, StepExecution]
+    limits_until_us: float
+    """When the duration ended, if the load went on beyond it. That load must not break a limit on waits."""
 
     def time_us(self, moment: StepTime) -> int | None:
         """Return the time of a moment, or None if it has not occurred."""
@@ -227,10 +229,11 @@ class Watch:
 
 def window_of(check: PlannedCheck, moments: MomentTimes) -> Window:
     """Return the time whose waits a check is about. It is empty until its start is known."""
+    until_us = inf if check.kind == "eventually" else moments.limits_until_us
     if not check.moments:
-        return WHOLE_RUN
+        return Window(until_us=until_us)
     start_us, end_us = scope_of(check, moments)
-    return Window(inf if start_us is None else start_us, inf if end_us is None else end_us)
+    return Window(inf if start_us is None else start_us, until_us if end_us is None else min(end_us, until_us))
 
 
 def scope_of(check: PlannedCheck, moments: MomentTimes) -> tuple[int | None, int | None]:

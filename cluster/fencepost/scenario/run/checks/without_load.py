@@ -9,6 +9,7 @@ from math import inf
 
 from fencepost.base.trace.capacity import LoadMeasured
 from fencepost.scenario.language.conditions.expressions import Expression, Scope
+from fencepost.scenario.language.conditions.values import COUNTERS, TOTALS
 from fencepost.scenario.run.checks.recovery_watch import RecoveryWatch
 from fencepost.scenario.run.checks.watches import Watch
 
@@ -17,6 +18,9 @@ _ROLES = frozenset(
     | {"group-state", "generation", "members", "assigned"}
 )
 """Elections and rebalances change these, with or without load."""
+
+_COUNTS = frozenset({*COUNTERS, *TOTALS})
+"""These leave out the records that are sent after the duration."""
 
 _OF_RECORDS_IN_FLIGHT = frozenset({"uncommitted", "txn-state"})
 
@@ -37,6 +41,11 @@ def is_watched_without_load(watch: Watch, scope: Scope) -> bool:
     if is_undisturbed:  # without load, the lag behind a dead member would never rise
         return not has_unnoticed_failure and _accepts_idleness(condition, scope, wanted=True)
     return all(side.term.measure != "lag" and side.is_true_at(scope, inf) for side in sides)
+
+
+def is_affected_by_load(condition: Expression) -> bool:
+    """Whether records that are sent after the duration could change a condition."""
+    return any(term.function and term.function not in _ROLES | _COUNTS for term in condition.terms)
 
 
 def awaits_without_load(watch: Watch, scope: Scope) -> bool:

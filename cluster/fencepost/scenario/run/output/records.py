@@ -44,10 +44,10 @@ class _Activity(NamedTuple):
 
 
 def records_of(run: Run) -> Iterator[RecordRow]:
-    """Yield the records in the order in which they were sent."""
+    """Yield the records in the order in which they were sent, apart from probes."""
     clock, activity = RunClock.of(run.trace), _activity(run.trace)
     for send in activity.sends:
-        if (record := send.record) is None:
+        if (record := send.record) is None or send.is_probe:
             continue
         identity = send.partition, record.value
         stored_at, read_us = activity.final_offsets.get(identity, set()), activity.first_read_us.get(identity)

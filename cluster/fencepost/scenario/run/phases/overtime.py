@@ -1,24 +1,28 @@
 """Lets the open waits of a run end: at `duration` the load stops, and the faults stay.
 
 That lasts until nothing waits, or the longest timeout of what waits has passed. What still waits then has not
-recovered, and every other wait is exact. A simulation does this in a `second_run`. A real cluster cannot repeat a run,
-and waits only briefly.
+recovered, and every other wait is exact. A real cluster waits only briefly. A record that a producer sends after the
+duration is a probe: its wait is measured, but it is in no count.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 
-from fencepost.analysis.outages.unfinished import UnfinishedWait, awaits_arrival, waiting_now
+from fencepost.analysis.outages.unfinished import UnfinishedWait, awaits_arrival, unfinished_waits, waiting_now
 from fencepost.base.config.configs import Configs
+from fencepost.base.trace.events import LoadStopped, OvertimeBegan
 from fencepost.base.units import US_PER_SECOND
 from fencepost.client.consumer.config import ConsumerConfig
 from fencepost.client.producer.config import ProducerConfig
+from fencepost.lab import LAB, Target
 from fencepost.scenario.language.keys.client_configs import DELIVERY_TIMEOUT
 from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.run.checks.evaluation import Evaluation
+from fencepost.scenario.run.checks.open_checks import OpenChecks
+from fencepost.scenario.workloads.clients import Workloads
 
 SIMULATED_S_MAX = 900.0
 """A timeout may be set to weeks, as Kafka Streams does for delivery.timeout.ms."""
@@ -31,58 +35,104 @@ _REACTION_S = 10
 """The time that a run leaves after a timeout, for the election, rebalance or retry that follows it."""
 
 
-def may_delay_healing(plan: Plan) -> bool:
-    """Whether a run that cannot be repeated may have overtime.
+def may_have_overtime(plan: Plan, backend: str) -> bool:
+    """Whether a run's faults may stay beyond its duration. Users' own code decides for itself when it is done.
 
-    A lesson or a staged violation may need the healing on time. A check on the final backlog would see it drain.
+    A few seconds on a real cluster would only spoil a story that needs the healing on time, or half drain a backlog.
     """
-    if plan.scenario.lesson is not None or plan.expects_violation or plan.programs:
+    if plan.script is not None or plan.programs or plan.scenario.overtime is False:
         return False
-    final = (check.expression for check in plan.checks if check.expression and check.kind == "finally")
-    return not any(side.term.measure in ("lag", "reads") for condition in final for side in condition.sensitivities)
-
-
-async def try_last_fault(evaluation: Evaluation, try_fault: Callable[[int], float]) -> float:
-    """Wait until the producers have sent under the last fault, if a check limits waits. Return the seconds taken.
-
-    Otherwise, a limit would hold only because the run ended between two records.
-    """
-    fault_us = evaluation.outages.last_fault_us()
-    if fault_us is None or not evaluation.checks_of_waits:
-        return 0.0
-    due_s = min(try_fault(fault_us), _NEXT_RECORD_S_MAX)
-    if due_s:
-        await asyncio.sleep(due_s)
-    return due_s
-
-
-async def let_waits_end(plan: Plan, evaluation: Evaluation, now_us: Callable[[], int], limit_s: float) -> bool:
-    """Wait for at most `limit_s`, after the load has stopped. Return whether something outlasted the timeouts."""
-    began_us, timeout_s = now_us(), 0.0
-    while True:
-        await asyncio.sleep(_POLL_S)
-        evaluation.observer.catch_up()
-        waits = list(waiting_now(evaluation.outages, now_us()))
-        checked_s = evaluation.limits_s(waits)
-        waits = [wait for wait in waits if wait.is_of_application]
-        if not (waits or checked_s or _may_decide_check(evaluation)):
-            return False
-        timeout_s = max(timeout_s, _timeout_s(plan, waits, evaluation.outages.faulted_clients))
-        elapsed_s = (now_us() - began_us) / US_PER_SECOND
-        has_outlasted = elapsed_s >= timeout_s + _REACTION_S
-        can_reach_checked = any(elapsed_s <= length_s < limit_s for length_s in checked_s)
-        if elapsed_s >= limit_s or (has_outlasted and not can_reach_checked):
-            return has_outlasted and bool(waits or checked_s)
-
-
-def _may_decide_check(evaluation: Evaluation) -> bool:
-    """Whether more time could decide a check, although no client is known to wait."""
-    if evaluation.checks_of_waits and awaits_arrival(evaluation.outages):
+    if backend == "sim" or plan.scenario.overtime:
         return True
-    return bool(evaluation.awaits_failure_detection() or evaluation.awaits_deadline())
+    final = (check.expression for check in plan.checks if check.expression and check.kind == "finally")
+    checks_backlog = any(side.term.measure in ("lag", "reads") for own in final for side in own.sensitivities)
+    return not (plan.scenario.lesson is not None or plan.expects_violation or checks_backlog)
 
 
-def _timeout_s(plan: Plan, waits: Sequence[UnfinishedWait], stopped: set[str]) -> float:
+class OvertimePhase:
+    """The time between a run's duration and its final healing. Without `measures_waits`, only a check can need it."""
+
+    def __init__(
+        self, plan: Plan, target: Target, evaluation: Evaluation, workloads: Workloads, *, measures_waits: bool
+    ) -> None:
+        self._plan, self._target, self._evaluation, self._workloads = plan, target, evaluation, workloads
+        ends_with_story = plan.scenario.lesson is not None or plan.scenario.imported is not None
+        self._measures_waits = plan.scenario.overtime or (measures_waits and not ends_with_story)
+        self._is_simulated = target.kind == "sim"
+
+    def is_needed(self) -> bool:
+        """Whether something waits, or a check is open. This changes nothing, so any other run heals at once."""
+        checks, waits = self._checks(), self._unfinished_waits()
+        is_waiting = any(wait.is_of_application for wait in waits)
+        if not self._is_simulated:
+            return is_waiting
+        return (is_waiting and self._measures_waits) or bool(checks.without_load(waits) or self._loaded(checks, waits))
+
+    async def play(self) -> None:
+        """Keep the load for the checks that need it, and then let the open waits end under the faults."""
+        checks, waits, began_us = self._checks(), self._unfinished_waits(), self._target.now_us()
+        loaded = self._loaded(checks, waits)
+        until_us = began_us + round((SIMULATED_S_MAX if self._is_simulated else REAL_S_MAX) * US_PER_SECOND)
+        self._workloads.end_duration()
+        self._target.emit(LAB, OvertimeBegan(tuple(sorted(checks.without_load(waits) | loaded)), tuple(sorted(loaded))))
+        while loaded and self._target.now_us() < until_us:
+            await asyncio.sleep(_POLL_S)
+            loaded &= self._checks().needing_load()
+        self._workloads.stop_load()
+        self._target.emit(LAB, LoadStopped())
+        if self._is_simulated and checks.of_waits:
+            await self._try_last_fault()
+        self._evaluation.end.has_outlasted_timeouts = await self._let_waits_end(until_us)
+
+    def _checks(self) -> OpenChecks:
+        return OpenChecks(self._evaluation, self._target.now_us())
+
+    def _unfinished_waits(self) -> list[UnfinishedWait]:
+        return unfinished_waits(self._evaluation.outages, self._target.now_us())
+
+    def _loaded(self, checks: OpenChecks, waits: Sequence[UnfinishedWait]) -> set[str]:
+        """Return the checks for whose deadlines the load goes on. It must be the same load, and harm no other check."""
+        if not self._is_simulated or not (awaited := checks.needing_load()):
+            return set()
+        has_other_load = any(step.verb == "produce" and step.every is not None for step in self._plan.steps)
+        is_unpaced = any(workload.client.has_max_rate for workload in self._workloads.controls.values())
+        is_overloaded = bool(self._evaluation.overloads(waits, self._target.now_us()))
+        if has_other_load or is_unpaced or is_overloaded or not checks.tolerate_load(awaited, waits):
+            return set()
+        return awaited
+
+    async def _try_last_fault(self) -> None:
+        """Wait until the producers have sent under the last fault.
+
+        Otherwise, a limit on waits would hold only because the duration ended between two records.
+        """
+        fault_us = self._evaluation.outages.last_fault_us()
+        if fault_us is not None and (due_s := min(self._workloads.try_fault(fault_us), _NEXT_RECORD_S_MAX)):
+            await asyncio.sleep(due_s)
+
+    async def _let_waits_end(self, until_us: int) -> bool:
+        """Wait until `until_us` at the latest. Return whether something outlasted the timeouts."""
+        outages, began_us, timeout_s = self._evaluation.outages, self._target.now_us(), 0.0
+        limit_s = (until_us - began_us) / US_PER_SECOND
+        while True:
+            await asyncio.sleep(_POLL_S)
+            checks, now_us = self._checks(), self._target.now_us()
+            waits = list(waiting_now(outages, now_us))
+            checked_s = checks.limits_s(waits)
+            waits = [wait for wait in waits if wait.is_of_application]
+            awaits_record = bool(checks.of_waits) and awaits_arrival(outages)
+            awaits_cluster = checks.awaiting_failure_detection() or checks.awaiting_deadline()
+            if not (waits or checked_s or awaits_record or awaits_cluster):
+                return False
+            timeout_s = max(timeout_s, _timeout_s(self._plan, waits, outages.faulted_clients))
+            elapsed_s = (now_us - began_us) / US_PER_SECOND
+            has_outlasted = elapsed_s >= timeout_s + _REACTION_S
+            can_reach_checked = any(elapsed_s <= length_s < limit_s for length_s in checked_s)
+            if elapsed_s >= limit_s or (has_outlasted and not can_reach_checked):
+                return has_outlasted and bool(waits or checked_s)
+
+
+def _timeout_s(plan: Plan, waits: Sequence[UnfinishedWait], stopped: Collection[str]) -> float:
     """Return the longest timeout that can end some waits. Anything can wait for another client's transaction."""
     names = {name for wait in waits for name in (wait.name, *wait.aliases)}
     clients = {name: client for name, client in plan.clients.items() if name in names or client.is_transactional}

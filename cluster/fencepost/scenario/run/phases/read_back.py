@@ -183,6 +183,17 @@ class ReadBack:
             wait_us = delayed_until_us + timeout_us - self._target.now_us() if delayed_until_us else 0
         return "" if is_whole else "; ".join(problems())
 
+    async def wait_for_internal_topics(self) -> None:
+        """Give the coordinators' partitions time to recover too. They do not decide `recovered`, but `isr-full`."""
+        view = self._observer.view
+        keys = [
+            key for key, partition in view.partitions.items() if partition.metadata and key.topic in INTERNAL_TOPICS
+        ]
+        timeout_us = RECOVERY_US_MAX[self._target.spec.profile]
+        await self._observer.until_true(
+            lambda: not any(map(self._partition_problem, keys)), _RECOVERY_KINDS, timeout_us
+        )
+
     def _partition_problem(self, partition: TopicPartition) -> str:
         view = self._observer.view
         leader = view.acting_leader(partition)

@@ -17,8 +17,8 @@ from typing import TYPE_CHECKING, Any
 
 from fencepost.analysis.clients.trace_model import TraceModel
 from fencepost.analysis.cluster.state import ClusterState
+from fencepost.analysis.outages.catching_up import awaits_records, behind_readers
 from fencepost.analysis.outages.periods import Period
-from fencepost.analysis.outages.unfinished import unfinished_waits
 from fencepost.analysis.outcomes.checker import HistoryOperation
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.analysis.report import RunResult
@@ -40,24 +40,19 @@ from fencepost.scenario.language.planning.step_jitter import jitter_warnings, ji
 from fencepost.scenario.language.planning.step_planner import StepPlanner
 from fencepost.scenario.run.checks.built_in_checks import check_recovery
 from fencepost.scenario.run.checks.checked_figures import with_figures
+from fencepost.scenario.run.checks.doubts import Found, Limits
 from fencepost.scenario.run.checks.evaluation import SAMPLE_US, Evaluation
 from fencepost.scenario.run.checks.guarantees import setting_of
 from fencepost.scenario.run.checks.replay import Replay, feed_trace
-from fencepost.scenario.run.checks.runner_stalls import RunnerStall, recording_stalls, with_runner_stalls
+from fencepost.scenario.run.checks.runner_stalls import RunnerStall, RunnerStalls, recording_stalls
 from fencepost.scenario.run.checks.start_up import with_start_up_advice
-from fencepost.scenario.run.checks.trace_limits import seen_from_outside, with_gaps
+from fencepost.scenario.run.checks.trace_limits import gap_warning, seen_from_outside, with_gaps
 from fencepost.scenario.run.phases.external_programs import programs_of
 from fencepost.scenario.run.phases.fault_durations import FaultDurations, unreached_settings, unreached_starts
 from fencepost.scenario.run.phases.incident_chart import ChartRecorder
 from fencepost.scenario.run.phases.incidents import with_incident
 from fencepost.scenario.run.phases.lab import Lab
-from fencepost.scenario.run.phases.overtime import (
-    REAL_S_MAX,
-    SIMULATED_S_MAX,
-    let_waits_end,
-    may_delay_healing,
-    try_last_fault,
-)
+from fencepost.scenario.run.phases.overtime import OvertimePhase, may_have_overtime
 from fencepost.scenario.run.phases.read_back import RECOVERY_US_MAX, ReadBack
 from fencepost.scenario.run.phases.rolling_restarts import rejoin_warnings
 from fencepost.scenario.run.phases.schedule import Schedule
@@ -95,11 +90,11 @@ class Run:
     unread_outcomes: Mapping[tuple[TopicPartition, object], str] = field(default_factory=dict, repr=False)
     """See `Evidence.unread_outcomes`."""
     open_checks: Collection[str] = ()
-    """The checks that more time under the faults could change."""
+    """The checks that more time under the faults could change when overtime began."""
     was_waiting: bool = False
-    """Whether a client or a user's partition was waiting when the final healing began."""
-    second_trace: Sequence[Traced] | None = field(default=None, repr=False)
-    """The trace of a second run that measured the clients' waits to their ends. Latencies are taken from it."""
+    """Whether a client or a user's partition was waiting when overtime began."""
+    second_trace: None = field(default=None, repr=False)
+    """No run sets it. It remains because released versions have it."""
 
 
 async def run_plan(
@@ -112,17 +107,19 @@ async def run_plan(
     on_model: ModelListener | None = None,
     recorder: Recorder | None = None,
     has_overtime: bool = False,
+    measures_waits: bool = True,
 ) -> Run:
     """Run a plan on a target that has not been started, and always close the target.
 
     With a `recorder`, the checks are evaluated afterwards, because events may arrive late or never.
-    With `has_overtime`, a simulation lets its waits end before it heals.
+    A simulation gets overtime only with `has_overtime`. Without `measures_waits`, it then needs an open check.
     Raises LabError if the cluster cannot be started or a fault cannot be injected.
     """
     async with AsyncExitStack() as stack:
         stack.push_async_callback(target.close)
         runner = _Runner(plan, target, seed, replay, tap)
-        runner.has_overtime |= has_overtime
+        runner.has_overtime &= has_overtime or target.kind != "sim"
+        runner.measures_waits = measures_waits
         stack.push_async_callback(runner.close)
         if on_model is not None:
             on_model(runner.model)
@@ -133,7 +130,8 @@ async def run_plan(
 
 async def record_plan(plan: Plan, target: Target, seed: int) -> Sequence[Traced]:
     """Like `run_plan`, but return only the trace."""
-    may_read_details = plan.script is not None or any(step.when is not None for step in plan.steps)
+    has_conditions = plan.script is not None or any(step.when is not None for step in plan.steps)
+    may_read_details = has_conditions or may_have_overtime(plan, target.kind)
     async with AsyncExitStack() as stack:
         stack.push_async_callback(target.close)
         runner = _Runner(plan, target, seed, "", None, keeps_details=may_read_details)
@@ -167,7 +165,7 @@ class _Runner:
         self._programs = programs_of(plan, target, self._faults, self._evaluation.ledger, seed)
         self._observer.scope.program_value = self._programs.value
         self.stalls: list[RunnerStall] = []
-        self.has_overtime = target.kind != "sim" and may_delay_healing(plan)
+        self.has_overtime, self.measures_waits = may_have_overtime(plan, target.kind), True
         self._attached_us = 0
         self._locked_out: Collection[str] = ()
         self._fired: Mapping[str, PlannedStep] = {}
@@ -228,7 +226,8 @@ class _Runner:
             await self._faults.close()
             raise
         self._phase("heal")
-        self._workloads.stop_sending()
+        behind = behind_readers(self._evaluation.outages, self._target.now_us())
+        self._workloads.stop_sending(behind, self._awaits_records)
         may_exit = self._faults.may_exit
         await self._faults.heal_all()
         restarts = [asyncio.create_task(self._start_after_exit(name)) for name in may_exit]
@@ -238,6 +237,10 @@ class _Runner:
             for restart in restarts:
                 if not restart.cancel():
                     restart.result()
+
+    def _awaits_records(self, reader: str) -> bool:
+        self._observer.catch_up()
+        return awaits_records(self._evaluation.outages, reader, self._target.now_us())
 
     async def _start_after_exit(self, name: str) -> None:
         """Start a node that healing found running, because a disk error had not yet ended its process."""
@@ -258,6 +261,9 @@ class _Runner:
             failure = await self._read_back.progress() or await self._read_back.recover()
         if not failure:
             await self._read_back.wait_for_markers()
+        final = (check.expression for check in self._evaluation.checks if check.kind == "finally")
+        if not failure and self._target.sees_inside and any(condition and condition.reads_isr for condition in final):
+            await self._read_back.wait_for_internal_topics()
         self._phase("read-back")
         is_read = await self._read_back.read_everything(has_recovered=not failure)
         if is_read and not failure:  # an operator's request may have reached the recovered quorum meanwhile
@@ -281,7 +287,8 @@ class _Runner:
 
     async def run(self) -> Run:
         is_read, failure = await self._run_phases()
-        return self._finish(self._evaluation, await self._end(is_read, failure), failure)
+        evidence = await self._end(is_read, failure)
+        return self._finish(self._found(self._evaluation, evidence, failure, Limits()), evidence)
 
     async def run_recorded(self, recorder: Recorder) -> Run:
         """Run the plan, and evaluate it afterwards from the sorted recording, because nodes' events may arrive late.
@@ -296,32 +303,49 @@ class _Runner:
         trace = sorted(recording.events, key=attrgetter("time_us"))
         gaps = [gap for gap in recording.gaps if gap.until_us >= evidence.since_us]
 
+        is_causal = recording.estimated_until_us < self._observer.phases["faults"]
+        limits = Limits(clock_error_us=recording.clock_error_us, is_causal=is_causal)
+
         traced = self._new_evaluation(self._plan.checks, sees_inside=True)
         replay.feed(traced, trace, gaps)
-        of_nodes = self._finish(traced, evidence, failure)
+        of_nodes = self._found(traced, evidence, failure, limits)
         if not gaps:
-            return of_nodes
+            return self._finish(of_nodes, evidence)
 
-        untraced = self._new_evaluation(self._plan.checks, sees_inside=False)
+        untraced, evidence = (
+            self._new_evaluation(self._plan.checks, sees_inside=False),
+            replace(evidence, unread_outcomes={}),
+        )
         replay.feed(untraced, seen_from_outside(trace, self._target.node_names))
-        of_clients = self._finish(untraced, replace(evidence, unread_outcomes={}), failure)
-        result = with_gaps(of_clients.result, of_nodes.result, traced, gaps)
-        return replace(of_clients, result=result, trace=of_nodes.trace)
+        of_clients = self._found(untraced, evidence, failure, limits)
+        has_loss = any(topic.lost for topic in untraced.invariants.evidence.topics)
+        found = with_gaps(of_clients, of_nodes, traced, gaps, has_loss=has_loss)
+        run = self._finish(found, evidence)
+        remarks = (gap_warning(found, gaps, has_loss=has_loss), *run.result.run_remarks)
+        return replace(run, result=replace(run.result, run_remarks=remarks), trace=traced.observer.trace)
 
-    def _finish(self, evaluation: Evaluation, evidence: Evidence, failure: str) -> Run:
+    def _found(self, evaluation: Evaluation, evidence: Evidence, failure: str, limits: Limits) -> list[Found]:
+        """Return what the checks of an evaluation saw, and use that evaluation from now on."""
         self._evaluation, self._observer = evaluation, evaluation.observer
         evaluation.ledger.writes.end()  # the checks, which need the most memory, can reuse its indexes
-        result = self._result(evidence, failure or self._read_back.stranded_replicas())
-        waits = self._evaluation.outages.all_waits(evidence.time_us)
+        evaluation.warm_up_us = (self._plan.scenario.measure or Measure()).from_ or 0
+        evaluation.has_duration = self._plan.script is None
+        recovery = check_recovery(failure or self._read_back.stranded_replicas(), evidence.read_back)
+        stalls = RunnerStalls.of(self.stalls, self._observer.phases, is_read_back=evidence.read_back)
+        further = [*self._programs.checks(), recovery]
+        return evaluation.found(evidence, further, self._explain_stall, replace(limits, stalls=stalls))
+
+    def _finish(self, found: Sequence[Found], evidence: Evidence) -> Run:
+        end = self._evaluation.end
         return Run(
-            with_runner_stalls(result, evaluation, self.stalls),
+            self._result(found, evidence),
             self._observer.trace,
             self._programs.results,
             self._evaluation.history,
-            waits=waits,
+            waits=self._evaluation.outages.all_waits(evidence.time_us),
             unread_outcomes=evidence.unread_outcomes,
-            open_checks=evaluation.open_checks,
-            was_waiting=evaluation.was_waiting,
+            open_checks=end.overtime.open_checks if end.overtime else (),
+            was_waiting=any(wait.is_of_application for wait in end.waits_at_duration),
         )
 
     def _pass_through(self, tap: Tap, traced: Traced) -> None:
@@ -339,8 +363,11 @@ class _Runner:
         self._workloads.start()
         sampling = asyncio.create_task(self._sample())
         try:
-            overtime = self._overtime if self.has_overtime else None
-            play = self._plan.script or Schedule(self._plan.steps, self._seed, overtime).play
+            plan, workloads = self._plan, self._workloads
+            overtime = OvertimePhase(
+                plan, self._target, self._evaluation, workloads, measures_waits=self.measures_waits
+            )
+            play = plan.script or Schedule(plan.steps, self._seed, overtime if self.has_overtime else None).play
             # A script may read the view at any time, and a condition on a real program reads its current state.
             may_batch = self._target.kind == "sim" and self._plan.script is None
             with self._observer.batching() if may_batch else nullcontext():
@@ -351,21 +378,6 @@ class _Runner:
         self._evaluation.optional_steps.update(lab.optional_ids)
         self._locked_out, self._fired = lab.locked_out, lab.fired
         self._read_back.interrupted_steps = lab.interrupted_operations
-
-    async def _overtime(self) -> None:
-        """Stop the load, and let the open waits end under the faults."""
-        evaluation, now_us = self._evaluation, self._target.now_us
-        if self._target.kind == "sim":
-            limit_s, self._observer.view.probes_from_us = SIMULATED_S_MAX, now_us()
-        elif any(wait.is_of_application for wait in unfinished_waits(evaluation.outages, now_us())):
-            limit_s = REAL_S_MAX
-        else:
-            return
-        self._workloads.stop_load()
-        evaluation.stop_load(now_us())
-        if self._target.kind == "sim":
-            limit_s -= await try_last_fault(evaluation, self._workloads.try_fault)
-        evaluation.has_outlasted_timeouts = await let_waits_end(self._plan, evaluation, now_us, limit_s)
 
     async def _sample(self) -> None:
         """Periodically evaluate the conditions that change with time alone, such as rates."""
@@ -419,8 +431,7 @@ class _Runner:
 
     def _load_us(self) -> int:
         """Return for how long the clients offered their load."""
-        phases = self._observer.phases
-        return (self._evaluation.load_ended_us or phases["heal"]) - phases["faults"]
+        return self._evaluation.outages.duration_end_us(self._target.now_us()) - self._observer.phases["faults"]
 
     def _load(self) -> OfferedLoad:
         """Return the load that producers were set to offer, and the window to measure, from the start of the faults."""
@@ -449,14 +460,11 @@ class _Runner:
     def _evaluate_again(self, evidence: Evidence, checks: Sequence[PlannedCheck]) -> RunResult:
         evaluation = self._new_evaluation(checks, sees_inside=self._evaluation.sees_inside)
         feed_trace(evaluation, self._observer.trace, self._observer.phases)
-        return evaluation.result(replace(evidence, unread_outcomes={}))
+        return evaluation.result(evaluation.found(replace(evidence, unread_outcomes={})))
 
-    def _result(self, evidence: Evidence, failure: str) -> RunResult:
-        """Evaluate the checks, and add the run's identity, its throughput, and how it differed from the plan."""
-        checks = [*self._programs.checks(), check_recovery(failure, evidence.read_back)]
-        self._evaluation.warm_up_us = (self._plan.scenario.measure or Measure()).from_ or 0
-        self._evaluation.has_duration = self._plan.script is None
-        result = self._evaluation.result(evidence, checks, self._explain_stall)
+    def _result(self, found: Sequence[Found], evidence: Evidence) -> RunResult:
+        """Settle the checks, and add the run's identity, its throughput, and how it differed from the plan."""
+        result = self._evaluation.result(found)
         result = with_start_up_advice(result, self._evaluation, partial(self._evaluate_again, evidence))
         drawn_us = movable_steps(self._plan) if self._plan.scenario.step_jitter else {}
         load, trace = self._load(), self._observer.trace
@@ -482,7 +490,6 @@ class _Runner:
                 *map(Remark.of_duration, faults.unlike_stated(self._fired)),
                 *remarks_of("overlap", rejoin_warnings(self._fired, moments, trace, self._plan.cluster)),
                 *remarks_of("ignored", [*self._ignored_keys(), *ignored_client_configs(self._plan.clients)]),
-                *remarks_of("probes", self._workloads.warnings()),
                 *remarks_of("ignored", jitter_warnings(self._plan)),
                 *remarks_of("throughput", steady.limits if steady else ()),
                 *(Remark("untried", instead, untried=path) for path, instead in untried),

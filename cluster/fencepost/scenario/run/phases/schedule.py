@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Sequence
 from random import Random
 
 from fencepost.scenario.language.planning.plan import HealAction, PlannedStep, Repetition, StepTime
 from fencepost.scenario.run.phases.lab import Lab
+from fencepost.scenario.run.phases.overtime import OvertimePhase
 from fencepost.server.node.waiting.shared_future import result_of
 
 
 class Schedule:
     """Runs the steps of a plan through a `Lab`. During `overtime`, only the steps that have begun go on."""
 
-    def __init__(
-        self, steps: Sequence[PlannedStep], seed: int, overtime: Callable[[], Awaitable[None]] | None = None
-    ) -> None:
+    def __init__(self, steps: Sequence[PlannedStep], seed: int, overtime: OvertimePhase | None = None) -> None:
         self._overtime = overtime
         self._steps = steps
         self._seed = seed
@@ -52,14 +51,14 @@ class Schedule:
         while rolling := [step for step in self._steps if step.prolongs_run and lab.active(step.id)]:
             await result_of(self._ended[rolling[0].id])
             await lab.sleep("1s")  # a roll that follows this one begins meanwhile
-        if self._overtime is not None:
+        if self._overtime is not None and self._overtime.is_needed():
             await lab.pass_us(1)  # a step that is due at this very moment still fires
             begun = {step.id for step in lab.fired.values()}
             for step, task in zip(self._steps, tasks, strict=True):
                 is_load = step.verb == "produce" and step.every is not None
                 if is_load or step.id not in begun:
                     task.cancel()
-            await self._overtime()
+            await self._overtime.play()
 
     async def _run(self, lab: Lab, step: PlannedStep) -> None:
         await self._trigger(lab, step)

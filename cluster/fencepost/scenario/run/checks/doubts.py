@@ -1,0 +1,281 @@
+"""Every reason to doubt what a check saw, in one ordered list.
+
+A check reports what it saw, and only `settle` changes that. The first doubt with an outcome decides the check. The
+others add caveats.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field, replace
+from typing import NamedTuple
+
+from fencepost.analysis.invariants.registry import INVARIANTS
+from fencepost.analysis.outages.limits import latency_caveat
+from fencepost.analysis.outages.unfinished import UnfinishedWait
+from fencepost.analysis.report import CheckResult, Outcome
+from fencepost.analysis.report.remarks import UNCOUNTED_SENDS
+from fencepost.scenario.language.conditions.expressions import Expression, Scope
+from fencepost.scenario.language.conditions.values import TOTALS
+from fencepost.scenario.language.planning.plan import PlannedCheck
+from fencepost.scenario.run.checks.lower_bounds import LongerWaits, untried_fault_caveat
+from fencepost.scenario.run.checks.run_end import RunEnd
+from fencepost.scenario.run.checks.runner_stalls import RunnerStalls, may_have_changed
+from fencepost.scenario.run.checks.skipped_time import doubt_about_check
+from fencepost.scenario.run.checks.verdicts import CheckEvaluator
+from fencepost.scenario.run.checks.watches import Watch, window_of
+
+CLIENTS_RECOVER = "clients-recover"
+CAPACITY_LIFTED = "when the duration ended, so the run does not show that it recovers within cluster/capacity"
+
+
+@dataclass(frozen=True, slots=True)
+class Limits:
+    """What a backend could not show of a run."""
+
+    missing_events: str = ""
+    """Why the trace lacks the time that the checks are about."""
+    stalls: RunnerStalls = field(default_factory=RunnerStalls)
+    clock_error_us: int = 0
+    """How far the clocks of the nodes' hosts may differ."""
+    is_causal: bool = False
+    """Whether each event follows its causes, whatever the clocks show."""
+
+
+@dataclass(frozen=True, slots=True)
+class RunFacts:
+    """What the doubts read about a run. `end` is None for a condition that a test evaluates on the spot."""
+
+    longer: LongerWaits
+    end: RunEnd | None = None
+    overloads: Sequence[UnfinishedWait] = ()
+    has_capacity: bool = False
+    missed_steps: str = ""
+    """Describes the required steps that did not fire, or hit nothing."""
+    limits: Limits = field(default_factory=Limits)
+
+
+@dataclass(frozen=True, slots=True)
+class Found:
+    """What one check saw. A built-in check that every run has is not planned, and has no `check`."""
+
+    result: CheckResult
+    check: PlannedCheck | None
+    watch: Watch | None
+    evaluator: CheckEvaluator
+    run: RunFacts
+    gaps: str = ""
+    """The causes of the gaps in the trace that could have changed it."""
+    is_exempt: bool = False
+    """Whether a run can pass although a gap hides this check."""
+
+    @property
+    def holds(self) -> bool:
+        """Whether it saw nothing wrong."""
+        return self.result.outcome == "holds"
+
+    @property
+    def is_decided(self) -> bool:
+        """Whether it holds or is violated. An unknown outcome keeps its own reason."""
+        return self.result.outcome != "unknown"
+
+    @property
+    def condition(self) -> Expression | None:
+        """Its condition, unless it is an invariant."""
+        return None if self.check is None else self.check.expression
+
+    @property
+    def scope(self) -> Scope:
+        """The final state, with the check's window."""
+        scope = replace(self.run.longer.scope, now_us=self.evaluator.evidence.time_us)
+        return scope if self.check is None else replace(scope, window=window_of(self.check, self.evaluator.moments))
+
+
+class Doubt(NamedTuple):
+    """`outcome` replaces the check's, and None only adds a caveat. `is_pending`: more time may remove the doubt."""
+
+    reason: str
+    outcome: Outcome | None = "unknown"
+    is_pending: bool = False
+
+
+def settle(found: Found) -> CheckResult:
+    """Return a check's result with its doubts. A changed outcome keeps the scope, but not the violations."""
+    doubts = [doubt for rule in DOUBTS if (doubt := rule(found)) is not None and doubt.reason]
+    caveats = dict.fromkeys((found.result.caveat, *(doubt.reason for doubt in doubts if doubt.outcome is None)))
+    result = replace(found.result, caveat=" ".join(filter(None, caveats)))
+    for reason, outcome, is_pending in doubts:
+        if outcome is not None:
+            result = replace(result, outcome=outcome, detail=reason, pending=is_pending, unseen=found.is_exempt)
+            return replace(result, violations=(), violation_count=0, sightings=(), observed="")
+    return result
+
+
+def missing_events(found: Found) -> Doubt:
+    """The trace of a running cluster no longer has the events since the last mark."""
+    return Doubt(found.run.limits.missing_events)
+
+
+def trace_gap(found: Found) -> Doubt:
+    """The check needs events that a node could not deliver."""
+    return Doubt(found.gaps and f"the trace has a gap: {found.gaps}")
+
+
+def no_records(found: Found) -> Doubt | None:
+    """A condition such as `failed == 0` is true because nothing was sent."""
+    if found.holds and found.condition is not None and found.condition.is_vacuous(found.scope):
+        return Doubt("no evidence: no record was sent. Send one before the check")
+    return None
+
+
+def uncertain_outage(found: Found) -> Doubt | None:
+    """A wait may have been longer than was measured, as with acks=0."""
+    check, condition = found.check, found.condition
+    if check is None or condition is None or not condition.outages or not found.evaluator.sees(check):
+        return None
+    if not found.is_decided and found.evaluator.missing_moment(check):
+        return None
+    is_final = found.watch is None or (check.kind in ("always", "never") and not found.watch.is_decided)
+    outage = condition.uncertain_outage(found.scope)
+    if outage is None or (outage.is_open and not is_final):
+        return None
+    return Doubt(f"no evidence: {outage.uncertainty}", is_pending=outage.is_open)
+
+
+def skipped_time(found: Found) -> Doubt | None:
+    """The time that `skip-time` did not simulate could change a wait, or the check's scope."""
+    if found.check is None or not found.is_decided or not found.run.longer.scope.view.skips:
+        return None
+    reason = doubt_about_check(found.result, found.check, found.watch, found.evaluator.moments, found.scope)
+    return Doubt(reason and f"no evidence: {reason}")
+
+
+def overload(found: Found) -> Doubt | None:
+    """The check is about the healed cluster. Unlike a fault, a capacity is meant to apply then too."""
+    check, condition = found.check, found.condition
+    if check is None or not (found.holds and found.run.overloads):
+        return None
+    if condition is None:
+        is_about_recovery = check.invariant == CLIENTS_RECOVER
+    else:
+        is_about_waits = any(side.term.measure != "lag" for side in condition.sensitivities)
+        is_about_totals = all(term.function in TOTALS for term in condition.terms)
+        is_about_recovery = check.kind == "finally" and not (is_about_waits or is_about_totals)
+    return _unfinished(found, found.run.overloads[0]) if is_about_recovery else None
+
+
+def unfinished_wait(found: Found) -> Doubt | None:
+    """A wait had not ended, and a longer one could change the outcome. One that would never end decides it."""
+    check, condition, end = found.check, found.condition, found.run.end
+    if check is None or condition is None or not found.is_decided:
+        return None
+    waits = found.run.longer.that_could_change(check, found.evaluator.moments, found.watch, holds=found.holds)
+    wait = next((wait for wait in waits if end is None or end.leaves_open(check, wait)), None)
+    if wait is None:
+        return None
+    if end is None or end.healing is None or not end.has_outlasted_timeouts:
+        return _unfinished(found, wait)
+    was_true_at_healing = check.id in end.healing.true_checks
+    if condition.counts_progress and was_true_at_healing:  # a reader keeps up with a producer that has stalled
+        return None
+    if not (end.is_permanent and found.holds):
+        return _unfinished(found, wait)
+    if check.kind == "finally" and condition.measures_backlog and not was_true_at_healing:
+        return Doubt(f"{end.healing.describe(check)} when the faults were healed, and {wait.clause}", "violated")
+    term = condition.sensitivities[0].term
+    # A final lag is low only because the healing let a group go on that had stopped for good.
+    is_stuck_group = check.kind == "finally" and term.is_group_lag and wait.kind == "group" and not wait.lagging_in
+    is_limit = len(condition.sensitivities) == 1 and (term.measure in ("outage", "delay") or is_stuck_group)
+    spans_overtime = wait.period.began_us <= (end.outages.overtime_us or 0)
+    if is_limit and spans_overtime and not wait.is_backlog:
+        return Doubt(f"{wait.clause} after the timeouts had passed", "violated")
+    return _unfinished(found, wait)
+
+
+def _unfinished(found: Found, wait: UnfinishedWait) -> Doubt:
+    longer = found.run.longer
+    if found.run.has_capacity and (wait.overload or wait.is_backlog) and not wait.is_first_transaction:
+        reason = f"{wait.clause} {CAPACITY_LIFTED}. Lower the load"
+    elif longer.has_duration:
+        reason = f"{wait.clause} when the run ended, and a longer wait could change this. End its cause earlier"
+    else:
+        reason = f"{wait.clause}, and a longer wait could change this. Heal the fault or wait for the recovery first"
+    return Doubt(reason, is_pending=longer.heal_us is None)
+
+
+def missed_step(found: Found) -> Doubt | None:
+    """An unexpected outcome may be due to a fault that never came. A safety violation stands regardless."""
+    result = found.result
+    is_unsafe = result.outcome == "violated" and result.kind in ("always", "never", "finally")
+    if found.run.missed_steps and found.is_decided and not (result.is_as_expected or is_unsafe):
+        return Doubt(f"{result.outcome}, but {found.run.missed_steps}")
+    return None
+
+
+def runner_stall(found: Found) -> Doubt | None:
+    """The runner's own process stalled, so that its clients waited through no fault of the cluster."""
+    stalls = found.run.limits.stalls
+    if stalls.long and found.is_decided and may_have_changed(found.result, found.check, found.scope, stalls.long):
+        return Doubt(f"{stalls.text}. With that stall: {found.result.detail or 'it held'}")
+    return None
+
+
+def uncertain_clocks(found: Found) -> Doubt | None:
+    """A violation could come from the wrong order of two hosts' events. Invariants hold in any causal order."""
+    check, limits = found.check, found.run.limits
+    if not limits.clock_error_us or found.result.outcome != "violated":
+        return None
+    if check is None:
+        compares_nodes = found.result.id == "invariants" and not limits.is_causal
+    elif check.expression is None:
+        compares_nodes = INVARIANTS[check.invariant or ""].needs_insight and not limits.is_causal
+    else:
+        compares_nodes = check.kind in ("always", "never") and check.expression.needs_insight
+    reason = f"the hosts' clocks are known only to {limits.clock_error_us / 1000:.1f} ms, so events may be out of order"
+    return Doubt(f"{reason}. In this order: {found.result.detail}") if compares_nodes else None
+
+
+def uncounted_sends(found: Found) -> Doubt | None:
+    """`failed` leaves out the sends whose outcome is unknown."""
+    return Doubt(f"It {UNCOUNTED_SENDS}.", None) if found.result.omits_unknown_sends else None
+
+
+def partial_latency(found: Found) -> Doubt | None:
+    """A latency leaves out some of a producer's waits."""
+    outages = found.run.longer.scope.outages
+    if found.condition is None or outages is None:
+        return None
+    caveats = (latency_caveat(outages, name) for name in found.condition.subjects_of("latency"))
+    return Doubt(next(filter(None, caveats), ""), None)
+
+
+def narrow_scope(found: Found) -> Doubt | None:
+    """The check's time window covers less than it may seem to."""
+    return None if found.check is None else Doubt(found.evaluator.scope_caveat(found.check), None)
+
+
+def untried_fault(found: Found) -> Doubt | None:
+    """A limit on a client's waits holds, but that client had no record under the last fault."""
+    check, longer = found.check, found.run.longer
+    if check is None or check.moments or longer.scope.outages is None or not (found.holds and longer.has_duration):
+        return None
+    return Doubt(untried_fault_caveat(check, longer.scope.outages), None)
+
+
+DOUBTS: Sequence[Callable[[Found], Doubt | None]] = (
+    missing_events,
+    trace_gap,
+    no_records,
+    uncertain_outage,
+    skipped_time,
+    overload,
+    unfinished_wait,
+    missed_step,
+    runner_stall,
+    uncertain_clocks,
+    uncounted_sends,
+    partial_latency,
+    narrow_scope,
+    untried_fault,
+)
+"""A rule that returns None, or a doubt without a reason, does not apply."""
