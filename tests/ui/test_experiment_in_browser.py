@@ -22,6 +22,14 @@ pytestmark = [
     pytest.mark.skipif(CHROMIUM is None, reason="no Chromium on PATH"),
 ]
 
+STALLED = """
+lab: v2
+name: stalled
+duration: 4s
+cluster: {brokers: 1, topics: {orders: {replication-factor: 1}}}
+clients: {shop: {produce: orders, rate: 2/s}}
+steps: [{at: 2s, kill: b1}]
+"""
 MARKUP = "<img src=x onerror=alert(1)>"
 _VIOLATIONS = """async () => (await axe.run({ resultTypes: ["violations"] })).violations
   .map(({ id, nodes }) => [id, nodes[0].html])"""
@@ -129,6 +137,19 @@ def test_short_run_shows_its_whole_wait(page: Page, home: str, folder: Path, opt
     (folder / "short.yaml").write_text(PAUSED_LEADER)
     opened(page, f"{home}&scenario=short.yaml{options}")
     expect(page.get_by_text("recovered by itself")).to_be_in_viewport()
+
+
+def test_timeline_gives_the_duration_two_thirds(page: Page, home: str, folder: Path) -> None:
+    (folder / "stalled.yaml").write_text(STALLED)
+    opened(page, f"{home}&scenario=stalled.yaml")
+    expect(page.get_by_text("Time is compressed in the striped part, after 4.0 s.")).to_be_visible()
+    page.get_by_role("button", name="Overview").click()
+    timeline = page.get_by_role("slider", name="Time")
+    expect(timeline).to_contain_text("stopped at 4.0 s")
+    axis = timeline.locator("path.link").bounding_box()
+    assert axis is not None
+    page.mouse.click(axis["x"] + axis["width"] / 2, axis["y"])
+    expect(timeline).to_have_attribute("aria-valuenow", re.compile(r"^(2\.9|3\.0)"))
 
 
 def test_result_is_outdated_from_the_first_key_until_run(page: Page, home: str, folder: Path) -> None:

@@ -3,6 +3,7 @@
 import asyncio
 import warnings
 from contextlib import suppress
+from itertools import pairwise
 from random import Random
 
 import pytest
@@ -183,10 +184,11 @@ def test_lane_has_the_age_of_the_oldest_wait(seed):
     waits = [sorted(7 + rng.randrange(length_us // rng.choice([1, 9])) for _ in "ab") for _ in range(40)]
     for began_us, ended_us in waits:
         rng.choice(parts).add(began_us, ended_us)
-    ages_us, step_us = WaitTimes.merged(parts).ages_us(7, length_us), step_for(length_us)
+    step_us, middle_us = step_for(length_us), 7 + length_us // 2
+    edges_us = [*range(7, middle_us, step_us), *range(middle_us, 8 + length_us + 3 * step_us, 3 * step_us)]
+    ages_us = WaitTimes.merged(parts).ages_us(edges_us)
     assert len(ages_us) <= CELLS_MAX
-    for index, age_us in enumerate(ages_us):
-        low_us, high_us = 7 + index * step_us, 7 + (index + 1) * step_us
+    for (low_us, high_us), age_us in zip(pairwise(edges_us), ages_us, strict=True):
         inside = [min(ended, high_us) - began for began, ended in waits if began < high_us and ended >= low_us]
         assert age_us == max(inside, default=None)
 

@@ -16,6 +16,7 @@ from fencepost.analysis.report.html.replay import ReplayFold
 from fencepost.analysis.report.html.snapshots import PartitionSnapshot
 from fencepost.analysis.report.result import RunResult
 from fencepost.analysis.report.run_clock import RunClock
+from fencepost.analysis.report.time_axis import TimeAxis
 from fencepost.analysis.views.frames import model_for_frames
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import (
@@ -82,7 +83,7 @@ NAMES = {1: "b1", 2: "b2"}
 
 def test_rate_axis_is_not_scaled_to_a_burst() -> None:
     busy = ClientPoints("p1", sent=1, acked_per_second={0: 50, 1: 50, 2: 500, 3: 50, 5: 50})
-    panel = client_panel(busy, 6.0)
+    panel = client_panel(busy, TimeAxis(6.0))
     assert (panel.rate_max, panel.rate_top) == (500, 100)
     assert panel.rate == "M0 100V50.0H166.7V50.0H333.3V0.0H500.0V50.0H666.7V100.0H833.3V50.0H1000.0V100Z"
 
@@ -126,7 +127,7 @@ def test_latency_is_from_sending_to_acknowledgement() -> None:
     (client,) = client_points(HISTORY, CLOCK)
     assert [round(latency, 3) for _, latency in client.latencies] == [5.0, 3.0]
     assert client.acked_per_second == {0: 2}
-    panel = client_panel(client, CLOCK.end_s)
+    panel = client_panel(client, TimeAxis(CLOCK.end_s))
     assert panel.latency.count("M") == 2
     assert "p50 5 ms" in panel.summary
 
@@ -163,7 +164,7 @@ def test_a_power_loss_is_shown_when_the_replica_restarts() -> None:
 
 def test_metric_is_charted_if_it_changes_with_gaps_where_missing() -> None:
     rows = [(at_s, {"OfflinePartitionsCount": value, "LeaderCount": 1}) for at_s, value in enumerate((0, 2, None, 0))]
-    (chart,) = metric_charts(rows, 4)
+    (chart,) = metric_charts(rows, TimeAxis(4))
     assert (chart.name, chart.peak, chart.line) == ("OfflinePartitionsCount", 2, "M0 100H250V0H500M750 100H1000")
 
 

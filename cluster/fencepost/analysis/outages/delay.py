@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from math import ceil, floor
 from typing import Literal
@@ -15,7 +16,7 @@ DelayKind = Literal["producer", "group", "consumer"]
 
 @dataclass(frozen=True, slots=True)
 class Lane:
-    """The age of a client's oldest waiting record over time. Cell `i` begins at `i * step_s`."""
+    """The age of a client's oldest waiting record over time. Until overtime, a cell is `step_s` wide."""
 
     step_s: float = 1.0
     waited_s: tuple[float | None, ...] = ()
@@ -24,32 +25,54 @@ class Lane:
     """The sends that certainly failed in each cell."""
     unknown: tuple[int, ...] = ()
     """The sends that ended with an unknown outcome in each cell."""
+    overtime_cell: int = 0
+    """The first cell that begins in overtime, or 0 without overtime."""
+    overtime_step_s: float = 0.0
+    """The width of that cell and the later ones. A long overtime has wider cells than the duration."""
 
     @property
     def length_s(self) -> float:
         """The time that the cells cover."""
-        return self.step_s * len(self.waited_s)
+        return self.time_at(len(self.waited_s))
 
-    def resampled(self, columns: int, length_s: float) -> Lane:
+    def time_at(self, cell: float) -> float:
+        """Return the time at which a cell begins. A fraction gives a time within the cell."""
+        if not 0 < self.overtime_cell < cell:
+            return cell * self.step_s
+        return self.overtime_cell * self.step_s + (cell - self.overtime_cell) * self.overtime_step_s
+
+    def _cell_at(self, time_s: float) -> float:
+        overtime_s = self.time_at(self.overtime_cell)
+        if not 0 < overtime_s < time_s:
+            return time_s / self.step_s
+        return self.overtime_cell + (time_s - overtime_s) / self.overtime_step_s
+
+    def resampled(self, columns: int, length_s: float, time_at: Callable[[float], float] | None = None) -> Lane:
         """Return this time series redrawn with `columns` equal columns that cover `length_s`.
 
         Each present cell (interval) counts in the column that has its middle. A column gets the sum of its cells'
         failed sends, and their greatest wait. If the columns are narrower than the cells, a column that has no cell's
         middle shows the wait of the cell that it is in.
+
+        For an axis that is not linear, `time_at` returns the time at a share of its width.
         """
         step_s = length_s / columns
+
+        def cell_at(column: float) -> float:
+            return self._cell_at(time_at(column / columns) if time_at else column * step_s)
+
         waited_s: list[float | None] = []
         failed: list[int] = []
         unknown: list[int] = []
         for column in range(columns):
             # The cells from `first` up to `end` have their middles in this column.
-            first, end = (ceil(edge * step_s / self.step_s - 0.5) for edge in (column, column + 1))
+            first, end = (ceil(cell_at(edge) - 0.5) for edge in (column, column + 1))
             if column == columns - 1:
-                end = max(end, ceil(length_s / self.step_s))
+                end = max(end, ceil(self._cell_at(length_s)))
             failed.append(sum(self.failed[first:end]))
             unknown.append(sum(self.unknown[first:end]))
             if first == end:
-                first = floor((column + 0.5) * step_s / self.step_s)
+                first = floor(cell_at(column + 0.5))
                 end = first + 1
             waited_s.append(max((age_s for age_s in self.waited_s[first:end] if age_s is not None), default=None))
         return Lane(step_s, tuple(waited_s), tuple(failed), tuple(unknown))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
@@ -242,17 +243,26 @@ class _Measurement:
         return tuple(sorted(errors, key=lambda errors: -errors.count))
 
     def _lane(self, waits: WaitTimes, failures: Sequence[Send]) -> Lane:
-        """Return a client's row of the delay chart, which divides the run into intervals of `step_us`.
+        """Return a client's row of the delay chart, which divides the run into intervals.
 
         For each interval, it has the age of the oldest waiting record, and the number of sends that failed.
+        The duration's intervals are as short as in a run without overtime.
         """
-        step_us, ages_us = step_for(self._length_us), waits.ages_us(self._origin_us, self._length_us)
+        end_us, overtime_us = self._origin_us + self._length_us, self._tracker.overtime_us
+        duration_end_us = end_us if overtime_us is None else min(overtime_us, end_us)
+        step_us = step_for(duration_end_us - self._origin_us)
+        later_step_us = max(step_us, step_for(end_us - duration_end_us))
+        edges_us = list(range(self._origin_us, duration_end_us + step_us + 1, step_us))
+        overtime_cell = 0 if overtime_us is None else len(edges_us) - 1
+        edges_us += range(edges_us[-1] + later_step_us, end_us + later_step_us + 1, later_step_us)
+        ages_us = waits.ages_us(edges_us)
         failed, unknown = [0] * len(ages_us), [0] * len(ages_us)
         for send in failures:
             counts = unknown if _is_unknown(send) else failed
-            counts[min(len(counts) - 1, (send.ended_us - self._origin_us) // step_us)] += 1
+            counts[min(len(counts), bisect_right(edges_us, send.ended_us)) - 1] += 1
         waited_s = tuple(None if age_us is None else _seconds(age_us) for age_us in ages_us)
-        return Lane(step_us / US_PER_SECOND, waited_s, tuple(failed), tuple(unknown))
+        step_s, later_step_s = step_us / US_PER_SECOND, later_step_us / US_PER_SECOND
+        return Lane(step_s, waited_s, tuple(failed), tuple(unknown), overtime_cell, later_step_s)
 
 
 def _is_unknown(send: Send) -> bool:

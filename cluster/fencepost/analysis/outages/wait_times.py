@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from array import array
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from math import inf
 from operator import itemgetter, sub
 
@@ -149,18 +149,18 @@ class WaitTimes:
         """Return the length of the longest wait that a window includes, or -1 without any."""
         return self.longest_us if window == WHOLE_RUN else max(self.lengths_in(window, overdue_after_us), default=-1)
 
-    def ages_us(self, origin_us: int, length_us: int) -> list[int | None]:
+    def ages_us(self, edges_us: Sequence[int]) -> list[int | None]:
         """Return the greatest age of a waiting record in each cell of a lane, or None if none waited in it.
 
-        The cells are equal intervals that cover `length_us`. No wait may end later.
+        A cell lasts from one edge until the next. Every wait must end before the last edge.
         """
-        step_us, end = step_for(length_us), len(self.ends_us)
-        ages_us: list[int | None] = [None] * (length_us // step_us + 1)
-        oldest_us = origin_us + length_us + step_us  # the earliest start of the waits that end in later cells
+        end = len(self.ends_us)
+        ages_us: list[int | None] = [None] * (len(edges_us) - 1)
+        oldest_us = edges_us[-1]  # the earliest start of the waits that end in later cells
         for index in reversed(range(len(ages_us))):
-            cell_us = origin_us + index * step_us
-            if oldest_us < cell_us + step_us:
-                ages_us[index] = cell_us + step_us - oldest_us
+            cell_us, next_us = edges_us[index], edges_us[index + 1]
+            if oldest_us < next_us:
+                ages_us[index] = next_us - oldest_us
             if end and self.ends_us[end - 1] >= cell_us:
                 first = bisect_left(self.ends_us, cell_us, hi=end)
                 lengths_us = self.lengths_us[first:end]

@@ -23,6 +23,7 @@ from fencepost.analysis.report.figures.definitions import wait_text
 from fencepost.analysis.report.harm import arrival_text
 from fencepost.analysis.report.layout import WIDTH, columns_of, padded, shortened
 from fencepost.analysis.report.result import RunResult
+from fencepost.analysis.report.time_axis import TimeAxis, load_lanes
 from fencepost.analysis.report.timeline import StateLane, StepLane
 from fencepost.base.plain_text import shown
 
@@ -42,7 +43,7 @@ _WAIT_MARKS = {0: "·", 1: "▂", 3: "▄", 10: "▆", 30: "█"}
 """By the shortest wait, in seconds, that each stands for."""
 
 _ACTIVE, _INSTANT, _FAILED, _UNKNOWN = "━", "▲", "x", "?"
-_IN_SYNC, _UNDER_REPLICATED, _LEADER_CHANGE, _AT_BROKERS = "─", "╌", "┼", "*"
+_IN_SYNC, _UNDER_REPLICATED, _LEADER_CHANGE, _AT_BROKERS, _COMPRESSED = "─", "╌", "┼", "*", "»"
 _MEANINGS = {
     **{mark: f"{seconds} s" if seconds else "<1 s" for seconds, mark in _WAIT_MARKS.items()},
     _FAILED: "failed",
@@ -52,10 +53,11 @@ _MEANINGS = {
     _LEADER_CHANGE: "new leader",
     _AT_BROKERS: "only the brokers' times are known",
     AT_LEAST: "not over at the end",
+    _COMPRESSED: "time compressed",
 }
 _SEVERITY = (" ", _IN_SYNC, _UNDER_REPLICATED, *_PROBLEM_MARKS.values(), *_WAIT_MARKS.values(), _UNKNOWN, _FAILED)
 
-ASCII_MARKS = dict(zip("·▂▄▆█━▲─╌┼░▓▒≥", ".:+%#=^-~|O@o>", strict=True))
+ASCII_MARKS = dict(zip("·▂▄▆█━▲─╌┼░▓▒≥»", ".:+%#=^-~|O@o>/", strict=True))
 """The replacement of each mark, for a terminal that cannot show it."""
 
 _FIGURES_HEADING = "LONGEST  FAILED"
@@ -85,16 +87,20 @@ class _Row(NamedTuple):
 
 
 class _Axis(NamedTuple):
-    length_s: float
+    time: TimeAxis
     columns: int
 
+    def _place(self, time_s: float) -> float:
+        place = self.time.share(time_s) * self.columns
+        return round(place, 9) if self.time.is_compressed else place  # the duration ends exactly between two cells
+
     def column(self, time_s: float) -> int:
-        return min(max(int(time_s / self.length_s * self.columns), 0), self.columns - 1)
+        return min(max(int(self._place(time_s)), 0), self.columns - 1)
 
     def span(self, start_s: float, end_s: float) -> range:
         """Return the cells that a period touches. There is at least one."""
         first = self.column(start_s)
-        return range(first, min(max(ceil(end_s / self.length_s * self.columns), first + 1), self.columns))
+        return range(first, min(max(ceil(self._place(end_s)), first + 1), self.columns))
 
 
 def lane_lines(result: RunResult, *, verbose: bool = False, is_compact: bool = False) -> list[str]:
@@ -103,26 +109,35 @@ def lane_lines(result: RunResult, *, verbose: bool = False, is_compact: bool = F
     With `verbose`, only lanes that look alike share a row. With `is_compact`, more lanes do than usual.
     """
     timeline = result.timeline
-    labels = [step.name for step in timeline.steps] + [lane.name for lane in timeline.states]
+    labels = [step.name for step in (*timeline.steps, *load_lanes(result))] + [lane.name for lane in timeline.states]
     labels += [_label([delay]) for delay in result.delays]
     if not labels:
         return []
     is_crowded = len(timeline.states) > 1 or len(result.delays) > 2  # a shared row has a longer label
     label_width = min(max(*map(columns_of, labels), 17 if is_crowded else 0), _LABEL_WIDTH_MAX)
     heading = "  ".join(["LONGEST", *_error_counts(result.delays)])
-    axis = _Axis(timeline.length_s, WIDTH - label_width - max(len(heading), len(_FIGURES_HEADING)) - 6)
+    columns = WIDTH - label_width - max(len(heading), len(_FIGURES_HEADING)) - 6
+    axis = _Axis(TimeAxis.of(result).in_columns(columns), columns)
     limits = _RowLimits() if verbose else _COMPACT_LIMITS if is_compact else _USUAL_LIMITS
     rows = [
         *_state_rows(timeline.states, axis, limits.states),
         *_client_rows(result.delays, axis, limits.clients, label_width),
     ]
-    steps = _step_rows(timeline.steps, axis, limits.steps)
-    scale = _Row("", "", "0 s" + wait_text(timeline.length_s).rjust(axis.columns - 3), heading)
+    steps = [*_step_rows(timeline.steps, axis, limits.steps), *_step_rows(load_lanes(result), axis, None)]
+    scale = _scale(axis, heading)
     lines = [
         f"  {padded(row.label, label_width)}  {row.cells.ljust(axis.columns)}  {row.figures}".rstrip()
         for row in (scale, *steps, *rows)
     ]
-    return [*lines, *_legend(rows, label_width + 4)]
+    return [*lines, *_legend([scale, *rows], label_width + 4)]
+
+
+def _scale(axis: _Axis, heading: str) -> _Row:
+    end = wait_text(axis.time.length_s)
+    if not axis.time.is_compressed:
+        return _Row("", "", "0 s" + end.rjust(axis.columns - 3), heading)
+    duration = "0 s" + wait_text(axis.time.duration_s).rjust(round(axis.time.share_min * axis.columns) - 3)
+    return _Row("", _COMPRESSED, duration + f" {end}".rjust(axis.columns - len(duration), _COMPRESSED), heading)
 
 
 def _step_rows(steps: Sequence[StepLane], axis: _Axis, limit: int | None) -> Iterator[_Row]:
@@ -188,7 +203,7 @@ def _only_problems(marks: str) -> str:
 
 def _state_marks(lane: StateLane, axis: _Axis) -> str:
     cells = [" " if lane.topic else _IN_SYNC] * axis.columns
-    ends_s = [*(state.start_s for state in lane.leaders[1:]), axis.length_s]
+    ends_s = [*(state.start_s for state in lane.leaders[1:]), axis.time.length_s]
     periods = [
         (state.start_s, end_s, _IN_SYNC if state.in_sync >= state.replicas else _UNDER_REPLICATED)
         for state, end_s in zip(lane.leaders, ends_s, strict=False)
@@ -263,7 +278,8 @@ def _are_similar(marks: str, other_marks: str) -> bool:
 
 
 def _wait_marks(delay: Delay, axis: _Axis) -> str:
-    lane = delay.lane.resampled(axis.columns, axis.length_s)
+    time_at = axis.time.time_at if axis.time.is_compressed else None
+    lane = delay.lane.resampled(axis.columns, axis.time.length_s, time_at)
     return "".join(map(_wait_mark, lane.waited_s, lane.failed, lane.unknown))
 
 

@@ -135,6 +135,7 @@ type Result = {
   lost: number;
   duplicates: number;
   leaderless_s: number;
+  overtime?: { from_s?: number; load_until_s?: number } | null;
   delays?: { kind: string; is_lower_bound?: boolean }[];
   topics?: { unreadable_is_lower_bound?: boolean }[];
   groups?: { skipped: number; repeated: number }[];

@@ -11,7 +11,9 @@ from math import ceil, log10
 from msgspec import Struct
 
 from fencepost.analysis.cluster.metrics.series import CHARTED, Sample, chart_unit
+from fencepost.analysis.report.figures.definitions import wait_text
 from fencepost.analysis.report.html.client_points import ClientPoints
+from fencepost.analysis.report.time_axis import TimeAxis
 from fencepost.analysis.views.folds.metrics import HEALTHY
 
 WIDTH = 1000
@@ -56,7 +58,7 @@ class MetricChart(Struct, frozen=True):
     line: str
 
 
-def metric_charts(rows: Sequence[tuple[float, Sample]], end_s: float) -> tuple[MetricChart, ...]:
+def metric_charts(rows: Sequence[tuple[float, Sample]], axis: TimeAxis) -> tuple[MetricChart, ...]:
     """Return a chart for each metric that changed or was unhealthy, starting with those that operators alert on."""
     charts = []
     for name in dict.fromkeys((*HEALTHY, *CHARTED)):
@@ -65,7 +67,7 @@ def metric_charts(rows: Sequence[tuple[float, Sample]], end_s: float) -> tuple[M
             continue
         peak, line = max(value or 0 for value in values), []
         for (at_s, _), before, value in zip(rows, [None, *values], values, strict=False):
-            x, y = round(_x(at_s, end_s)), round(HEIGHT * (1 - (value or 0) / (peak or 1)))
+            x, y = round(_x(at_s, axis)), round(HEIGHT * (1 - (value or 0) / (peak or 1)))
             if value != before:
                 line.append(f"M{x} {y}" if before is None else f"H{x}" if value is None else f"H{x}V{y}")
         line += [] if values[-1] is None else [f"H{WIDTH}"]
@@ -75,13 +77,18 @@ def metric_charts(rows: Sequence[tuple[float, Sample]], end_s: float) -> tuple[M
     return tuple(charts)
 
 
-def time_ticks(end_s: float) -> tuple[Tick, ...]:
-    """Return ticks at round numbers of seconds, from 0 to `end_s`."""
-    step = next((step for step in _STEPS_S if end_s / step <= _TICKS_MAX), _STEPS_S[-1])
-    return tuple(Tick(round(100 * at / end_s, 3), f"{at} s") for at in range(0, ceil(end_s), step))
+def time_ticks(axis: TimeAxis) -> tuple[Tick, ...]:
+    """Return ticks at round numbers of seconds. A compressed part has one at each of its ends instead."""
+    linear_s = axis.duration_s / axis.share_min if axis.is_compressed else axis.length_s
+    step = next((step for step in _STEPS_S if linear_s / step <= _TICKS_MAX), _STEPS_S[-1])
+    labels: dict[float, str] = {at_s: f"{at_s} s" for at_s in range(0, ceil(linear_s), step)}
+    if axis.is_compressed:
+        labels = {at_s: label for at_s, label in labels.items() if at_s + step / 2 < axis.duration_s}
+        labels |= {at_s: wait_text(at_s) for at_s in (axis.duration_s, axis.length_s)}
+    return tuple(Tick(round(axis.percent(at_s), 3), label) for at_s, label in labels.items())
 
 
-def client_panel(client: ClientPoints, end_s: float) -> ClientPanel:
+def client_panel(client: ClientPoints, axis: TimeAxis) -> ClientPanel:
     scale = _LatencyScale.of([latency for _, latency in client.latencies])
     per_second = client.acked_per_second if client.is_producer else client.consumed_per_second
     rate_max = max(per_second.values(), default=0)
@@ -89,11 +96,11 @@ def client_panel(client: ClientPoints, end_s: float) -> ClientPanel:
     return ClientPanel(
         name=client.name,
         summary=_summary(client),
-        latency=_points((_x(at_s, end_s), scale.y(latency)) for at_s, latency in dict.fromkeys(client.latencies)),
+        latency=_points((_x(at_s, axis), scale.y(latency)) for at_s, latency in dict.fromkeys(client.latencies)),
         latency_ticks=scale.ticks() if client.latencies else (),
-        failed=_crosses(client.failed_s, end_s),
-        unknown=_crosses(client.unknown_s, end_s),
-        rate=_area(per_second, rate_top, end_s),
+        failed=_crosses(client.failed_s, axis),
+        unknown=_crosses(client.unknown_s, axis),
+        rate=_area(per_second, rate_top, axis),
         rate_max=rate_max,
         rate_top=rate_top,
         rate_of="acknowledged" if client.is_producer else "consumed",
@@ -148,8 +155,8 @@ def _milliseconds(value_ms: float) -> str:
     return f"{value_ms:.3g} ms" if value_ms >= 0.1 else f"{value_ms * 1000:.3g} µs"
 
 
-def _x(at_s: float, end_s: float) -> float:
-    return WIDTH * min(max(at_s / end_s, 0.0), 1.0)
+def _x(at_s: float, axis: TimeAxis) -> float:
+    return WIDTH * min(max(axis.share(at_s), 0.0), 1.0)
 
 
 def _points(places: Iterable[tuple[float, float]]) -> str:
@@ -157,17 +164,17 @@ def _points(places: Iterable[tuple[float, float]]) -> str:
     return "".join(f"M{x} {y}h0" for x, y in grid)
 
 
-def _crosses(times_s: Iterable[float], end_s: float) -> str:
+def _crosses(times_s: Iterable[float], axis: TimeAxis) -> str:
     """Return a full-height stroke for each time, because failed records have no latency to plot."""
-    grid = dict.fromkeys(round(_x(at_s, end_s)) for at_s in times_s)
+    grid = dict.fromkeys(round(_x(at_s, axis)) for at_s in times_s)
     return "".join(f"M{x} 0V{HEIGHT}" for x in grid)
 
 
-def _area(per_second: dict[int, int], top: int, end_s: float) -> str:
+def _area(per_second: dict[int, int], top: int, axis: TimeAxis) -> str:
     if not top:
         return ""
     steps = [f"M0 {HEIGHT}"]
-    for second in range(ceil(end_s)):
+    for second in range(ceil(axis.length_s)):
         y = HEIGHT * (1 - min(per_second.get(second, 0) / top, 1.0))
-        steps.append(f"V{y:.1f}H{_x(second + 1, end_s):.1f}")
+        steps.append(f"V{y:.1f}H{_x(second + 1, axis):.1f}")
     return "".join((*steps, f"V{HEIGHT}Z"))

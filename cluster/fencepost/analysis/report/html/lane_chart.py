@@ -13,6 +13,7 @@ from fencepost.analysis.report.harm import arrival_text
 from fencepost.analysis.report.html.chart_page import Tick, time_ticks
 from fencepost.analysis.report.lanes import PROBLEM_NAMES
 from fencepost.analysis.report.result import RunResult
+from fencepost.analysis.report.time_axis import TimeAxis, load_lanes
 from fencepost.analysis.report.timeline import Interruption, StateLane, StepLane
 from fencepost.analysis.report.variants import Comparison, delay_of
 
@@ -63,62 +64,65 @@ class ClientRow(NamedTuple):
 
 
 class LaneChart(NamedTuple):
-    """`hidden` counts the lanes that are left out."""
+    """`hidden` counts the lanes that are left out. If time `is_compressed`, that begins at two thirds of the axis."""
 
     ticks: Sequence[Tick]
     boxes: Sequence[BoxRow]
     clients: Sequence[ClientRow]
+    is_compressed: bool
     hidden: int = 0
 
 
 def lane_chart(result: RunResult) -> LaneChart:
     """Return the lanes of one run."""
-    timeline, length_s = result.timeline, result.timeline.length_s
-    boxes = [_step_row(step, length_s) for step in timeline.steps[:_STEPS_MAX]]
-    boxes += [_state_row(lane, length_s) for lane in timeline.states[:_STATES_MAX]]
+    timeline, axis = result.timeline, TimeAxis.of(result)
+    steps = [_step_row(step, axis) for step in timeline.steps[:_STEPS_MAX]]
+    states = [_state_row(lane, axis) for lane in timeline.states[:_STATES_MAX]]
     delays = sorted(result.delays[:_CLIENTS_MAX], key=lambda delay: delay.kind != "producer")
-    clients = list(_client_rows([{0: delay} for delay in delays], length_s))
-    hidden = len(timeline.steps) + len(timeline.states) + len(result.delays) - len(boxes) - len(clients)
-    return LaneChart(time_ticks(length_s), boxes, clients, hidden)
+    clients = list(_client_rows([{0: delay} for delay in delays], axis))
+    hidden = len(timeline.steps) + len(timeline.states) + len(result.delays) - len([*steps, *states, *clients])
+    boxes = [*steps, *(_step_row(load, axis) for load in load_lanes(result)), *states]
+    return LaneChart(time_ticks(axis), boxes, clients, axis.is_compressed, hidden)
 
 
 def overlaid_chart(results: Sequence[RunResult], comparison: Comparison) -> LaneChart | None:
     """Return the compared clients with a curve for each run, and the steps that the runs have in common."""
     if len(results) > OVERLAID_RUNS_MAX or not comparison.clients:
         return None
-    length_s = max(result.timeline.length_s for result in results)
+    axis = TimeAxis.of(*results)
     first, *others = (result.timeline.steps for result in results)
-    common = [step for step in first if all(_has_step(steps, step, length_s) for steps in others)]
+    common = [step for step in first if all(_has_step(steps, step, axis) for steps in others)]
     by_run = [
         {index: delay for index, result in enumerate(results) if (delay := delay_of(result, client))}
         for client in comparison.clients
     ]
-    boxes = [_step_row(step, length_s) for step in common[:_STEPS_MAX]]
-    return LaneChart(time_ticks(length_s), boxes, list(_client_rows(by_run, length_s)))
+    loads = dict.fromkeys(load for result in results for load in load_lanes(result))
+    boxes = [_step_row(step, axis) for step in (*common[:_STEPS_MAX], *loads)]
+    return LaneChart(time_ticks(axis), boxes, list(_client_rows(by_run, axis)), axis.is_compressed)
 
 
-def _has_step(steps: Sequence[StepLane], wanted: StepLane, length_s: float) -> bool:
+def _has_step(steps: Sequence[StepLane], wanted: StepLane, axis: TimeAxis) -> bool:
     """Whether a run has a step that would be drawn the same, to one percent of the axis."""
 
     def picture(step: StepLane) -> object:
-        return step.name, step.text, [round(100 * time_s / length_s) for period in step.periods for time_s in period]
+        return step.name, step.text, [round(axis.percent(time_s)) for period in step.periods for time_s in period]
 
     return picture(wanted) in map(picture, steps)
 
 
-def _box(start_s: float, end_s: float, length_s: float, tone: str, text: str) -> Box:
-    left, right = (min(max(100 * time_s / length_s, 0.0), 100.0) for time_s in (start_s, end_s))
+def _box(start_s: float, end_s: float, axis: TimeAxis, tone: str, text: str) -> Box:
+    left, right = axis.percent(start_s), axis.percent(end_s)
     return Box(round(min(left, 99.5), 3), round(right - left, 3), tone, text)
 
 
-def _step_row(step: StepLane, length_s: float) -> BoxRow:
-    return BoxRow(step.name, [_box(*period, length_s, "step", "") for period in step.periods], step.text)
+def _step_row(step: StepLane, axis: TimeAxis) -> BoxRow:
+    return BoxRow(step.name, [_box(*period, axis, "step", "") for period in step.periods], step.text)
 
 
-def _state_row(lane: StateLane, length_s: float) -> BoxRow:
+def _state_row(lane: StateLane, axis: TimeAxis) -> BoxRow:
     """The boxes do not overlap: a problem interrupts the box of the leader, and that of a milder problem."""
     periods = []
-    ends_s = [*(state.start_s for state in lane.leaders[1:]), length_s]
+    ends_s = [*(state.start_s for state in lane.leaders[1:]), axis.length_s]
     for state, end_s in zip(lane.leaders, ends_s, strict=False):
         tone = "calm" if state.in_sync >= state.replicas else "reduced"
         text = f"{state.leader} leads, {state.in_sync} in sync" if lane.topic else f"{state.leader} is active"
@@ -129,7 +133,7 @@ def _state_row(lane: StateLane, length_s: float) -> BoxRow:
         for start_s, end_s, _ in of_problem:
             periods += [(*part, "harm", name) for part in _outside(start_s, end_s, more_severe)]
         more_severe += of_problem
-    boxes = [_box(start_s, end_s, length_s, tone, text) for start_s, end_s, tone, text in periods]
+    boxes = [_box(start_s, end_s, axis, tone, text) for start_s, end_s, tone, text in periods]
     longest = lane.longest.text(wait_text) if lane.longest_s else ""
     return BoxRow(lane.name, boxes, longest=longest)
 
@@ -142,7 +146,7 @@ def _outside(start_s: float, end_s: float, gaps: Sequence[Interruption]) -> Iter
         start_s = max(start_s, gap_end_s)
 
 
-def _client_rows(clients: Sequence[dict[int, Delay]], length_s: float) -> Iterator[ClientRow]:
+def _client_rows(clients: Sequence[dict[int, Delay]], axis: TimeAxis) -> Iterator[ClientRow]:
     """Each client is given by its delay in each run, by the index of the run."""
     longest_s = [max(delay.longest_s or 0 for delay in by_run.values()) for by_run in clients]
     px_per_s = _HEIGHT_PX_MAX / max([3 * NOTABLE_WAIT_S, *longest_s])
@@ -154,21 +158,21 @@ def _client_rows(clients: Sequence[dict[int, Delay]], length_s: float) -> Iterat
             "writes" if first.kind == "producer" else "reads",
             arrival_text(first) if first.arrived is not None and len(by_run) == 1 else note,
             max(_HEIGHT_PX_MIN, round(own_longest_s * px_per_s) + 2),
-            [_curve(delay, run, length_s, px_per_s) for run, delay in by_run.items()],
+            [_curve(delay, run, axis, px_per_s) for run, delay in by_run.items()],
         )
 
 
-def _curve(delay: Delay, run: int, length_s: float, px_per_s: float) -> Curve:
-    width = 100 * delay.lane.step_s / length_s
+def _curve(delay: Delay, run: int, axis: TimeAxis, px_per_s: float) -> Curve:
     errors = enumerate(zip_longest(delay.lane.failed, delay.lane.unknown))
-    failures = "".join(f"M{(index + 0.5) * width:.2f} 0v12" for index, counts in errors if any(counts))
+    errors_s = (delay.lane.time_at(index + 0.5) for index, counts in errors if any(counts))
+    failures = "".join(f"M{axis.percent(time_s):.2f} 0v12" for time_s in errors_s)
     longest = "–" if delay.longest_s is None else delay.longest.text(wait_text)
     failed = f"{delay.certainly_failed:,}" if delay.kind == "producer" else ""
-    waits = _outline(delay.lane, width, px_per_s)
+    waits = _outline(delay.lane, axis, px_per_s)
     return Curve(waits, failures, longest, failed, bool(delay.unusual_s), run, delay.unknown)
 
 
-def _outline(lane: Lane, width: float, px_per_s: float) -> str:
+def _outline(lane: Lane, axis: TimeAxis, px_per_s: float) -> str:
     """Return a path through the age at the end of each cell. It drops to the baseline where nothing waited."""
     heights = [round((waited_s or 0) * px_per_s, 1) for waited_s in lane.waited_s]
     points = ["M0 0"]
@@ -176,5 +180,5 @@ def _outline(lane: Lane, width: float, px_per_s: float) -> str:
         if height < before:
             points.append(f"V{height:g}")
         if not before == height == after:
-            points.append(f"L{(index + 1) * width:.2f} {height:g}")
+            points.append(f"L{axis.percent(lane.time_at(index + 1)):.2f} {height:g}")
     return "".join(points) + "V0"

@@ -38,6 +38,8 @@ from fencepost.analysis.report.player import (
 )
 from fencepost.analysis.report.result import Anomaly, RunResult, ViolationLocation
 from fencepost.analysis.report.run_clock import RunClock
+from fencepost.analysis.report.time_axis import TimeAxis, load_lanes, overtime_from_s
+from fencepost.analysis.report.timeline import StepLane
 from fencepost.analysis.report.worst_harm import worst_harm
 from fencepost.analysis.sequence.conversation import Conversation
 from fencepost.analysis.sequence.stored_names import StoredNames
@@ -79,7 +81,8 @@ class RunPage:
     name: str
     result: RunResult
     overview: Overview
-    end_s: float
+    axis: TimeAxis
+    load: Sequence[StepLane]
     heal_s: float
     bands: tuple[FaultBand, ...]
     gaps: tuple[Leaderless, ...]
@@ -99,7 +102,7 @@ class RunPage:
 
     def percent(self, at_s: float) -> float:
         """Return a time's position on the run's time axis, as a percentage."""
-        return round(100 * min(max(at_s / self.end_s, 0.0), 1.0), 3)
+        return round(self.axis.percent(at_s), 3)
 
 
 def summarize_run(
@@ -111,6 +114,7 @@ def summarize_run(
 ) -> RunPage:
     """Reduce a run to the report's data. `scenario` is resolved. Without a `replay`, the trace is folded here."""
     clock = RunClock.of(trace)
+    axis = TimeAxis(clock.end_s, overtime_from_s(result))
     topics: Mapping[str, Any] = scenario.get("cluster", {}).get("topics", {})
     notes = {step["id"]: step.get("note", "") for step in scenario.get("steps", ())}
     bands = fault_bands(trace, clock, notes)
@@ -133,14 +137,15 @@ def summarize_run(
         name=result.variant or "as written",
         result=result,
         overview=overview(result),
-        end_s=clock.end_s,
+        axis=axis,
+        load=load_lanes(result),
         heal_s=clock.seconds(clock.heal_us),
         bands=bands,
         gaps=leaderless(replay.leader_gaps, clock, tuple(topics)),
-        ticks=time_ticks(clock.end_s),
-        clients=tuple(client_panel(client, clock.end_s) for client in replay.clients),
+        ticks=time_ticks(axis),
+        clients=tuple(client_panel(client, axis) for client in replay.clients),
         metric_rows=replay.metric_rows,
-        metrics=metric_charts(replay.metric_rows, clock.end_s),
+        metrics=metric_charts(replay.metric_rows, axis),
         partitions={str(partition): taken for partition, taken in replay.snapshots.items() if taken},
         partitions_hidden=max(0, len(partitions) - PARTITIONS_MAX),
         diagrams=tuple(diagram for diagram in diagrams if diagram.rows),

@@ -7,6 +7,7 @@ import { clamp } from "../model/arrays.js";
 import { Player } from "../model/player.js";
 import { busySubject, isInternal, partitionNames, topicOf } from "../model/state.js";
 import { stepTime } from "../model/steps.js";
+import { overtimeOf, timeAxis } from "../model/time-axis.js";
 import { watchTime, worstMoment } from "../result/moment.js";
 import { SequenceFeed, sourceLoader } from "../sequence/feed.js";
 import { BLOCKED_S } from "../sequence/message-panel.js";
@@ -473,7 +474,9 @@ export class Session {
     if (this.#glide) return 1;
     if (this.speed) return this.speed;
     const distance = this.marks.reduce((least, mark) => Math.min(least, Math.abs(mark.t - this.player.time)), Infinity);
-    return clamp((distance / SECOND) * 1.2, 0.02, 3);
+    const { start, length, time } = this.player;
+    const { from, compression } = timeAxis(start, length, overtimeOf(this.player)?.from);
+    return clamp((distance / SECOND) * 1.2, 0.02, time > from ? 3 * compression : 3);
   }
 
   pause() {

@@ -3,8 +3,8 @@
 import { h } from "../draw/dom.js";
 import { crossPath, Drawing, diamondPath, textWidth } from "../draw/drawing.js";
 import { SECOND, seconds, shorten } from "../format.js";
-import { clamp } from "../model/arrays.js";
 import { faultsOf } from "../model/state.js";
+import { overtimeOf, timeAxis } from "../model/time-axis.js";
 
 /** @typedef {{start: number, end: number}} Period */
 
@@ -117,7 +117,8 @@ function drawMarks(d, session, x, { start, end }) {
 
 /** The labels of the time axis. While it follows a live cluster, they count back from the present. @param {Session} session @param {Period} range @param {number} width */
 function ticksOf({ player, following }, { start, end }, width) {
-  const span = (end - start) / SECOND;
+  const axis = timeAxis(start, end, overtimeOf(player)?.from);
+  const span = axis.span / SECOND;
   const every = [0.5, 1, 2, 5, 10, 20, 60, 120, 600, 3600].find((step) => span / step < width / 90) ?? 86_400;
   const isRelative = player.isLive && following;
   const origin = isRelative ? end : player.zero;
@@ -125,7 +126,26 @@ function ticksOf({ player, following }, { start, end }, width) {
   const ticks = [];
   for (let s = Math.ceil((earliest - origin) / SECOND / every) * every; origin + s * SECOND <= end; s += every)
     ticks.push({ t: origin + s * SECOND, text: !isRelative ? `${s} s` : s ? `${-s} s ago` : "now" });
-  return ticks;
+  if (axis.compression === 1) return ticks;
+  return [
+    ...ticks.filter(({ t }) => t + (every * SECOND) / 2 < axis.from),
+    ...[axis.from, end].map((t) => ({ t, text: `${Number(seconds(t - origin, 1))} s` })),
+  ];
+}
+
+/** @param {Drawing} d @param {Scene[]} scenes @param {(t: number) => number} x @param {Period} range @param {number} y */
+function drawOvertime(d, scenes, x, { start, end }, y) {
+  const [{ player }] = scenes;
+  const overtime = overtimeOf(player);
+  if (!overtime) return;
+  const stop = x(overtime.loadUntil);
+  d.text(0, y + 11, scenes.length > 1 ? "A Load" : "Load", "small soft");
+  d.text(stop - 5, y + 11, `stopped at ${seconds(overtime.loadUntil - player.zero, 1)} s`, "small soft end");
+  d.path(`M${stop} 17V${y + LANE + 4}`, "load-stop");
+  if (timeAxis(start, end, overtime.from).compression === 1) return;
+  const [left, right] = [x(overtime.from), x(end)];
+  d.rect(left, y + LANE - 1, right - left, 5, "band hatched");
+  if (right - left > 180) d.label((left + right) / 2, y + LANE + 20, "time compressed", "small soft", 0.5);
 }
 
 /** @param {Scene[]} scenes @param {number} width @param {(t: number) => number} x @param {Period} range @param {string} marksName */
@@ -148,7 +168,8 @@ function drawTracks(scenes, width, x, range, marksName) {
     }
     y += LANE;
   }
-  y += 4;
+  drawOvertime(d, scenes, x, range, y);
+  y += overtimeOf(player) ? LANE + 4 : 4;
   d.path(`M${x(-Infinity)} ${y}H${x(Infinity)}`, "link strong");
   for (const { t, text } of ticksOf(session, range, width)) d.label(x(t), y + 16, text, "small soft", 0.5);
   return { group: d.group(), axis: y };
@@ -167,8 +188,9 @@ export function slider(scenes, width) {
   const marksName = session.editor ? "Your actions" : "";
   const left = width < 600 ? 82 : 104;
   const extent = width - left - 6;
+  const axis = timeAxis(start, end, overtimeOf(player)?.from);
   /** @param {number} t */
-  const x = (t) => left + clamp((t - start) / Math.max(1, end - start), 0, 1) * extent;
+  const x = (t) => left + axis.share(t) * extent;
   const key = JSON.stringify([
     width,
     session.view.name,
@@ -190,9 +212,7 @@ export function slider(scenes, width) {
     if (!svg.hasPointerCapture(event.pointerId)) return;
     const box = svg.getBoundingClientRect();
     session.pause();
-    player.seek(
-      start + clamp((((event.clientX - box.left) / box.width) * width - left) / extent, 0, 1) * (end - start),
-    );
+    player.seek(axis.timeAt((((event.clientX - box.left) / box.width) * width - left) / extent));
     if (event.type === "pointerup") session.save();
     else session.update();
   };

@@ -1,8 +1,9 @@
 // A step chart on the run's time axis, with the faults shaded and the value at the playhead.
 
 import { number, seconds, shorten } from "../format.js";
-import { bisect, clamp } from "../model/arrays.js";
+import { bisect } from "../model/arrays.js";
 import { faultsOf } from "../model/state.js";
+import { overtimeOf, timeAxis } from "../model/time-axis.js";
 import { textWidth } from "./drawing.js";
 
 /** @param {Series} series @param {number} time */
@@ -12,12 +13,15 @@ export const valueAt = ({ points }, time) => points[bisect(points, (point) => po
 export function drawChart(d, player, box, title, series) {
   const { start, zero, time } = player;
   const length = zero + Math.max(...d.shared("length", [player.length - zero]));
+  const overtime = overtimeOf(player);
+  const duration = Math.max(...d.shared("duration", [(overtime?.from ?? player.length) - zero]));
+  const axis = timeAxis(start, length, zero + duration);
   const left = box.x + 42;
   const right = box.x + box.width;
   const top = box.y + 24;
   const bottom = box.y + box.height - 20;
   /** @param {number} t */
-  const x = (t) => Math.round(left + clamp((t - start) / Math.max(1, length - start), 0, 1) * (right - left));
+  const x = (t) => Math.round(left + axis.share(t) * (right - left));
   const visible = series.map(({ points }) =>
     points.slice(Math.max(0, bisect(points, (point) => point.t <= start) - 1)),
   );
@@ -31,6 +35,11 @@ export function drawChart(d, player, box, title, series) {
   d.text(left - 5, bottom + 3, 0, "small soft end");
   d.text(left, bottom + 13, `${seconds(start - zero, 0)} s`, "small soft");
   d.text(right, bottom + 13, `${seconds(length - zero, 0)} s`, "small soft end");
+  if (overtime) d.path(`M${x(overtime.loadUntil)} ${top}V${bottom}`, "load-stop");
+  if (axis.compression > 1) {
+    d.rect(x(axis.from), bottom, right - x(axis.from), 3, "band hatched");
+    d.text(x(axis.from), bottom + 13, `${seconds(duration, 0)} s`, "small soft end");
+  }
   let edge = right;
   for (const [i, one] of [...series.entries()].reverse()) {
     let path = "";

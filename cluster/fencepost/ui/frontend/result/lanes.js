@@ -52,7 +52,7 @@ function clientLane({ name, verb, note, height_px: height, curves: [curve] }) {
 }
 
 /** @param {LaneChart} chart */
-export function lanes({ ticks, boxes, clients, hidden }) {
+export function lanes({ ticks, boxes, clients, hidden, is_compressed: isCompressed }) {
   if (!boxes.length && !clients.length) return null;
   const labels = ticks.map(({ place, label }) => h("span", { style: `left: ${place}%` }, label));
   const hasFailures = clients.some(({ curves }) => curves[0].failures);
@@ -60,16 +60,19 @@ export function lanes({ ticks, boxes, clients, hidden }) {
     "section",
     {},
     h("h2", {}, "The whole run"),
-    h("div.run-lanes", { id: "timeline" }, boxes.map(periodLane), clients.map(clientLane), [
-      h("p"),
-      h("div.times.soft", { "aria-hidden": "true" }, labels),
-      h("p.soft", {}, "longest"),
-    ]),
+    h(
+      `div.run-lanes${isCompressed ? ".is-compressed" : ""}`,
+      { id: "timeline" },
+      boxes.map(periodLane),
+      clients.map(clientLane),
+      [h("p"), h("div.times.soft", { "aria-hidden": "true" }, labels), h("p.soft", {}, "longest")],
+    ),
     h(
       "p.footnote",
       {},
       clients.length > 0 && "A curve is the age of the oldest record that was still waiting. ",
       hasFailures && "A tick is a send that failed, or whose outcome is unknown. ",
+      isCompressed && `Time is compressed in the striped part, after ${ticks.at(-2)?.label}. `,
       hidden > 0 && `Not shown: ${count(hidden, "lane")}.`,
     ),
   );

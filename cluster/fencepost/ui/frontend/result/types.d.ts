@@ -41,6 +41,7 @@ type LaneChart = {
     height_px: number;
     curves: { waits: string; failures: string; longest: string; failed: string; unknown: number; is_harm: boolean }[];
   }[];
+  is_compressed?: boolean;
   hidden: number;
 };
 type SymptomCurve = {
