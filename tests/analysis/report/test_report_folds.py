@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from unittest.mock import patch
 
+from msgspec.structs import replace
+
 from fencepost.analysis.clients.activity import Clients
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.report.html.chart_page import client_panel, metric_charts
@@ -19,6 +21,7 @@ from fencepost.analysis.report.run_clock import RunClock
 from fencepost.analysis.report.time_axis import TimeAxis
 from fencepost.analysis.views.frames import model_for_frames
 from fencepost.base.ids import TopicPartition
+from fencepost.base.own_clients import probe_name
 from fencepost.base.trace.events import (
     BatchAppended,
     FollowerProgressed,
@@ -130,6 +133,15 @@ def test_latency_is_from_sending_to_acknowledgement() -> None:
     panel = client_panel(client, TimeAxis(CLOCK.end_s))
     assert panel.latency.count("M") == 2
     assert "p50 5 ms" in panel.summary
+
+
+def test_probe_is_not_among_a_clients_points() -> None:
+    probes = [
+        Traced(traced.time_us, traced.node, replace(traced.event, value=probe_name(traced.event.value)))
+        for traced in HISTORY
+        if isinstance(traced.event, RecordSent | RecordAcknowledged)
+    ]
+    assert probes and client_points(probes, CLOCK) == ()
 
 
 def snapshots_of(history: list[Traced]) -> dict[str, PartitionSnapshot]:

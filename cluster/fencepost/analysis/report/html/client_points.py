@@ -42,7 +42,10 @@ class _Seen:
 
 
 class ClientPointFold:
-    """Follows the sends that clients report, and the records that workloads consume before the final read-back."""
+    """Follows the sends that clients report, and the records that workloads consume before the final read-back.
+
+    Probes are left out, as in the result's counts.
+    """
 
     def __init__(self, clients: Clients) -> None:
         self._seen: defaultdict[str, _Seen] = defaultdict(_Seen)
@@ -56,11 +59,11 @@ class ClientPointFold:
         return tuple(_points(name, self._seen[name], clock) for name in sorted(self._seen))
 
     def _on_called(self, send: Send) -> None:
-        if send.count:
+        if send.count and not send.is_probe:
             self._seen[send.producer.subject].sent += 1
 
     def _on_ended(self, send: Send) -> None:
-        if send.count and send.producer.source != "brokers":
+        if send.count and send.producer.source != "brokers" and not send.is_probe:
             seen = self._seen[send.producer.subject]
             if send.outcome == "acknowledged":
                 seen.acked_us.append(send.ended_us - send.late_us)
@@ -74,7 +77,7 @@ class ClientPointFold:
         seen.failed_us.remove(send.ended_us)
 
     def _on_delivered(self, delivery: Delivery) -> None:
-        if delivery.record is not None and not delivery.record.final:
+        if delivery.record is not None and not delivery.record.final and not delivery.is_probe:
             self._seen[delivery.consumer.name].consumed_us.append(delivery.time_us)
 
 
