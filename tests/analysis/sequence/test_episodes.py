@@ -207,3 +207,11 @@ def test_title_of_a_retried_write_names_both_leaders():
 @pytest.mark.parametrize("text", [LOSS, GROUPS], ids=["loss", "groups"])
 def test_run_without_checks_has_the_same_trace(text):
     assert capture_run(make_plan(read_document(text)), 1).trace == conversation_of(text).trace
+
+
+@pytest.mark.thorough
+def test_all_messages_go_on_after_the_load_has_stopped():
+    rows = list(diagram_of(scenario("{id: freeze, at: 3500ms, pause: b1}"), "all").all_rows())
+    (stop,) = [row for row in rows if row.text == "the load stops"]
+    assert (round(stop.at_s), stop.lanes) == (4, ())
+    assert any(row.message and row.message.api == "Produce" and row.at_s > stop.at_s for row in rows)

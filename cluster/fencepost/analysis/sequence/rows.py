@@ -17,7 +17,7 @@ from fencepost.analysis.sequence.stored_names import UNDELIVERED
 from fencepost.analysis.sequence.summaries import summary
 from fencepost.analysis.sequence.votes import rejection_reason
 from fencepost.base.plain_text import shown
-from fencepost.base.trace.events import StepEnded, StepFired, Traced
+from fencepost.base.trace.events import LoadStopped, StepEnded, StepFired, Traced
 from fencepost.base.trace.messages import CaptureInterrupted
 from fencepost.protocol.capture.message import DELIVERED, DROPPED, CapturedMessage
 
@@ -101,6 +101,6 @@ def _event_row(conversation: Conversation, traced: Traced, partition: str) -> Se
     if description is None:
         return None
     subject = description.subject or traced.node
-    lanes = () if isinstance(event, StepFired | StepEnded | CaptureInterrupted) else (subject,)
+    lanes = () if isinstance(event, StepFired | StepEnded | LoadStopped | CaptureInterrupted) else (subject,)
     text = shown(f"{subject} {description}")
     return SequenceRow(conversation.seconds(traced.time_us), text, lanes, description.tone, event=traced)

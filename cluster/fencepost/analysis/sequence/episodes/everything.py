@@ -31,7 +31,7 @@ _CHANGES: dict[type[TraceEvent], tuple[str, ...]] = {
 def state_changes(query: Query) -> list[type[TraceEvent]]:
     """Return the kinds of event that accompany the messages of a query."""
     kinds = [kind for kind, apis in _CHANGES.items() if not query.apis or set(apis) & set(query.apis)]
-    return [*FAULT_EVENTS, *kinds]
+    return [*FAULT_EVENTS, events.LoadStopped, *kinds]
 
 
 def everything_episode(conversation: Conversation, query: Query) -> Episode:
