@@ -139,6 +139,12 @@ def test_dip_of_a_growing_lag_is_no_recovery_unless_a_later_step_caused_the_grow
     run(GROUP, steps, {"eventually: 'lag(group:g) < 8', within: 10s, of: f": outcome}, duration_s=18)
 
 
+@pytest.mark.parametrize(("lasts", "outcome"), [("", "violated"), (", for: 3s", "holds")])
+def test_early_dip_does_not_end_the_load_for_a_deadline(lasts, outcome):
+    steps = f"{{id: f, at: 4900ms, reconfigure: {{client: r1, work: 300ms}}{lasts}}}"
+    run(GROUP, steps, {"eventually: lag(r1) < 2, within: 15s, of: f": outcome}, duration_s=5)
+
+
 @pytest.mark.parametrize("duration_s", [14, 16, 18])
 def test_lag_that_falls_with_each_commit_has_recovered(duration_s):
     clients = f"{SHOP}, r1: {{consume: orders, group: g}}"

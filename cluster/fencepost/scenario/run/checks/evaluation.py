@@ -268,7 +268,7 @@ class Evaluation:
         outages = explanation.outages()
         delays = delays_of(self.outages, evidence.time_us, self._join_delay_us, self.warm_up_us, self._unfinished)
         story = story_of(invariants, start_us)
-        counts = result_totals(observer.view)
+        counts, stop = result_totals(observer.view), self.end.load_stop
         return RunResult(
             scenario="",
             variant=None,
@@ -304,9 +304,7 @@ class Evaluation:
             kafka_versions=traced_versions(observer.trace),
             healing_s=_seconds(end_us - start_us) if "heal" in observer.phases else None,
             has_outlasted_timeouts=self.end.has_outlasted_timeouts,
-            overtime=overtime_of(self.outages, self.end.load_stop.waits, delays, evidence)
-            if self.end.load_stop
-            else None,
+            overtime=None if stop is None else overtime_of(self.outages, stop.waits, delays, evidence),
         )
 
     def overloads(self, unfinished: Sequence[UnfinishedWait], now_us: int) -> list[UnfinishedWait]:

@@ -6,15 +6,14 @@ from collections.abc import Collection, Sequence
 from dataclasses import replace
 
 from fencepost.analysis.outages.growing_lags import growing_lags
+from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.analysis.outages.unfinished import (
     UnfinishedWait,
     awaits_arrival,
-    unfinished_waits,
     untried_clients,
     untried_records,
 )
 from fencepost.analysis.outcomes.evidence import Evidence
-from fencepost.scenario.language.conditions.expressions import Expression
 from fencepost.scenario.language.conditions.values import TOTALS
 from fencepost.scenario.language.planning.plan import PlannedCheck
 from fencepost.scenario.run.checks.evaluation import Evaluation
@@ -54,7 +53,9 @@ class OpenChecks:
 
     def needing_load(self) -> set[str]:
         """Return the `eventually` checks with time left that depend on the load, such as one on an ISR or a lag."""
-        conditions = {name: self._conditions[name] for name in self._undecided()}
+        # A step that is no fault, such as `reconfigure`, has no end after which it could no longer show.
+        untested = {own.check.id for own in self._before_deadline() if own.is_undisturbed and own.fault is None}
+        conditions = {name: self._conditions[name] for name in self._undecided() | untested}
         return {name for name, own in conditions.items() if is_affected_by_load(own) and not own.counts_progress}
 
     def tolerate_load(self, awaited: Collection[str], waits: Sequence[UnfinishedWait]) -> bool:
@@ -98,13 +99,14 @@ class OpenChecks:
         checks = set()
         for watch in self._before_deadline():
             is_unknown = evaluator.of_watch(watch.check, watch).outcome == "unknown"
-            if is_unknown or (watch.may_have_only_dipped and self._is_late(watch.expression)):
+            if is_unknown or (watch.may_have_only_dipped and self._may_be_growing(watch)):
                 checks.add(watch.check.id)
         return checks
 
-    def _is_late(self, condition: Expression) -> bool:
-        waits = [*unfinished_waits(self._outages, self._now_us), *growing_lags(self._outages, self._now_us)]
-        return any(side.term.depends_on(wait, self._scope.view) for side in condition.sensitivities for wait in waits)
+    def _may_be_growing(self, watch: RecoveryWatch) -> bool:
+        """Whether a lag has only just come under its limit, is over it again, or belongs to a subject that is late."""
+        is_recent = self._now_us - (watch.recovered_us or 0) < OUTAGE_US
+        return is_recent or watch.false_since_us is not None or watch.has_late_subject(self._scope)
 
     def _awaited_by(self, check: PlannedCheck, unfinished: Sequence[UnfinishedWait]) -> list[UnfinishedWait]:
         """Return the waits that could change a check. A client that has not met the last fault may have one to come.

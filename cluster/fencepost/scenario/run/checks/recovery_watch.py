@@ -104,16 +104,21 @@ class RecoveryWatch(Watch):
         if self.is_undisturbed and self.ended_us is None:
             self._note_unnoticed(scope)
 
+    def has_late_subject(self, scope: Scope) -> bool:
+        """Whether the condition depends on a wait that is going on."""
+        assert scope.outages is not None
+        waits = [*unfinished_waits(scope.outages, scope.now_us), *growing_lags(scope.outages, scope.now_us)]
+        return any(side.term.depends_on(wait, scope.view) for wait in waits for side in self.expression.sensitivities)
+
+    def has_lagging_follower(self, now_us: int) -> bool:
+        """Whether it limits a replica's lag, and has been false for longer than a follower that keeps up explains."""
+        is_false_for_long = self.false_since_us is not None and now_us - self.false_since_us >= OUTAGE_US
+        return is_false_for_long and any(side.term.is_replica_lag for side in self.expression.sensitivities)
+
     def _is_behind(self, scope: Scope) -> bool:
         """Whether the lag is over its limit because of a wait, and not only until the next batch or commit."""
-        assert scope.outages is not None
-        if self.false_since_us is None:
-            return False
-        terms = [side.term for side in self.expression.sensitivities]
-        if any(term.is_replica_lag for term in terms):
-            return scope.now_us - self.false_since_us >= OUTAGE_US
-        waits = [*unfinished_waits(scope.outages, scope.now_us), *growing_lags(scope.outages, scope.now_us)]
-        return any(term.depends_on(wait, scope.view) for wait in waits for term in terms)
+        is_false = self.false_since_us is not None
+        return is_false and (self.has_lagging_follower(scope.now_us) or self.has_late_subject(scope))
 
     def _on_fault(self, step: StepExecution, start_us: int | None, end_us: int | None) -> None:
         """Note a fault. One that precedes the time window must make the condition false anew."""

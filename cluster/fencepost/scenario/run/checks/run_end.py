@@ -11,7 +11,6 @@ from dataclasses import dataclass, field, replace
 from fencepost.analysis.outages.catching_up import Limit, is_too_slow
 from fencepost.analysis.outages.growing_lags import growing_lags
 from fencepost.analysis.outages.reader import Reader
-from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.analysis.outages.tracker import OutageTracker
 from fencepost.analysis.outages.unfinished import UnfinishedWait, unfinished_waits
 from fencepost.base.trace.events import LoadStopped, OvertimeBegan, PhaseBegan, Traced
@@ -122,13 +121,11 @@ class RunEnd:
         stop = self.load_stop or self.healing
         if stop is None or not (isinstance(watch, RecoveryWatch) and watch.may_have_only_dipped):
             return False
-        if self.slow_reader(watch.check) is not None:
+        if watch.has_lagging_follower(stop.time_us) or self.slow_reader(watch.check) is not None:
             return True
         if watch.false_since_us is None:
             return False
         terms = [side.term for side in watch.expression.sensitivities]
-        if any(term.is_replica_lag for term in terms):  # a follower that keeps up is never behind for long
-            return stop.time_us - watch.false_since_us >= OUTAGE_US
         blocked = (wait for wait in stop.waits if not (wait.is_backlog or wait.is_starved))
         return any(term.depends_on(wait, self.observer.view) for wait in blocked for term in terms)
 
