@@ -62,8 +62,10 @@ def test_new_group_at_the_latest_offset_waits_for_no_earlier_record():
 @pytest.mark.thorough
 def test_record_that_still_waits_at_the_end_is_pending_and_counts_in_full():
     steps = "steps: [{id: s, at: 2s, add-partitions: {topic: orders, total: 2}}, {id: r, at: 3s, restart: shop}]"
-    result = run(SHOP + WORKER + steps + expecting("delay(worker) < 1m", "delay(worker) < 2s"))
-    assert delay_of(result, "billing").pending > 0 and outcomes(result, 2) == ["violated", "violated"]
+    result = run(SHOP + WORKER + steps + expecting("delay(worker) < 1m", "delay(worker) < 2s"), "overtime=false")
+    assert delay_of(result, "billing").pending > 0 and outcomes(result, 2) == ["unknown", "violated"]
+    result = run(SHOP + WORKER + steps + expecting("delay(worker) < 1m"))
+    assert delay_of(result, "billing").pending == 0 and outcomes(result, 1) == ["violated"]
 
 
 @pytest.mark.thorough
@@ -322,7 +324,7 @@ def test_limit_is_inconclusive_if_a_consumer_never_polls_one_of_its_partitions(o
 @pytest.mark.thorough
 def test_readable_record_waits_for_its_group_until_it_is_lost():
     steps = "steps: [{id: s, at: 1s, isolate: worker, for: 4500ms}, {id: w, at: 4s, wipe: b1}]"
-    result = run(SHOP + WORKER + steps + expecting("delay(worker) < 2900ms"), ONE_REPLICA)
+    result = run(SHOP + WORKER + steps + expecting("delay(worker) < 2900ms"), ONE_REPLICA, "overtime=false")
     assert result.lost and outcomes(result, 1) == ["violated"]
     (rewind,) = [anomaly for anomaly in result.anomalies if anomaly.name == "nonmonotonic-poll"]
     assert "no committed offset" not in rewind.reason, "that was the reason for its first position"

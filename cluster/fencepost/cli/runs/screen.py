@@ -15,7 +15,8 @@ from collections.abc import Callable
 from fencepost.analysis.report.lanes import ASCII_MARKS
 from fencepost.analysis.report.terminal import REPLAY_PREFIX, TRACE_PREFIX, WHY_PREFIX
 from fencepost.analysis.verdicts import FAIL, INCONCLUSIVE, PASS
-from fencepost.base.trace.events import PhaseBegan, RecordAcknowledged, StepEnded, StepFired, Traced
+from fencepost.base.own_clients import is_probe
+from fencepost.base.trace.events import OvertimeBegan, PhaseBegan, RecordAcknowledged, StepEnded, StepFired, Traced
 from fencepost.base.units import US_PER_SECOND
 from fencepost.cli.show import fitted, needs_ascii
 
@@ -85,11 +86,13 @@ class ProgressLine:
         match traced.event:
             case PhaseBegan(phase=phase):
                 self._phase, self._phase_us = phase, traced.time_us
+            case OvertimeBegan():
+                self._phase = "overtime"
             case StepFired(step=step, action=action, targets=targets) if action not in ("when", "note"):
                 self._active_faults[step] = f"{action} {', '.join(targets)}".strip()
             case StepEnded(step=step):
                 self._active_faults.pop(step, None)
-            case RecordAcknowledged():
+            case RecordAcknowledged(value=value) if not is_probe(value):
                 self._acked += 1
         if self._is_shown and time.monotonic() - self._drawn_s >= _REDRAW_INTERVAL_S:
             self._drawn_s = time.monotonic()
