@@ -46,7 +46,7 @@ def test_custom_exercise_is_exported_with_its_file_and_notes(tmp_path: Path) -> 
     assert export(site, *own, "--notes", private) == (0, "recorded own\n")
     run = gzip.decompress(base64.b64decode((site / "runs" / "own.js").read_text().split('"')[1])).decode()
     exercise = json.loads(run.partition("\n")[0])["head"]["exercise"]
-    assert exercise["commands"] == ["cp own.yaml my-answer.yaml", "fencepost learn own.yaml --answer my-answer.yaml"]
+    assert exercise["commands"] == ["cp -i own.yaml my-answer.yaml", "fencepost learn own.yaml --answer my-answer.yaml"]
     assert "clients/p1/acks" in exercise["conditions"][0] and "7 runs" in exercise["conditions"][1]
     assert read_document((site / "own.yaml").read_text())["clients"] == read_document(EXERCISE)["clients"]
     for text in (run, *(path.read_text() for path in site.glob("*.*"))):

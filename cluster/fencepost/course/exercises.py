@@ -18,10 +18,11 @@ from fencepost.scenario.language.solutions import protected_clients, without_sol
 def commands(exercise: str, *, is_own: bool) -> tuple[str, str]:
     """Return the commands that copy an exercise and submit the edited copy.
 
-    `exercise` is the name of a bundled exercise, or the path of a user's file.
+    `exercise` is the name of a bundled exercise, or the path of a user's file. The copy never replaces an earlier
+    answer without asking.
     """
     named = shlex.quote(exercise)
-    copy = f"cp {named} my-answer.yaml" if is_own else f"fencepost new my-answer.yaml --from {named}"
+    copy = f"cp -i {named} my-answer.yaml" if is_own else f"fencepost new my-answer.yaml --from {named}"
     return copy, f"fencepost learn {named} --answer my-answer.yaml"
 
 
