@@ -72,6 +72,7 @@ from fencepost.scenario.run.checks.evaluation import evaluate_now
 from fencepost.scenario.run.checks.observer import Observer
 from fencepost.scenario.run.checks.skipped_time import doubt_from_skips, obstacle_to_skip
 from fencepost.scenario.run.checks.watches import current_values
+from fencepost.scenario.run.phases.idle_steps import IdleSteps
 
 _ROLE_CHANGES = (
     ControllerActivated.kind,
@@ -130,6 +131,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         self.optional_ids: list[str] = []
         self.fired: dict[str, PlannedStep] = {}
         """The step of each firing so far, by the ID of its fault."""
+        self.idle_steps = IdleSteps(faults, self.fired)
         self.target = self._target = target
         self._observer = observer
         self.trace = observer.trace
@@ -518,6 +520,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
             options=_options_text(order),
         )
         fault = await self.faults.break_(fault_id, order)
+        self.idle_steps.record(step, fault)
         if fault.hits is not None:
             self._hits[fault_id] = fault.hits
         if kind_of(order.verb).takes_down and step.lasts_us is None:

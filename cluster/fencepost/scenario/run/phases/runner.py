@@ -168,6 +168,7 @@ class _Runner:
         self.has_overtime, self.measures_waits = may_have_overtime(plan, target.kind), True
         self._attached_us = 0
         self._locked_out: Collection[str] = ()
+        self._idle_steps: Sequence[Remark] = ()
         self._fired: Mapping[str, PlannedStep] = {}
 
     def _was_deleted(self, topic: str) -> bool:
@@ -377,6 +378,7 @@ class _Runner:
             await lab.close()
         self._evaluation.optional_steps.update(lab.optional_ids)
         self._locked_out, self._fired = lab.locked_out, lab.fired
+        self._idle_steps = lab.idle_steps.remarks()
         self._read_back.interrupted_steps = lab.interrupted_operations
 
     async def _sample(self) -> None:
@@ -487,6 +489,7 @@ class _Runner:
             run_remarks=(
                 *remarks_of("ignored", self._plan.warnings),
                 *result.run_remarks,
+                *self._idle_steps,
                 *map(Remark.of_duration, faults.unlike_stated(self._fired)),
                 *remarks_of("overlap", rejoin_warnings(self._fired, moments, trace, self._plan.cluster)),
                 *remarks_of("ignored", [*self._ignored_keys(), *ignored_client_configs(self._plan.clients)]),
