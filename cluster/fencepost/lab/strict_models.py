@@ -39,6 +39,14 @@ ANY_CASE_BOOLEANS = AfterValidator(_lower_case_booleans)
 """Annotates a mapping of brokers' or topics' configs, so that it accepts `FALSE` as Kafka does."""
 
 
+class UnknownKeyError(ValueError):
+    """The mapping `given` has a `key` that its `model` lacks."""
+
+    def __init__(self, key: str, given: Mapping[str, Any], model: type[Strict]) -> None:
+        super().__init__(f"unknown key {key!r}{did_you_mean(str(key), model.known_keys())}")
+        self.key, self.given, self.model = key, given, model
+
+
 class Strict(BaseModel):
     """A mapping whose keys are all known: a misspelled key must not be ignored silently."""
 
@@ -49,14 +57,19 @@ class Strict(BaseModel):
         defer_build=True,  # nested models need no validator of their own
     )
 
+    @classmethod
+    def known_keys(cls) -> list[str]:
+        """Return the keys as users write them."""
+        return [field.alias or name for name, field in cls.model_fields.items()]
+
     @model_validator(mode="before")
     @classmethod
     def _only_known_keys(cls, given: Any) -> Any:
         if isinstance(given, Mapping):
-            known_keys = [field.alias or name for name, field in cls.model_fields.items()]
+            known_keys = cls.known_keys()
             for key in given:
                 if key not in known_keys:
-                    raise ValueError(f"unknown key {key!r}{did_you_mean(str(key), known_keys)}")
+                    raise UnknownKeyError(key, given, cls)
         return given
 
 

@@ -114,3 +114,36 @@ def test_empty_section_is_treated_as_omitted() -> None:
 )
 def test_error_path_resolves_to_line_number(problem: str, line: int | None) -> None:
     assert line_of(SOUND, problem) == line
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "ending"),
+    [
+        ("acks: all", "linger.ms: 20", "unknown key 'linger.ms'; write `config: {linger.ms: 20}`"),
+        ("acks: all", "linger_ms: 20", "write `config: {linger.ms: 20}`"),
+        ("acks: all", "lingr: 20", "unknown key 'lingr'"),
+        ("acks: all", "ssl.keystore.location: a", "unknown key 'ssl.keystore.location'"),
+        ("acks: all", "retention.ms: 5", "write `config: {retention.ms: 5}` in a topic, under cluster/topics"),
+        ("acks: all", "config: {rate: 5/s}", "write `rate: 5/s` next to config"),
+        ("acks: all", "config: {max.poll.records: 5}", "it is for a consumer"),
+        ("produce: orders", "topic: orders", "write `produce: orders` or `consume: orders`"),
+        ("partitions: 1", "min.insync.replicas: 2", "write `config: {min.insync.replicas: 2}`"),
+        ("partitions: 1", "partition: 2", "did you mean partitions? Otherwise, write `partition: 2` in a client"),
+        ("partitions: 1", "config: {acks: 1}", "To set acks, write `acks: 1` in a client."),
+        ("brokers: 3", "latency: 3ms", "write `network: {latency: 3ms}`"),
+        ("brokers: 3", "config: {brokers: 3}", "write `brokers: 3` next to config."),
+        ("brokers: 3", "brokers: [{id: b1, num.io.threads: 3}]", "`config: {num.io.threads: 3}` under cluster"),
+        ("kill: leader(orders-0)", "target: b1, action: kill", "write `kill: b1` in place of action and target"),
+        ("kill: leader(orders-0)", "kill: b1, duration: 3s", "write `for: 3s`"),
+        ("kill: leader(orders-0)", "kill: orders-0", "write `kill: leader(orders-0)`"),
+        ("start: $victim", "start: victim", "write `start: $victim`"),
+        ("start: $victim", "start: crash", "write `heal: crash`"),
+        ("start: $victim", "heal: b1", "or `start: b1`"),
+        ("at: 2s", "at: n + 1s", "write `after: n + 1s`"),
+        ("at: 2s", "at: isr(orders-0).size < 3", "write `when: isr(orders-0).size < 3`"),
+        ("at: 2s", "after: 2s", "write `at: 2s`, or `after: STEP + 2s`"),
+        ("{patch: {steps: {back: {after: crash + 5s}}}}", "{duration: 9s}", "write `patch: {duration: 9s}`"),
+    ],
+)
+def test_misplaced_key_or_value_gets_its_corrected_line(old: str, new: str, ending: str) -> None:
+    assert validation_errors(old, new)[0].endswith(ending)

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from pydantic import ValidationError
 
+from fencepost.lab.strict_models import UnknownKeyError
 from fencepost.scenario.language.document import locate
 
 _PLACE = re.compile(r"(?:variant (?P<variant>\S+): )?(?P<path>[A-Za-z0-9_.$/-]+): ")
@@ -22,12 +23,17 @@ _EXPECTED_TYPES = {
 """What to write instead, by the type of a pydantic error."""
 
 
-def problems_of(document: Any, error: ValidationError) -> tuple[str, ...]:
+def problems_of(
+    document: Any, error: ValidationError, describe_key: Callable[[UnknownKeyError], str] = str
+) -> tuple[str, ...]:
     """Return one line for each validation error."""
+
+    def describe(problem: Mapping[str, Any]) -> str:
+        cause = problem.get("ctx", {}).get("error")
+        return describe_key(cause) if isinstance(cause, UnknownKeyError) else describe_error_detail(problem)
+
     problems = [problem for problem in error.errors() if not _is_for_other_union_member(problem)]
-    return tuple(
-        dict.fromkeys(f"{_where(document, problem['loc'])}: {describe_error_detail(problem)}" for problem in problems)
-    )
+    return tuple(dict.fromkeys(f"{_where(document, problem['loc'])}: {describe(problem)}" for problem in problems))
 
 
 def _is_for_other_union_member(problem: Mapping[str, Any]) -> bool:

@@ -84,6 +84,9 @@ _NEWER_PRODUCER = _NEWER_COMMON | {"buffer.memory.allocation.strategy", "client.
 _PRODUCERS = {"java": JAVA_PRODUCER, "aiokafka": frozenset(PRODUCER_CONFIGS), "librdkafka": LIBRDKAFKA_PRODUCER}
 _CONSUMERS = {"java": JAVA_CONSUMER, "aiokafka": frozenset(CONSUMER_CONFIGS), "librdkafka": LIBRDKAFKA_CONSUMER}
 
+CLIENT_CONFIGS = SHARE_CONSUMER.union(_NEWER_PRODUCER, *_PRODUCERS.values(), *_CONSUMERS.values())
+"""The configs that any built-in client accepts."""
+
 _MEMBERSHIP = {ASSIGNORS, "auto.commit.interval.ms", "group.instance.id", "group.protocol", "group.remote.assignor"}
 _FIXED_IN_A_COPY = {"auto.commit.interval.ms", "enable.auto.commit", "enable.idempotence"}
 _CLASSIC_ONLY = ("session.timeout.ms", "heartbeat.interval.ms", ASSIGNORS)
@@ -188,15 +191,21 @@ def _name_problem(client: Client, name: str) -> str:
     if client.transact is not None and client.group is None and name in _MEMBERSHIP - _FIXED_IN_A_COPY:
         return "needs a consumer group: add group: NAME"
     if name not in accepted:
-        others = [library for library in _LIBRARY_ASSIGNORS if name in accepted_configs(client, library)]
-        hint = f"; it needs library: {' or '.join(others)}" if others else did_you_mean(name, sorted(accepted))
-        return f"not a config of this client{hint}"
+        return f"not a config of this client{_who_accepts(client, name) or did_you_mean(name, sorted(accepted))}"
     if client.group is None and (name in _MEMBERSHIP or (name == "enable.auto.commit" and client.is_enabled(name))):
         return "needs a consumer group: add group: NAME"
     is_classic = client.config.get("group.protocol", "classic").lower() == "classic"
     if name in _CLASSIC_ONLY and not is_classic:
         return "the broker sets this when group.protocol is consumer"
     return "needs group.protocol: consumer" if name == "group.remote.assignor" and is_classic else ""
+
+
+def _who_accepts(client: Client, name: str) -> str:
+    if others := [library for library in _LIBRARY_ASSIGNORS if name in accepted_configs(client, library)]:
+        return f"; it needs library: {' or '.join(others)}"
+    if name in JAVA_CONSUMER and not client.read_topics:
+        return "; it is for a consumer"
+    return "; it is for a producer" if name in JAVA_PRODUCER and not client.writes else ""
 
 
 def _value_problem(client: Client, name: str, value: str) -> str:

@@ -7,12 +7,14 @@ from typing import Annotated, Any, Literal
 from pydantic import Discriminator, Field, Tag, ValidationError, field_validator, model_validator
 
 from fencepost.analysis.scenario_defaults import default_library, is_program
+from fencepost.base.config.configs import DEFINITIONS, TOPIC_DEFINITIONS
 from fencepost.lab.strict_models import BuiltOnUse
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.default_ids import with_default_ids
 from fencepost.scenario.language.document import Document
+from fencepost.scenario.language.keys.client_configs import CLIENT_CONFIGS
 from fencepost.scenario.language.keys.clients import Client as Client  # noqa: PLC0414
-from fencepost.scenario.language.keys.cluster import ClusterSection
+from fencepost.scenario.language.keys.cluster import Broker, ClusterSection, Topic
 from fencepost.scenario.language.keys.field_types import (
     DurationUs,
     Flag,
@@ -24,6 +26,7 @@ from fencepost.scenario.language.keys.field_types import (
 from fencepost.scenario.language.keys.imported import Imported
 from fencepost.scenario.language.keys.lesson import Incident, Lesson
 from fencepost.scenario.language.keys.steps import FullStep
+from fencepost.scenario.language.misplaced_keys import KeyPlaces
 from fencepost.scenario.language.programs.program import Program
 from fencepost.scenario.language.validation_errors import problems_of
 
@@ -200,13 +203,35 @@ class Scenario(Strict):
         return duration_us
 
 
+KEY_PLACES = KeyPlaces(
+    owners={
+        Scenario: "at the top level",
+        ClusterSection: "under cluster",
+        Client: "in a client",
+        Topic: "in a topic, under cluster/topics",
+        FullStep: "in a step",
+        Check: "in a check, under expect",
+        Broker: "in a broker, under cluster/brokers",
+        Variant: "in a variant",
+    },
+    sections={
+        (Client, "config"): CLIENT_CONFIGS,
+        (Topic, "config"): TOPIC_DEFINITIONS,
+        # Kafka's clients have the same security configs, so one on a client is not meant for the brokers.
+        (ClusterSection, "config"): {name for name in DEFINITIONS if not name.startswith(("ssl.", "sasl."))},
+        (Variant, "patch"): Scenario.known_keys(),
+    },
+    synonyms={(FullStep, "duration"): ["for"], (Client, "topic"): ["produce", "consume"]},
+)
+
+
 def check_schema(document: Document) -> Scenario:
     """Return the scenario that a document describes. Raises ScenarioError with all invalid keys."""
     document = with_default_ids(document)
     try:
         return Scenario.model_validate(document)
     except ValidationError as error:
-        raise ScenarioError(problems_of(document, error)) from None
+        raise ScenarioError(problems_of(document, error, KEY_PLACES.describe)) from None
 
 
 def json_schema() -> Document:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Annotated, Any, Literal
@@ -13,7 +14,7 @@ from fencepost.lab.faults.actions import join_selectors, name_sides
 from fencepost.lab.faults.options import check_option_names, check_settings, parse_option
 from fencepost.lab.operations.models import OPERATIONS, TAKES_NAME_ALONE
 from fencepost.lab.strict_models import BuiltOnUse
-from fencepost.scenario.language.keys.field_types import DurationUs, Identifier, Strict, TextList
+from fencepost.scenario.language.keys.field_types import IDENTIFIER, DurationUs, Identifier, Strict, TextList
 from fencepost.scenario.language.keys.reconfiguration import Reconfiguration
 
 ACTIONS = (*BY_VERB, "heal", "reconfigure")
@@ -47,11 +48,20 @@ def _every(given: object) -> object:
     return {"period": given} if isinstance(given, str | int) else given
 
 
+def _time(given: object) -> object:
+    """Reject the values of the other triggers with their corrected line."""
+    if isinstance(given, str) and re.search("[<>=]", given):
+        raise ValueError(f"{given!r} is not a duration: write `when: {given}`")
+    if isinstance(given, str) and re.match(rf"{IDENTIFIER}(\.end| *\+)", given):
+        raise ValueError(f"{given!r} is not a duration: write `after: {given}`")
+    return given
+
+
 class Step(Strict):
     """One step: a trigger, at most one action, and an optional name for its targets."""
 
     id: Identifier = Field("step", description="by default step-1, step-2 and so on, by position")
-    at: DurationUs | None = None
+    at: Annotated[DurationUs, BeforeValidator(_time, json_schema_input_type=str)] | None = None
     after: str | None = None
     every: Annotated[Every, BeforeValidator(_every, json_schema_input_type=str | Every)] | None = None
     when: str | None = None

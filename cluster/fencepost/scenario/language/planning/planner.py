@@ -24,10 +24,11 @@ from fencepost.scenario.language.conditions.expressions import Vocabulary
 from fencepost.scenario.language.default_ids import with_default_ids
 from fencepost.scenario.language.document import Document, patched
 from fencepost.scenario.language.keys.client_configs import check_client
-from fencepost.scenario.language.keys.cluster import PREFILL, ClusterSection, Network
+from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.language.keys.cluster import PREFILL, ClusterSection, Network, Topic
 from fencepost.scenario.language.keys.field_types import IDENTIFIER, VerdictWord, with_parsed_booleans
 from fencepost.scenario.language.keys.legacy import legacy_properties
-from fencepost.scenario.language.keys.scenario import Scenario, check_schema
+from fencepost.scenario.language.keys.scenario import KEY_PLACES, Scenario, check_schema
 from fencepost.scenario.language.planning.check_planner import plan_check
 from fencepost.scenario.language.planning.keyed_records import compacted_topics
 from fencepost.scenario.language.planning.lesson_planner import guided_variants, lesson_problems, variant_problems
@@ -195,14 +196,20 @@ def _check_cluster(spec: ClusterSpec) -> None:
     try:
         replace(spec, topics=()).check()
     except LabError as error:
-        raise ScenarioError([f"cluster: {error.cause}"]) from None
+        raise ScenarioError([f"cluster: {error.cause}{_misplaced(spec.properties, ClusterSection)}"]) from None
     for topic in spec.topics:
         try:
             replace(spec, topics=(topic,)).check()
         except LabError as error:
-            problems.append(f"cluster/topics/{topic.name}: {error.cause}")
+            problems.append(f"cluster/topics/{topic.name}: {error.cause}{_misplaced(topic.configs, Topic)}")
     if problems:
         raise ScenarioError(problems)
+
+
+def _misplaced(configs: Mapping[str, str], owner: type[ClusterSection | Topic]) -> str:
+    """Return a sentence for each config that is valid in another place."""
+    remedies = {name: KEY_PLACES.remedy(name, value, owner, "config") for name, value in configs.items()}
+    return "".join(f" To set {name}, {remedy}." for name, remedy in remedies.items() if remedy)
 
 
 def _added_brokers(scenario: Scenario, existing: list[str]) -> tuple[BrokerSpec, ...]:
@@ -267,7 +274,7 @@ class _Planner:
         for name, topic in scenario.cluster.topics.items():
             self._check_configs(f"cluster/topics/{name}/config", topic.config, TOPIC_DEFINITIONS)
         for name, client in scenario.clients.items():
-            self._try(f"clients/{name}", check_client, client, self.topics)
+            self._try(f"clients/{name}", self._check_client, client)
             if client.has_max_rate and not self.problems:  # its configs must be valid
                 self._try(f"clients/{name}", check_max_rate, client, scenario.cluster, self.spec)
         if scenario.measure is not None:
@@ -306,6 +313,12 @@ class _Planner:
                 check_config(table, name, value, self.spec.config_release)
             except KafkaError as error:
                 self.problems.append(f"{where}: {error.message}")
+
+    def _check_client(self, client: Client) -> None:
+        for name, value in client.config.items():
+            if remedy := KEY_PLACES.remedy(name, value, Client, "config"):
+                raise ValueError(f"config/{name}: not a config of this client; {remedy}")
+        check_client(client, self.topics)
 
     def _check_programs(self) -> None:
         topics = self.scenario.cluster.topics

@@ -13,7 +13,7 @@ from fencepost.lab.faults.actions import FaultAction, check_action, parse_action
 from fencepost.lab.faults.topic_scope import topic_scope
 from fencepost.lab.operations.models import ConfigChange, MoveReplica, Quota, Reassign
 from fencepost.lab.operations.validation import check_known, check_operation, check_voter_change, topics_after
-from fencepost.lab.quantities import parse_duration_us
+from fencepost.lab.quantities import DURATION, parse_duration_us
 from fencepost.lab.selectors import (
     SelectorError,
     describe,
@@ -56,6 +56,8 @@ class StepPlanner:
         """Plan one step. Raises ValueError for an unknown name."""
         verb = step.actions[0] if step.actions else ""
         every = step.every
+        if step.after is not None and DURATION.fullmatch(step.after):
+            raise ValueError(f"after takes a step: write `at: {step.after}`, or `after: STEP + {step.after}`")
         return PlannedStep(
             id=step.id,
             at_us=step.at,
@@ -76,7 +78,7 @@ class StepPlanner:
         argument = step.argument(verb)
         if verb == "heal":
             if argument != "all" and argument not in self.step_ids:
-                raise ValueError(f"there is no step {argument!r}{did_you_mean(argument, (*self.step_ids, 'all'))}")
+                raise ValueError(f"there is no step {argument!r}{self._heal_hint(argument)}")
             return HealAction(argument)
         if step.reconfigure is not None:
             step.reconfigure.check(self._workloads, self.vocabulary.topics)
@@ -106,12 +108,35 @@ class StepPlanner:
         if "directory" in step.settings:
             words.log_dirs.find(step.settings["directory"])
         action = parse_action(verb, split_targets(kind, argument), step.settings)
-        check_action(action, words.nodes, words.clients, words.topics, words.racks)
+        try:
+            check_action(action, words.nodes, words.clients, words.topics, words.racks)
+        except SelectorError:
+            if line := self._corrected_line(verb, argument):
+                raise SelectorError(f"unknown selector {argument!r}; write `{line}`") from None
+            raise
         if verb == "limit":
             self._check_brokers(action)
         for name in action.variables:
             self._check_bound(name)
         return action
+
+    def _heal_hint(self, argument: str) -> str:
+        if argument in (*self.vocabulary.nodes, *self.vocabulary.clients) or argument.startswith("$"):
+            return f"; write the ID of the step to undo, `heal: all`, or `start: {argument}`"
+        return did_you_mean(argument, (*self.step_ids, "all"))
+
+    def _corrected_line(self, verb: str, argument: object) -> str:
+        """Return the line for an argument that is no selector, but names a variable, a step, a topic or a partition."""
+        if not isinstance(argument, str):
+            return ""
+        if argument in self.bound:
+            return f"{verb}: ${argument}"
+        if argument in self.step_ids and verb in ("start", "resume"):
+            return f"heal: {argument}"
+        if argument in self.vocabulary.topics:
+            return f"{verb}: leader({argument}-0)"
+        topic, _, index = argument.rpartition("-")
+        return f"{verb}: leader({argument})" if topic in self.vocabulary.topics and index.isdecimal() else ""
 
     def _topics_for(self, step: Step, operation: object) -> Mapping[str, int]:
         """Return the topics that an operation may name. An optional move may name one that a program creates."""
