@@ -72,7 +72,7 @@ def run_all_variants(here: Path, name: str) -> tuple[list[str], Path]:
 def assert_symptom_and_both_runs(page) -> None:
     page.get_by_text("With the fix", exact=True).wait_for()
     expect(page.locator("h1:visible")).to_have_text(SYMPTOM)
-    for text in ("The incident", "The broker pauses.", "Shorten the pause."):
+    for text in ("The incident", "The broker pauses.", "Shorten the pause.", "step stall: for=500ms"):
         expect(page.get_by_text(text, exact=True)).to_be_in_viewport()
     assert "PASS" not in page.locator("main").inner_text()
 

@@ -38,6 +38,8 @@ class IncidentStory:
     curve: SymptomCurve | None = None
     chart_problem: str = ""
     """Why there is no curve, although the file has a chart."""
+    fix_settings: tuple[str, ...] = ()
+    """What the variant `fix` changes, such as `w1, w2: max.poll.records=4`."""
 
     @property
     def symptom(self) -> str:
@@ -48,6 +50,7 @@ class IncidentStory:
         """Return the story for a terminal. A run without the fix has already begun with its symptom."""
         paragraphs = self.paragraphs if self.is_fixed else self.paragraphs[1:]
         lines = [line for label, text in paragraphs for line in wrapped(f"{label}: {text}", 0, 2)]
+        lines += [line for setting in self.fix_settings for line in wrapped(setting, 4, 6)]
         if self.chart_problem:
             lines += wrapped(f"○ {self.chart_problem}", 0, 2)
         offer = [f"Compare with the fix: {self.fix_command}"] if offers_fix and self.fix_command else []

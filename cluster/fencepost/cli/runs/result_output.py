@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from fencepost.analysis.report import RunResult, terminal_text, variants_text
 from fencepost.analysis.report.layout import wrapped
 from fencepost.analysis.report.terminal import closing_line, heading
+from fencepost.cli.runs.incident_table import incident_table
 from fencepost.cli.runs.saved_runs import SavedRuns
 from fencepost.cli.runs.screen import shown
 from fencepost.cli.runs.variant_pool import Finished
@@ -48,7 +49,7 @@ class ResultOutput:
             text = shown(story.text(offers_fix=not self.compares_variants))
             print(f"{text}\n" if self.runs > 1 else f"\n{text}", flush=True)
         if self.compares_variants and not self.as_json and len(self.results) == self.runs:
-            print(shown(variants_text(self.results)), flush=True)
+            print(shown(incident_table(self.results) or variants_text(self.results)), flush=True)
 
     def closing_line(self) -> str:
         """Return the command's last line."""

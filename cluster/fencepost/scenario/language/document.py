@@ -260,6 +260,11 @@ def _item_summary(item: Document) -> str:
 
 def patch_in_words(patch: Any) -> str:
     """Describe a patch for readers who have not seen the file: `p1: acks=1`, `crash: stop=b1`. Checks are left out."""
+    return " · ".join(changes_by_owner(patch)) or ("other checks" if patch else "")
+
+
+def changes_by_owner(patch: Any) -> list[str]:
+    """Describe what a patch changes in each client, topic or step. Those with the same changes share a text."""
     changes: dict[str, dict[str, str]] = {}
     for change in told_patch(patch):
         path, _, value = change.partition("=")
@@ -279,8 +284,7 @@ def patch_in_words(patch: Any) -> str:
     owners: dict[str, list[str]] = {}
     for owner, values in changes.items():
         owners.setdefault(_assignments(values, is_step=isinstance(steps, dict) and owner in steps), []).append(owner)
-    parts = [f"{', '.join(names)}: {text}".removeprefix(": ") for text, names in owners.items()]
-    return " · ".join(parts) or ("other checks" if patch else "")
+    return [f"{', '.join(names)}: {text}".removeprefix(": ") for text, names in owners.items()]
 
 
 def _assignments(values: dict[str, str], *, is_step: bool) -> str:

@@ -8,8 +8,9 @@ from functools import cache
 from fencepost.analysis.report import RunResult
 from fencepost.analysis.report.incident import IncidentStory
 from fencepost.lab.text_files import read_text
-from fencepost.scenario.language.document import Document, read_document
+from fencepost.scenario.language.document import Document, changes_by_owner, read_document
 from fencepost.scenario.language.keys.lesson import Incident
+from fencepost.scenario.language.keys.scenario import Scenario
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.library import known_scenarios
@@ -43,22 +44,46 @@ def _story(incident: Incident, plan: Plan, result: RunResult) -> IncidentStory |
         return _set_up(make_plan(original, variant)) == _set_up(plan) if original else result.variant == variant
 
     cause = "Cause", incident.cause
+    written = make_plan(original) if original else plan
+    settings = _fix_settings(written.scenario)
     if is_run_of(_FIX_VARIANT):
         paragraphs = ("Without the fix", incident.symptom), cause, ("Fix in this run", incident.fix)
-        return IncidentStory(paragraphs, is_fixed=True)
+        return IncidentStory(paragraphs, is_fixed=True, fix_settings=settings)
     if not is_run_of(None):
         return None
     has_own_fix = _FIX_VARIANT in plan.scenario.variants and plan.variant is None
     name, picture = original.get("name", ""), incident.picture
     replay = result.replay if has_own_fix else name and f"fencepost run {name} --seed {result.seed}"
-    written_seed = (make_plan(original) if original else plan).scenario.seed
-    has_written_timing = result.target == "sim" and result.seed == written_seed
+    has_written_timing = result.target == "sim" and result.seed == written.scenario.seed
     return IncidentStory(
         (("Symptom", incident.symptom), cause, ("Fix", incident.fix)),
         fix_command=replay and f"{replay.replace(' --on sim ', ' ')} --all-variants",
         fix_scenario=name,
+        fix_settings=settings,
         picture=(picture.view, picture.focus, picture.at, picture.text) if picture and has_written_timing else None,
     )
+
+
+def _fix_settings(scenario: Scenario) -> tuple[str, ...]:
+    """Return what the variant `fix` changes."""
+    fix = scenario.variants.get(_FIX_VARIANT)
+    if fix is None or not fix.patch:
+        return ()
+    steps = fix.patch.get("steps")
+    if not isinstance(steps, dict):
+        return tuple(changes_by_owner(fix.patch))
+    of_steps = [text for name, step in steps.items() for text in _step_changes(name, step)]
+    others = {key: value for key, value in fix.patch.items() if key != "steps"}
+    return (*(changes_by_owner(others) if others else ()), *of_steps)
+
+
+def _step_changes(name: str, patch: object) -> list[str]:
+    match patch:
+        case {"optional": True, **others} if not others:  # the fault may now hit nothing, which is no part of the fix
+            return []
+        case {"note": str(note), **others} if not any(others.values()):  # it takes the place of the step's action
+            return [f"step {name}: {note}"]
+    return [f"step {text}" for text in changes_by_owner({"steps": {name: patch}})]
 
 
 @cache

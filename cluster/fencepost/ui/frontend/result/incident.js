@@ -60,8 +60,11 @@ function counterpartStatus({ error, end, summary, disconnected }, story) {
   return h("span.bold.loss", {}, `The run ${which} is not as described here, and is not drawn. ${summary.closing}`);
 }
 
-/** @param {string} label @param {string} text */
-const paragraph = (label, text) => h("div", {}, h("h2", {}, label), h("p", {}, text));
+/** @param {string} label @param {string} text @param {string[]} [settings] */
+function paragraph(label, text, settings = []) {
+  const lines = settings.map((setting) => h("div.fix-setting", {}, h("code", {}, setting)));
+  return h("div", {}, h("h2", {}, label), h("p", {}, text), lines);
+}
 
 /** @param {Session} session @param {IncidentStory} story @param {number} width @param {Child} details */
 export function incidentPage(session, story, width, details) {
@@ -95,7 +98,7 @@ export function incidentPage(session, story, width, details) {
       status,
       command && ["Compare with the fix: ", h("code", {}, command)],
     ),
-    h("div.cause-and-fix", {}, paragraph(...cause), paragraph(...fix)),
+    h("div.cause-and-fix", {}, paragraph(...cause), paragraph(...fix, story.fix_settings)),
     h(
       "div.row.next-steps",
       {},

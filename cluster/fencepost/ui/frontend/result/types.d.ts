@@ -60,6 +60,7 @@ type IncidentStory = {
   is_fixed?: boolean;
   curve?: SymptomCurve | null;
   chart_problem?: string;
+  fix_settings?: string[];
 };
 type Findings = {
   sentences: string[];

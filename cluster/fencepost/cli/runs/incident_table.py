@@ -1,0 +1,63 @@
+"""The table that ends an incident's output: the figure of its chart, and what else its variants change."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+
+from fencepost.analysis.report import RunResult
+from fencepost.analysis.report.figures.definitions import LOST, Figure
+from fencepost.analysis.report.figures.table import Table
+from fencepost.analysis.report.figures.text import TextRow, grid_lines, time_legend
+from fencepost.analysis.report.variants import compare
+from fencepost.base.plain_text import shown
+
+_ACKED = Figure("acked")
+"""It is no harm, and mirrors the sends that failed."""
+
+
+def incident_table(results: Sequence[RunResult]) -> str:
+    """Return the comparison of an incident with its variants, or "" unless it and its fix have a chart."""
+    curves = [result.incident.curve if result.incident else None for result in results]
+    lead = curves[0]
+    if not lead or not any(curves[1:]):
+        return ""
+    table = compare(results).table
+    last_points = [curve.points[-1][1] for curve in curves if curve]
+    figures = _other_figures(table, leads_with_time=lead.is_duration)
+    repeated = {figure for figure in figures if table.values(figure) == last_points} - {LOST}
+    table = replace(table, columns=[figure for figure in figures if figure not in repeated])
+    titles = ["verdict", shown(lead.title), *(figure.title for figure in table.columns)]
+    rows = []
+    for row, curve in zip(table.rows, curves, strict=True):
+        cells = [row.verdict, curve.figure if curve else "not charted", *map(row.cell, table.columns)]
+        rows.append(TextRow([shown(label) for label in row.labels], cells))
+    return "\n".join([*grid_lines(table.headings, titles, rows), *time_legend(table)])
+
+
+def _other_figures(table: Table, *, leads_with_time: bool) -> list[Figure]:
+    """Return the counts that differ, one time that improves, and one that gets worse.
+
+    One outage shows in many times, such as each client's wait, so the others would repeat these.
+    """
+    figures = [figure for figure in table.columns if not figure.definition.is_secondary and figure != _ACKED]
+    counts = dict.fromkeys(Figure(figure.kind) for figure in figures if not figure.is_time)
+    has_loss = any(table.values(LOST)) or any(row.has_unknown(LOST) for row in table.rows)
+    chosen = [figure for figure in counts if table.differs(figure) or (figure == LOST and has_loss)]
+    written, *variants = table.rows
+    gains: dict[Figure, float] = {}
+    costs: dict[Figure, float] = {}
+    for figure in (figure for figure in figures if figure.is_time):
+        before = written.median(figure) or 0
+        after = [value for row in variants for value in row.values(figure)] or [before]
+        is_recurring = any(run.periods.get(figure, 0) > 1 for run in written.runs)  # a longest wait shows one period
+        if figure.exceeds(before, min(after)) and (is_recurring or not leads_with_time):
+            gains[figure] = before - min(after)
+        if figure.exceeds(max(after), before):
+            costs[figure] = max(after) - before
+    return list(dict.fromkeys([*chosen, *_most_serious(gains), *_most_serious(costs)]))
+
+
+def _most_serious(changes: Mapping[Figure, float]) -> list[Figure]:
+    """Return the figure of the worst kind that changed most, if there is any."""
+    return sorted(changes, key=lambda figure: (figure.rank, -changes[figure]))[:1]

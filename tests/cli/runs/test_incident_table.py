@@ -1,0 +1,36 @@
+"""An incident's output ends with the settings of its fix, the figure of its chart, and the fix's cost."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+
+from fencepost.cli.runs.result_output import ResultOutput
+from fencepost.scenario import make_all_plans, read_document, run_in
+from fencepost.scenario.library import known_scenario
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("name", "settings", "written", "fixed"),
+    [
+        (
+            "deployment-rebalances",
+            [f"w{number}: group.instance.id=w{number}" for number in (1, 2, 3)],
+            ["7 at the end", "0.3 s"],
+            ["1 at the end", "3.0 s"],
+        ),
+        ("idle-connection-dropped", ["p1: connections.max.idle.ms=3000"], ["up to 10 s"], ["up to 0.1 s"]),
+        ("late-end-txn", ["transaction.version=2"], ["8 at the end"], ["0 at the end"]),
+    ],
+)
+def test_ending_has_the_settings_and_each_figure_once(
+    name: str, settings: list[str], written: list[str], fixed: list[str], capsys: pytest.CaptureFixture[str]
+) -> None:
+    plans = make_all_plans(read_document(known_scenario(name).path.read_text()))
+    results = [run_in("sim", plan, plan.scenario.seed, "").result for plan in plans]
+    ResultOutput(runs=2, as_json=False, verbose=False, compares_variants=True, results=results).finish(None)
+    story, table = capsys.readouterr().out.split("\n\n")
+    assert re.findall(r"^ {4}(.+)", story, flags=re.MULTILINE) == settings
+    assert [re.split(" {2,}", line)[2:] for line in table.splitlines()[-2:]] == [written, fixed]
