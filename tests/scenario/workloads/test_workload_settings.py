@@ -188,7 +188,7 @@ def test_named_keys_use_java_partitioner_and_values_are_serialized() -> None:
     ("client", "error"),
     [
         ("produce: orders, config: {retries: 1}", "needs library: java or librdkafka"),
-        ("produce: orders, config: {acks: 1}", "use the key acks"),
+        ("produce: orders, config: {acks: 1}", "write `acks: 1` next to config"),
         ("produce: orders, library: librdkafka, config: {plugin.library.paths: x}", "not a config of this client"),
         ("produce: orders, size: 1GB", "clients/x/size"),
         ("produce: orders, size: 1KB, format: json", "either size or format"),
