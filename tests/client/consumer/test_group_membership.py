@@ -1,11 +1,15 @@
 """Members of classic and KIP-848 groups, against simulated brokers."""
 
 import asyncio
+from datetime import timedelta
+from random import Random
+from types import SimpleNamespace
 
 import pytest
 from consumer_apps import ORDERS, Member, new_consumer, offsets, produce, read, simulated, until
 
 from fencepost.client.consumer.config import ConsumerConfig
+from fencepost.client.consumer.epoch_member import EpochMember, EpochMemberState
 from fencepost.client.consumer.positions import FetchPosition
 from fencepost.client.errors import CommitFailed
 
@@ -61,6 +65,27 @@ async def test_member_that_polls_too_late_cannot_commit_and_loses_its_partitions
     assert changes[changes.index("lost") :][:2] == ["lost", "assigned"]
     assert len(consumer.assignment()) == 2
     await asyncio.gather(consumer.close(), other.close())
+
+
+def test_member_acknowledges_partitions_that_were_granted_and_taken_back_between_two_polls():
+    member = EpochMember(ConsumerConfig(group_id="g", **KIP_848), ["orders"], Random(1))
+
+    def heartbeat(*partitions):
+        request = member.heartbeat_request(0)
+        assignment = SimpleNamespace(topic_partitions=[SimpleNamespace(topic_id=b"t", partitions=partitions)])
+        fields = {"error_code": 0, "member_epoch": 1, "heartbeat_interval": timedelta(seconds=5)}
+        member.on_response(SimpleNamespace(assignment=assignment if partitions else None, **fields), 0)
+        return request
+
+    heartbeat(0)
+    member.on_reconciled(member.target)
+    owned = heartbeat()["topic_partitions"]
+    heartbeat(0, 1)
+    assert "topic_partitions" not in heartbeat(0)
+    assert member.state is EpochMemberState.RECONCILING
+    member.on_reconciled(member.target)
+    assert heartbeat()["topic_partitions"] == owned
+    assert member.state is EpochMemberState.STABLE
 
 
 @pytest.mark.thorough

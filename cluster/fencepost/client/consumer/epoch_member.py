@@ -113,13 +113,21 @@ class EpochMember:
             self._failures = self._retry_ms = 0
             if response.assignment is not None:
                 topics = response.assignment.topic_partitions
-                self.target = tuple(sorted((topic.topic_id, number) for topic in topics for number in topic.partitions))
-                if self.target != self.owned:
-                    self.state = EpochMemberState.RECONCILING
-                elif self.state is EpochMemberState.RECONCILING:
-                    self.state = EpochMemberState.STABLE
+                self._on_target(tuple(sorted((one.topic_id, number) for one in topics for number in one.partitions)))
             if self.state is EpochMemberState.STABLE and self.owned:  # joining takes as long as in Kafka
                 self._interval_ms = self._phases.delay_ms("heartbeat", self._interval_ms)
+
+    def _on_target(self, target: Partitions) -> None:
+        """Reconcile every new target, as Java does (`LocalAssignment.localEpoch`).
+
+        One that the member already owns may take back partitions that it never acquired. The coordinator waits for
+        their revocation.
+        """
+        is_new, self.target = target != self.target, target
+        if is_new or target != self.owned:
+            self.state = EpochMemberState.RECONCILING
+        elif self.state is EpochMemberState.RECONCILING:
+            self.state = EpochMemberState.STABLE
 
     def on_failure(self, now_ms: int, *, is_fatal: bool = False) -> None:
         """Back off. The coordinator may have missed the heartbeat, so the next one has all fields."""
@@ -140,6 +148,8 @@ class EpochMember:
     def on_reconciled(self, partitions: Partitions) -> None:
         """Note that the application owns a target, which may no longer be the latest."""
         self.state, self.owned = EpochMemberState.ACKNOWLEDGING, partitions
+        # The acknowledgement names the partitions even if they are unchanged.
+        self._sent = {name: value for name, value in self._sent.items() if name != "topic_partitions"}
 
     def rejoin(self) -> None:
         """Join again, once the application has dropped all partitions."""
