@@ -8,7 +8,8 @@ from test_group_offsets import subscription
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
-from fencepost.server.groups import CommitOffset, MemberIdentity
+from fencepost.base.ports import SilentTracer
+from fencepost.server.groups import CommitOffset, GroupShard, MemberIdentity
 
 HOUR_MS = 3_600_000
 DAY_MS = 24 * HOUR_MS
@@ -106,6 +107,26 @@ def test_group_with_pending_transactional_offsets_does_not_expire() -> None:
     groups.shard.replay_marker(9, is_commit=False)
     groups.sleep(CHECK_MS)
     assert groups.state == "Dead"
+
+
+def test_deleted_consumer_group_with_transactional_commits_stays_deleted_after_a_load() -> None:
+    groups = DrivenConsumers()
+    member = Consumer(groups, "m1")
+    settle(member)
+    member.leave()
+    commit_in_transaction(groups, ORDERS)
+    in_transaction = len(groups.log) - 1
+    groups.shard.replay_marker(9, is_commit=True)
+    assert groups.deleted() is ErrorCode.NONE
+    successor = GroupShard(groups.settings, SilentTracer(), lambda: groups.topics)
+    for offset, (key, value) in enumerate(groups.log):
+        if offset == in_transaction:
+            successor.replay_pending(9, key, value)
+            successor.replay_marker(9, is_commit=True)
+        else:
+            successor.replay(key, value)
+    successor.loaded(groups.now_ms)
+    assert not successor.listed()
 
 
 def test_committed_offset_is_traced_while_a_transactional_one_is_pending() -> None:

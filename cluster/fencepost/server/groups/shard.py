@@ -102,7 +102,7 @@ class GroupShard(Shard):
     def replay_marker(self, producer_id: int, is_commit: bool) -> None:
         """Commit or discard a producer's pending offsets."""
         for key, commit in self._offsets.replay_marker(producer_id, is_commit).items():
-            if is_commit:
+            if is_commit and self._is_loaded:  # during a load, the rest of the log may still delete the group
                 self._groups.setdefault(key.group_id, ClassicGroup(key.group_id))
             if self._is_loaded and self._tracer.enabled:
                 self._tracer.emit(
