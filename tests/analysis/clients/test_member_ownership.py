@@ -82,10 +82,12 @@ REJOINED = MemberEpochChanged("g", "a", 2)
         ([EXPIRED, SUCCESSOR, OLD], 1),
         ([EXPIRED, REJOINED, ConsumerAssigned("g", "a", 2, ("t-0",), coordinator_epoch=0), SUCCESSOR], 1),
         ([EXPIRED, CoordinatorUnloaded("__consumer_offsets", 0, 0), OLD, SUCCESSOR], 1),
+        ([REJOINED, OLD, SUCCESSOR], 0),
+        ([OLD, REJOINED, SUCCESSOR], 1),
     ],
-    ids=["late", "late after a rejoin", "after the successor", "new epoch", "removal may be lost"],
+    ids=["late", "late after a rejoin", "after the successor", "new epoch", "removal may be lost", "retried", "kept"],
 )
-def test_response_that_follows_the_removal_of_its_member_grants_nothing(events, violations):
+def test_response_that_follows_a_removal_or_a_later_epoch_grants_nothing(events, violations):
     invariant = INVARIANTS["one-owner-at-a-time"]()
     for time_us, event in enumerate(events):
         invariant.handlers[event.kind](Traced(time_us, "b1", event), event)

@@ -4,7 +4,8 @@ A member owns the partitions that it was assigned until it reports that it has r
 that it is fenced, and its commits are rejected. The check uses the assignments that members received, not the
 coordinator's state. As in Kafka, a deposed coordinator cannot commit a new assignment, but it repeats its last one
 until it learns of its successor. Those repetitions are ignored. A response waits for replication, so it can follow the
-removal of its member. That assignment must not conflict with another, but it does not make the member an owner.
+removal of its member, or a retry that gave the member a later epoch. That assignment must not conflict with another,
+but it does not make the member an owner.
 Assignments go by topic ID, so the owner of a deleted partition does not own a new one with its name.
 """
 
@@ -55,7 +56,7 @@ class OneOwnerAtATime(Invariant):
         self._released_by: dict[tuple[str, str], str] = {}
         """By group and member: the coordinator that last saw it give up partitions."""
         self._first_valid_epochs: dict[str, dict[tuple[str, str], float]] = {}
-        """By coordinator: for each member that it has removed, the epoch in which it joined again, or infinity."""
+        """By coordinator: the latest epoch of each member, or infinity if it has removed the member."""
 
     @property
     def handlers(self) -> Handlers:
@@ -73,14 +74,13 @@ class OneOwnerAtATime(Invariant):
     def _on_event(self, traced: Traced, event: TraceEvent) -> None:
         """Check each assignment against the current owners, and release revoked partitions.
 
-        A response can follow the removal of its member. So a removed member's assignments make it an owner only from
-        the epoch in which it joins again, which is infinite until it does.
+        A member has one heartbeat in flight. If a later one has raised its epoch, it gave up on the earlier response.
         """
         first_valid_epochs = self._first_valid_epochs.setdefault(traced.node, {})
         if isinstance(event, ConsumerAssigned):
             if not self._is_from_deposed_coordinator(traced.node, event):
-                is_removed = event.epoch < first_valid_epochs.get((event.group, event.member), 0)
-                self._on_assigned(traced, event, is_removed=is_removed)
+                is_late = event.epoch < first_valid_epochs.get((event.group, event.member), 0)
+                self._on_assigned(traced, event, is_late=is_late)
         elif isinstance(event, ConsumerReported):
             self._release(traced.node, event.group, event.member, event.partitions)
         elif isinstance(event, ConsumerGone) or (isinstance(event, MemberEpochChanged) and event.epoch < 0):
@@ -88,17 +88,16 @@ class OneOwnerAtATime(Invariant):
             self._release(traced.node, event.group, event.member, ())
             first_valid_epochs[event.group, event.member] = inf
         elif isinstance(event, MemberEpochChanged):
-            if first_valid_epochs.get((event.group, event.member)) == inf:
-                first_valid_epochs[event.group, event.member] = event.epoch
+            first_valid_epochs[event.group, event.member] = event.epoch
         elif isinstance(event, CoordinatorUnloaded | NodeStarted):  # the log that it reloads may lack the removals
             first_valid_epochs.clear()
         elif isinstance(event, GroupStateChanged) and event.state == _DELETED:
             self._owners.pop(event.group, None)
 
-    def _on_assigned(self, traced: Traced, event: ConsumerAssigned, *, is_removed: bool) -> None:
+    def _on_assigned(self, traced: Traced, event: ConsumerAssigned, *, is_late: bool) -> None:
         """Report each assigned partition that another member owns, and record the new owner.
 
-        A member that `is_removed` has already left the group, so its late assignment makes it no owner.
+        An assignment `is_late` if its member has left the group or has a later epoch. It makes the member no owner.
         """
         self._coordinator_epochs[event.group] = event.coordinator_epoch
         self._last_assignments[event.group, event.member] = event.coordinator_epoch, event.epoch, event.partitions
@@ -111,7 +110,7 @@ class OneOwnerAtATime(Invariant):
                     f"assigned it in epoch {event.epoch}"
                 )
                 self.violated(Violation(traced.time_us, f"{event.group}: {message}"))
-            if not is_removed:
+            if not is_late:
                 owners[partition] = _Owner(event.member, event.epoch)
 
     def _identified(self, coordinator: str, names: tuple[str, ...]) -> dict[PartitionIdentity, str]:
