@@ -368,6 +368,14 @@ def test_stall_names_the_request_for_which_brokers_close_connections():
     assert explain_stall(activity, 4, 99, first_broker_down=False) == causes.UNKNOWN
 
 
+@pytest.mark.parametrize("older_release", ["3.9", ""])
+def test_stall_names_the_release_that_serves_a_removed_request(older_release):
+    removed = ClientDisconnected("app", 1, "app sent OffsetCommit version 1; 2 to 10 are supported", older_release)
+    activity = activity_of([removed, ClientDisconnected("app", 2, "idle")])
+    cause = explain_stall(activity, 0, 99, first_broker_down=False)
+    assert ("OffsetCommit" in cause.text) == ("--kafka-version 3.9" in cause.fix) == bool(older_release)
+
+
 @pytest.mark.parametrize(
     ("learned", "exits", "is_error"), [({}, 1, True), ({"cycle": 60}, 1, False), ({"cycle": 60}, 4, True)]
 )

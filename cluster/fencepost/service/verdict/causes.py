@@ -303,6 +303,8 @@ def explain_stall(activity: Activity, start_us: int, end_us: int, *, first_broke
         return hang
     if closed := closed_connections(activity, start_us, end_us):
         fix = "if Apache Kafka 4 rejects that request too, upgrade the client library. See also the service's log."
+        if release := _disconnects(activity, start_us, end_us)[-1].older_release:
+            fix = f"pass --kafka-version {release}, which serves that request, or upgrade the client library."
         return Cause("unknown", f"unknown. Meanwhile, {closed}.", fix)
     # An error that the service overcame, such as one at its start, has nothing to do with the stall.
     working_us = max(_last_progress_us(activity, end_us), activity.latest_us(OffsetFetched))
@@ -314,17 +316,16 @@ def explain_stall(activity: Activity, start_us: int, end_us: int, *, first_broke
 
 def closed_connections(activity: Activity, start_us: int, end_us: int) -> str:
     """Say how often and why brokers closed the service's connections in a period, or return an empty string."""
-    closed = activity.select(ClientDisconnected)
-    reasons = [
-        disconnect.event.reason
-        for disconnect in closed
-        if disconnect.event.reason and start_us <= disconnect.time_us <= end_us
-    ]
-    return (
-        f"brokers closed {counted(len(reasons), 'connection')} of the service: {shown(reasons[-1], 300)}"
-        if reasons
-        else ""
-    )
+    closed = _disconnects(activity, start_us, end_us)
+    if not closed:
+        return ""
+    return f"brokers closed {counted(len(closed), 'connection')} of the service: {shown(closed[-1].reason, 300)}"
+
+
+def _disconnects(activity: Activity, start_us: int, end_us: int) -> list[ClientDisconnected]:
+    """Return the connections that brokers closed in a period. Those for a removed request come last."""
+    in_period = (one.event for one in activity.select(ClientDisconnected) if start_us <= one.time_us <= end_us)
+    return sorted((event for event in in_period if event.reason), key=lambda event: bool(event.older_release))
 
 
 def librdkafka_hang(activity: Activity) -> Cause | None:
