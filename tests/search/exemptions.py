@@ -13,7 +13,7 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Sequence
 from dataclasses import replace
 from itertools import pairwise
@@ -22,6 +22,7 @@ from tests.search.stuck_clients import CLIENTS_RECOVER, needs_a_disabled_transac
 
 from fencepost.analysis.causes.contract import LATE_END_TXN, MARKER_EXPIRED
 from fencepost.analysis.cluster.incarnations import with_incarnations
+from fencepost.analysis.invariants.catalogue.copied_exactly_once import original_name
 from fencepost.analysis.report.result import CheckResult, RunResult, verdict_of
 from fencepost.base.config.configs import SAFEGUARDS
 from fencepost.base.features import ELR_FEATURE
@@ -38,6 +39,7 @@ from fencepost.base.trace.events import (
     NodeReady,
     PartitionMetadataApplied,
     RecordAcknowledged,
+    RecordConsumed,
     RecordSent,
     Traced,
 )
@@ -46,6 +48,9 @@ from fencepost.scenario.run.phases.runner import Run
 
 _BLOCKED = ("transactions-atomic", "no-stuck-lso", "copied-exactly-once")
 _TORN = ("transactions-atomic", "aborted-never-read", "no-lost-acks", "copied-exactly-once")
+_MISSING = ("lost-write", "unseen")
+"""The anomalies of a commit that omits the partitions which its coordinator has forgotten."""
+
 _BROKEN_BY_CAUSE = {
     MARKER_EXPIRED.code: (*_TORN, "no-stuck-lso"),
     LATE_END_TXN.code: (*_TORN, "read-committed-below-lso"),
@@ -77,7 +82,9 @@ def _is_exempt(check: CheckResult, run: Run, transaction_version: int) -> bool:
         return True
     if check.id in (*_TORN, "committed-offsets-kept") and _stop_during_startup_shrank_the_elr(run.trace):
         return True
-    if check.id in _BLOCKED and _downgrade_left_a_transaction_open(run):
+    if check.id == "contract" and _wrote_in_forgotten_transaction(run.trace):
+        return all(anomaly.permitted or anomaly.name in _MISSING for anomaly in run.result.anomalies)
+    if check.id in _BLOCKED and _is_blocked_by_a_downgrade(check, run):
         return True
     causes = {anomaly.cause for anomaly in run.result.anomalies}
     if transaction_version >= 2:  # its epochs must fence a late request
@@ -106,11 +113,15 @@ def _elr_switch_left_no_candidate(trace: Sequence[Traced]) -> bool:
     return any(not states[partition].isr and not states[partition].elr for partition in stranded)
 
 
-def _downgrade_left_a_transaction_open(run: Run) -> bool:
-    """Whether a transaction hangs, and its producer was rejected because transaction.version 0 cannot store its end."""
-    hangs = any((check.id, check.outcome) == ("no-stuck-lso", "violated") for check in run.result.checks)
-    stuck = stuck_as_on_kafka(run.trace)
-    return hangs and any(needs_a_disabled_transaction_version(client, run.trace) for client in stuck)
+def _is_blocked_by_a_downgrade(check: CheckResult, run: Run) -> bool:
+    """Whether a producer is stuck at transaction.version 0. That explains missing records, but no second copy."""
+    if not any(needs_a_disabled_transaction_version(client, run.trace) for client in stuck_as_on_kafka(run.trace)):
+        return False
+    if check.id == "copied-exactly-once":
+        stored = Counter(one.event.value for one in select(run.trace, RecordConsumed) if one.event.final)
+        copies = Counter(filter(None, map(original_name, stored.elements())))
+        return all(count <= stored[name] for name, count in copies.items() if name in stored)
+    return any((other.id, other.outcome) == ("no-stuck-lso", "violated") for other in run.result.checks)
 
 
 def _wrote_in_forgotten_transaction(trace: Sequence[Traced]) -> bool:

@@ -12,6 +12,7 @@ from fencepost.base.trace.clients import ProduceCompleted, RecordsFetched, Reque
 from fencepost.base.trace.events import BatchAppended, FeatureApplied, NodeFaulted, PartitionMetadataApplied, Traced
 from fencepost.base.trace.groups import GroupAssigned, JoinRequested, OffsetFetched
 from fencepost.base.trace.selection import select
+from fencepost.base.trace.transactions import TransactionStateChanged
 from fencepost.base.trace.waits import WorkloadEnded
 
 CLIENTS_RECOVER = "clients-recover"
@@ -85,10 +86,11 @@ def awaits_an_epoch_of_a_deleted_topic(client: str, trace: Sequence[Traced]) -> 
 def needs_a_disabled_transaction_version(client: str, trace: Sequence[Traced]) -> bool:
     """Whether a producer was rejected after transaction.version was lowered to 0, which cannot store its state.
 
-    `tests/parity/coordinators/transaction-version-is-lowered.yaml` shows this one on Kafka.
+    If the coordinator's own write failed, such as the completion of a commit, the producer sees only
+    CONCURRENT_TRANSACTIONS. `tests/parity/coordinators/transaction-version-is-lowered.yaml` shows this one on Kafka.
     """
-    was_lowered = is_rejected = False
-    for traced in select(trace, FeatureApplied, RequestFailed):
+    was_lowered = is_rejected = is_pending = False
+    for traced in select(trace, FeatureApplied, RequestFailed, TransactionStateChanged):
         match traced.event:
             case FeatureApplied(name="transaction.version", level=level, metadata_offset=offset):
                 # A cluster stores its initial levels before it has any topic.
@@ -97,7 +99,11 @@ def needs_a_disabled_transaction_version(client: str, trace: Sequence[Traced]) -
                 )
             case RequestFailed(error="UNSUPPORTED_VERSION") if traced.event.client == client:
                 is_rejected = was_lowered
-    return is_rejected
+            case RequestFailed(error="CONCURRENT_TRANSACTIONS") if traced.event.client == client:
+                is_pending = was_lowered
+            case TransactionStateChanged() if traced.event.transactional_id == client:
+                is_pending = False
+    return is_rejected or is_pending
 
 
 PATTERNS = (

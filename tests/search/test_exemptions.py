@@ -11,6 +11,8 @@ from tests.search import stuck_clients
 from tests.search.exemptions import exempting_known_patterns
 from tests.search.stuck_clients import PATTERNS
 
+from fencepost.base.trace.clients import RequestFailed
+from fencepost.base.trace.selection import select
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 
 pytestmark = pytest.mark.thorough
@@ -161,3 +163,22 @@ def test_loss_is_exempt_only_if_the_eligible_replica_was_stopped_during_startup(
     run = run_of(f"  - {{at: 4s, {verb}: b2, for: 2s}}", LAST_ELIGIBLE_REPLICA)
     assert run.result.lost > 0
     assert exempting_known_patterns(run).verdict == verdict
+
+
+def test_copier_whose_commit_cannot_be_completed_at_transaction_version_0_is_exempt() -> None:
+    story = """
+clients: {p1: {produce: orders, rate: 4/s}, stuck: {transact: orders, to: copies, starts: 1s}}
+expect: [{id: copied-exactly-once, finally: copied-exactly-once}]
+overtime: false
+steps:
+  - {at: 0s, hold: b1 -> b2, apis: [WriteTxnMarkers], for: 4s}
+  - {id: ending, when: txn-state(stuck) == PrepareCommit}
+  - {after: ending, feature: {downgrade: transaction.version, to: 0}}
+  - {after: ending + 500ms, kill: stuck, for: 100ms}
+"""
+    cluster = CLUSTER.replace("brokers: 1", "brokers: 2").replace(
+        "topics: {", "topics: {__transaction_state: {replicas: [[b1]]}, copies: {replicas: [[b2]]}, "
+    )
+    run = run_of(story, cluster.replace("config: {", "config: {transaction.state.log.num.partitions: 1, "))
+    assert not any(one.event.error == "UNSUPPORTED_VERSION" for one in select(run.trace, RequestFailed))
+    assert (run.result.verdict, exempting_known_patterns(run).verdict) == ("different", "as-expected")
