@@ -5,6 +5,7 @@
     clients      Who sent and received what?
     outcomes     What became of each record?
     outages      Who waited?
+    moments      What changed, and when?
     causes       Why did an anomaly happen?
     invariants   Does a guarantee hold?
     views        What does the web UI draw?

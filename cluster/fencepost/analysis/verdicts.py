@@ -48,6 +48,7 @@ FAILS_AS_EXPECTED = "FAIL-AS-EXPECTED"
 
 BY_EXIT_CODE = {words.exit_code: words for words in VERDICTS}
 BY_NAME = {name: words for words in VERDICTS for name in (words.run, words.check, words.test, words.assignment)}
+RUN_VERDICTS = tuple(words.run for words in VERDICTS)
 EXIT_CODES = {words.run: words.exit_code for words in VERDICTS}
 TEST_LABELS = {words.test: words.test_label for words in reversed(VERDICTS)} | {"warn": "WARN", "skip": "SKIP"}
 """The label of each schedule's status in `fencepost test`."""

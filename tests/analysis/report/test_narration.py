@@ -1,14 +1,18 @@
-"""The lines that a run on real processes prints while it happens."""
+"""The story of a run, both while it happens and in its result."""
 
 import re
 
 import pytest
 
-from fencepost.analysis.report.narration import Narrator
+from fencepost.analysis.report import terminal_text
+from fencepost.analysis.report.html.overview import overview
+from fencepost.analysis.report.narration import Narrator, moments_of, story_events, timed_lines
 from fencepost.base.ids import NO_NODE
 from fencepost.base.trace import events
+from fencepost.base.trace.groups import GroupStateChanged
+from fencepost.base.trace.transactions import TransactionDecided, TransactionStateChanged
 from fencepost.cli.runs.single_run import narrator_of
-from fencepost.scenario import make_plan, read_document, run_in
+from fencepost.scenario import make_plan, read_document, run_in, run_in_simulation
 from fencepost.scenario.library import FOLDER
 
 FAULTS = events.PhaseBegan("faults")
@@ -38,19 +42,19 @@ p1 writes to the topic orders with acks=all. r1 reads orders.
      \d.\ds  (?!\2)b\d becomes the leader of orders-0. In sync: b\d, b\d.
      8.0s  \1 is started.
      8.0s  \2 is started.
-     \d.\ds  The in-sync replicas of orders-0 are now b1, b2, b3."""
+     \d.\ds  \2 joins the in-sync replicas of orders-0."""
     assert re.fullmatch(expected, "\n".join(lines)), lines
 
 
 def test_metadata_that_a_late_node_replays_is_not_reported():
-    history = [metadata(0, 1, (1, 2)), metadata(1, NO_NODE, ()), metadata(2, 2, (2,))]
-    replayed = [metadata(0, 1, (1, 2)), metadata(1, NO_NODE, ())]
+    history = [metadata(0, 1, (1, 2)), metadata(1, NO_NODE, (2,)), metadata(2, 2, (2,))]
+    replayed = [metadata(0, 1, (1, 2)), metadata(1, NO_NODE, (2,))]
     assert narrated(FAULTS, *history, *replayed) == ["t-0 has no leader.", "b2 becomes the leader of t-0. In sync: b2."]
 
 
 def test_only_three_of_the_users_partitions_are_followed():
     keys = [(number, topic) for topic in ("__consumer_offsets", "t") for number in range(10)]
-    lines = narrated(FAULTS, *(metadata(leader, leader, (leader,), *key) for leader in (1, 2) for key in keys))
+    lines = narrated(FAULTS, *(metadata(leader, leader, (1, 2)[leader - 1 :], *key) for leader in (1, 2) for key in keys))
     assert lines[2:] == [
         "b2 becomes the leader of t-2. In sync: b2.",
         "More partitions change, and are not listed here.",
@@ -63,7 +67,7 @@ def test_votes_that_the_trace_lacks_are_not_counted():
 
 def test_network_fault_is_reported_with_its_end():
     steps = events.StepFired("cut", "isolate", ("b1",)), events.StepEnded("cut", "healed")
-    assert narrated(FAULTS, *steps) == ["Step: isolate b1", "Step: isolate b1 (healed)"]
+    assert narrated(FAULTS, *steps) == ["Fault begins: isolate b1.", "Fault ends: isolate b1."]
 
 
 def test_step_that_only_waits_is_reported_with_its_condition():
@@ -79,3 +83,82 @@ def test_note_cannot_control_the_terminal():
 def test_start_and_shutdown_of_the_cluster_are_not_reported():
     end = events.PhaseBegan("end"), events.NodeFaulted("b1", "stopped")
     assert narrated(events.ControllerActivated(1), FAULTS, *end) == []
+
+
+def told(*timed):
+    """Return the story of some events, each after its time in seconds. The final healing is at 100 s."""
+    trace = [events.Traced(int(at_s * 1e6), "c1", event) for at_s, event in timed]
+    return [moment.text for moment in moments_of(trace, {1: "b1", 2: "b2"}, (), 0, 100_000_000)]
+
+
+def test_partitions_that_move_together_share_a_moment():
+    before = [(0, metadata(0, 1, (1, 2), number)) for number in range(5)]
+    after = [(3 + number / 10, metadata(1, 2, (2,), number)) for number in range(5)]
+    assert told(*before, *after) == ["b2 becomes the leader of 5 partitions. In sync: b2."]
+
+
+def test_unclean_election_is_told_as_such():
+    story = told((0, metadata(0, 1, (1,))), (3, metadata(1, 2, (2,))))
+    assert story == ["b2, which was not in sync, becomes the leader of t-0."]
+
+
+def test_final_healing_is_not_told():
+    kill, start = events.NodeFaulted("b1", "killed"), events.NodeFaulted("b1", "started")
+    assert told((1, kill), (100, start)) == ["b1 is killed."]
+
+
+def test_graceful_shutdown_is_told_once_at_its_beginning():
+    stop, exited = events.StepFired("s", "stop", ("b1",)), events.NodeFaulted("b1", "stopped")
+    story = told((0, metadata(0, 1, (1, 2))), (1, stop), (1.1, metadata(1, 2, (2,))), (2, exited))
+    assert story == ["b1, the leader of t-0, is stopped.", "b2 becomes the leader of t-0. In sync: b2."]
+
+
+def test_repeated_rebalances_are_counted_without_the_first_join():
+    states = [(2 * number, GroupStateChanged("g{0}", "Stable", number, ("m",), "m")) for number in (1, 2, 2, 3)]
+    assert told(*states) == ["Group g{0} has rebalanced, and has 1 member. (2 times, until 6.0s)"]
+
+
+def test_abort_is_told_unless_the_workload_asked_for_it():
+    abort = 2, TransactionStateChanged("job", "PrepareAbort", 1, 0)
+    assert told(abort) == ["The open transaction of job is aborted."]
+    assert told((1, TransactionDecided("job", 1, False)), abort) == []
+
+
+def simulated(steps, **options):
+    scenario = f"""
+        lab: v2
+        name: story
+        duration: 12s
+        cluster:
+          controllers: 1
+          profile: fast
+          topics: {{orders: {{replicas: [[b1, b2, b3]], config: {{min.insync.replicas: 2}}}}}}
+        clients: {{shop: {{produce: orders, rate: 20/s, acks: all}}, billing: {{consume: orders}}}}
+        steps: {steps}"""
+    return run_in_simulation(make_plan(read_document(scenario)), 1, "fencepost run story", **options).result
+
+
+@pytest.mark.thorough
+def test_result_and_report_tell_a_failover():
+    result = simulated("[{at: 2s, kill: b1, for: 3s}]")
+    assert [event.text for event in overview(result).events] == [
+        "b1, the leader of orders-0, is killed.",
+        "b2 becomes the leader of orders-0. In sync: b2, b3.",
+        "shop and billing resume.",
+        "b1 is started. b1 joins the in-sync replicas of orders-0.",
+    ]
+    assert "\n".join(timed_lines(overview(result).events)) in terminal_text(result)
+
+
+@pytest.mark.thorough
+def test_short_story_keeps_the_reason_for_the_longest_wait():
+    result = simulated("[{at: 1s, kill: b3}, {at: 5s, kill: b2, for: 6s}]")
+    fault, reason = story_events(result, 2)
+    assert fault.text == "b2 is killed."
+    assert "wait for b2" in reason.text
+    assert any("1 replica in sync, and needs 2" in event.text for event in story_events(result, 3))
+
+
+@pytest.mark.thorough
+def test_run_that_is_not_printed_has_no_story():
+    assert simulated("[{at: 2s, kill: b1}]", narrated=()).moments == ()

@@ -2,7 +2,7 @@
 
 A result shows what was measured. These rules apply to every format:
 
-1. A sentence restates a figure or an event (`harm`, `observations`, `story`).
+1. A sentence restates a figure or an event (`harm`, `narration`, `story`).
 2. What happened at the same time is drawn on one axis, and is not called a cause (`timeline`, `lanes`).
 3. Nothing is called unaffected or recovered. Its lane shows how long its records waited.
 4. A run that lost records is never labelled only PASS.

@@ -72,7 +72,7 @@ def harms(result: RunResult) -> list[str]:
 
 def summary(result: RunResult) -> list[str]:
     """Return the harms, what is known about loss if there was none, and the checked topics if there are others."""
-    sentences = [*_harms_and_loss(result), *_overtime_span(result)]
+    sentences = [*_harms_and_loss(result), *_near_miss(result), *_overtime_span(result)]
     if topics := result.checked_topics:
         names = ", ".join(map(shown, topics))
         sentences.append(f"Only the {noun_for(len(topics), 'topic')} {names} {_were(len(topics))} checked.")
@@ -101,6 +101,15 @@ def _harms_and_loss(result: RunResult) -> list[str]:
     if any(group.missed for group in result.groups):
         return [*sentences, "The log lost no record."]
     return [*sentences, f"No {'acknowledged ' if result.failed or result.unknown else ''}record was lost."]
+
+
+def _near_miss(result: RunResult) -> Iterator[str]:
+    has_lost = result.lost or (result.overtime and result.overtime.lost)
+    if (alone := result.near_miss) and result.is_read_back and not has_lost:
+        setting = "acks=1" if alone.has_acks_1 else "an ISR of one"
+        length = Amount(alone.seconds, alone.is_lower_bound).phrase(wait_text, exact_prefix="up to ")
+        length = "less than 1 ms" if alone.seconds < 0.001 else length
+        yield f"With {setting}, acknowledged records were on only one replica for {length}."
 
 
 def _losses(result: RunResult, figures: Figures) -> Iterator[str]:

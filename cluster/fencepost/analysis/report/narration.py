@@ -1,136 +1,148 @@
-"""Describes a run while it happens: its nodes and clients, and then each fault, election and change of an ISR."""
+"""Tells the story of a run: change by change while it happens, and as a few moments in its result."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import groupby
+from operator import attrgetter
 
-from fencepost.analysis.cluster.event_text import phrase, step_text
-from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.cluster.wording import count, listed
+from fencepost.analysis.moments.change import Change, Moment, Role, described, stated
+from fencepost.analysis.moments.cluster import ClusterChanges, changes_between
+from fencepost.analysis.outages.outage import OutageEvent
 from fencepost.analysis.report.layout import wrapped
-from fencepost.base.fault_catalogue import kind_of
-from fencepost.base.ids import NO_NODE, TopicPartition
+from fencepost.analysis.report.result import RunResult
 from fencepost.base.plain_text import shown
-from fencepost.base.trace import events
-from fencepost.base.trace.faults import ClientFaulted
+from fencepost.base.trace.events import LoadStopped, PhaseBegan, Traced
+from fencepost.base.trace.selection import select
 from fencepost.base.units import US_PER_SECOND
 
+LINES_MAX = 8
+
 _PARTITIONS_MAX = 3
-"""One crash can change hundreds of partitions. Only the first few that change are followed."""
+"""One crash can change hundreds of partitions. A live run follows only the first few that change."""
 
 _CLIENTS_MAX = 4
+_TEXT_LENGTH_MAX = 400
 _TIME_WIDTH = 11
 _NARRATED_PHASES = ("faults", "heal", "recover")
+_MOMENT_S = 0.2
+_ALIKE_S = 1.0
+"""Partitions or clients that do the same within this time move together."""
 
 
 class Narrator:
-    """Turns a trace into lines for people. `clients` has a sentence about each client."""
+    """Turns the trace of a live run into lines for people. `clients` has a sentence about each client."""
 
     def __init__(self, node_ids: Mapping[str, int], clients: Sequence[str]) -> None:
-        self._cluster = ClusterState(node_ids)
+        self._changes = ClusterChanges({number: name for name, number in node_ids.items()})
         self._clients = clients
-        self._phase, self._began_us = "start", 0
-        self._changed: list[TopicPartition] = []
-        self._shown_steps: dict[str, str] = {}
+        self._phase = "start"
+        self._changed: list[str] = []
 
-    def lines(self, traced: events.Traced) -> list[str]:
+    def lines(self, traced: Traced) -> list[str]:
         """Return the lines about the trace's next event. Most events have none."""
-        if isinstance(traced.event, events.PhaseBegan):
+        if isinstance(traced.event, PhaseBegan):
             self._phase = traced.event.phase
             if self._phase == "faults":
-                self._began_us = traced.time_us
+                self._changes.began_us = traced.time_us
                 return [line for text in self._introduction() for line in wrapped(shown(text), 0, 2)]
-        text = self._apply(traced)
-        if not text or self._phase not in _NARRATED_PHASES:
+        changes = self._changes.apply(traced)
+        if not changes or self._phase not in _NARRATED_PHASES:
             return []
-        time = f"{(traced.time_us - self._began_us) / US_PER_SECOND:.1f}s  "
-        first, *rest = wrapped(shown(text), _TIME_WIDTH, _TIME_WIDTH)
-        return [time.rjust(_TIME_WIDTH) + first.lstrip(), *rest]
+        text = self._text(changes)
+        return timed_lines([OutageEvent(changes[0].at_s, "cluster", text)]) if text else []
 
     def _introduction(self) -> Iterator[str]:
         nodes = [
             f"{count(len(names), role)} ({', '.join(names)})"
             for role in ("broker", "controller")
-            if (names := self._nodes_with(role))
+            if (names := self._changes.nodes_with(role))
         ]
         if nodes:  # the trace of Apache Kafka has no roles
             yield f"The cluster has {listed(nodes)}."
         yield " ".join(self._clients) if len(self._clients) <= _CLIENTS_MAX else f"{len(self._clients)} clients run."
 
-    def _nodes_with(self, role: str) -> list[str]:
-        return [node.name for node in self._cluster.nodes.values() if role in node.roles]
-
-    def _apply(self, traced: events.Traced) -> str:
-        """Apply an event to the cluster's state, and return its description, if it has one."""
-        event = traced.event
-        if isinstance(event, events.NodeStarted):  # an attached cluster has other names than its scenario
-            self._cluster.names[event.node_id] = traced.node
-        if not isinstance(event, events.PartitionMetadataApplied):
-            text = self._describe(traced)  # first, because a node that is killed loses its roles
-            self._cluster.apply(traced)
-            return text
-        key = TopicPartition(event.topic, event.partition)
-        before = self._cluster.metadata(key)
-        self._cluster.apply(traced)
-        is_newest = self._cluster.metadata(key) is event
-        if before is None or not is_newest or _is_internal(key) or self._phase not in _NARRATED_PHASES:
-            return ""
-        return self._partition_text(key, before, event)
-
-    def _describe(self, traced: events.Traced) -> str:
-        match event := traced.event:
-            case events.NodeFaulted():
-                return f"{self._with_roles(event.target)} {phrase(event, self._cluster.name)}."
-            case ClientFaulted():
-                return f"{event.client} {phrase(event, self._cluster.name)}."
-            case events.ControllerActivated():
-                return self._election_text(traced.node, event.epoch)
-            case events.StepFired() if not _has_own_event(event):
-                self._shown_steps[event.step] = step_text(event)
-                return f"Step: {step_text(event)}"
-            case events.StepEnded() if event.step in self._shown_steps:
-                return f"Step: {self._shown_steps[event.step]} ({event.outcome})"
-        return ""
-
-    def _with_roles(self, node: str) -> str:
-        cluster = self._cluster
-        roles = ["the active controller"] if cluster.active_controller() == node else []
-        if led := [key for key in cluster.partitions if not _is_internal(key) and cluster.leader(key) == node]:
-            roles.append(f"the leader of {led[0] if len(led) == 1 else count(len(led), 'partition')}")
-        return f"{node}, {listed(roles)}," if roles else node
-
-    def _election_text(self, winner: str, term: int) -> str:
-        cluster = self._cluster
-        voters = cluster.voters() or self._nodes_with("controller")
-        ballots = [cluster.node(name).voter for name in voters]
-        votes = sum(ballot.term == term and cluster.name(ballot.vote) == winner for ballot in ballots)
-        if votes <= len(voters) // 2:  # the trace lacks some votes
-            return f"{winner} becomes the active controller."
-        return f"{winner} becomes the active controller, with {votes} of {count(len(voters), 'Raft vote')}."
-
-    def _partition_text(
-        self, key: TopicPartition, before: events.PartitionMetadataApplied, after: events.PartitionMetadataApplied
-    ) -> str:
-        if (before.leader, set(before.isr)) == (after.leader, set(after.isr)):
-            return ""
-        if key not in self._changed and len(self._changed) <= _PARTITIONS_MAX:
-            self._changed.append(key)
+    def _text(self, changes: Sequence[Change]) -> str:
+        partition = changes[0].partition
+        if partition and partition not in self._changed and len(self._changed) <= _PARTITIONS_MAX:
+            self._changed.append(partition)
             if len(self._changed) > _PARTITIONS_MAX:
                 return "More partitions change, and are not listed here."
-        if key not in self._changed[:_PARTITIONS_MAX]:
-            return ""
-        if after.leader == NO_NODE:
-            return f"{key} has no leader."
-        in_sync = ", ".join(self._cluster.named(sorted(after.isr)))
-        if after.leader != before.leader:
-            return f"{self._cluster.name(after.leader)} becomes the leader of {key}. In sync: {in_sync}."
-        return f"The in-sync replicas of {key} are now {in_sync}."
+        is_followed = not partition or partition in self._changed[:_PARTITIONS_MAX]
+        return shown(described(changes), _TEXT_LENGTH_MAX) if is_followed else ""
 
 
-def _is_internal(key: TopicPartition) -> bool:
-    return key.topic.startswith("__")
+def moments_of(
+    trace: Sequence[Traced], names: Mapping[int, str], of_clients: Iterable[Change], start_us: int, end_us: int
+) -> tuple[Moment, ...]:
+    """Return the story of a finished run, from the start of its faults until the final healing at `end_us`."""
+    changes = [*changes_between(trace, names, start_us, end_us), *of_clients]
+    for traced in select(trace, LoadStopped):
+        stop_s = (traced.time_us - start_us) / US_PER_SECOND
+        if any(change.at_s > stop_s + _ALIKE_S for change in changes):
+            changes.append(stated(stop_s, Role.DETAIL, "The load stops, and the run goes on in overtime."))
+    moments = (_moment(together) for together in _simultaneous(sorted(changes, key=attrgetter("at_s"))))
+    return tuple(_with_repeats(list(repeats)) for _, repeats in groupby(moments, key=attrgetter("text")))
 
 
-def _has_own_event(step: events.StepFired) -> bool:
-    """Whether a step only signals a process, which the trace reports as a change of that process."""
-    return kind_of(step.action).signals_clients
+def _simultaneous(changes: Iterable[Change]) -> list[list[Change]]:
+    moments: list[list[Change]] = []
+    for change in changes:
+        if moments and _belongs_to(moments[-1], change):
+            moments[-1].append(change)
+        else:
+            moments.append([change])
+    return moments
+
+
+def _belongs_to(moment: Sequence[Change], change: Change) -> bool:
+    """A fault shares its moment only with other faults, and a reason has a line of its own."""
+    since_s, roles = change.at_s - moment[0].at_s, (moment[-1].wording.role, change.wording.role)
+    if Role.REASON in roles:
+        return False
+    if Role.FAULT in roles:
+        return since_s <= _MOMENT_S and change.wording == moment[-1].wording
+    return since_s <= (_ALIKE_S if change.wording == moment[-1].wording else _MOMENT_S)
+
+
+def _moment(changes: Sequence[Change]) -> Moment:
+    role = min(change.wording.role for change in changes)
+    return Moment(round(changes[0].at_s, 3), role, shown(described(changes), _TEXT_LENGTH_MAX))
+
+
+def _with_repeats(repeats: Sequence[Moment]) -> Moment:
+    first, last = repeats[0], repeats[-1]
+    more = f" ({len(repeats):,} times, until {last.at_s:.1f}s)" if len(repeats) > 1 else ""
+    return first._replace(text=first.text + more)
+
+
+def story_events(result: RunResult, lines: int = LINES_MAX) -> list[OutageEvent]:
+    """Return the most important moments that fit in some lines. The last one says how many others there were."""
+    chosen: list[Moment] = []
+    for moment in _by_importance(result):
+        if len(timed_lines([*chosen, moment])) > lines:
+            break
+        chosen.append(moment)
+    chosen.sort(key=result.moments.index)
+    if chosen and (omitted := len(result.moments) - len(chosen)):
+        last = chosen[-1]
+        marked = (last._replace(text=f"{last.text} {mark}") for mark in (f"(+{omitted:,} more events)", "…"))
+        chosen[-1] = next((each for each in marked if len(timed_lines([*chosen[:-1], each])) <= lines), last)
+    return [OutageEvent(at_s, "fault" if role is Role.FAULT else "cluster", text) for at_s, role, text in chosen]
+
+
+def _by_importance(result: RunResult) -> list[Moment]:
+    """The longest outage comes first, with its first fault and its reasons. Otherwise, earlier moments do."""
+    longest = result.outages[0] if result.outages else None
+    during = [each for each in result.moments if longest and longest.start_s - _ALIKE_S <= each.at_s <= longest.end_s]
+    essential = [moment for moment in during if moment.role is Role.FAULT][:1]
+    essential += (moment for moment in during if moment.role is Role.REASON)
+    return sorted(
+        result.moments, key=lambda each: (each not in essential, max(each.role, Role.REACTION), each not in during)
+    )
+
+
+def timed_lines(events: Iterable[OutageEvent | Moment]) -> list[str]:
+    """Return the terminal's lines for some events."""
+    return [line for event in events for line in wrapped(f"{event.at_s:5.1f}s  {event.text}", 3, _TIME_WIDTH)]

@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
+from fencepost.analysis.logs.single_copies import SingleCopy
+from fencepost.analysis.moments.change import Moment
 from fencepost.analysis.outages.amount import Amount
 from fencepost.analysis.outages.delay import Delay, SendErrors
 from fencepost.analysis.outages.elections import Elections
@@ -306,6 +308,9 @@ class RunResult:
     """Whether something still waited after the faults had stayed for the longest timeout."""
     overtime: Overtime | None = None
     incident: IncidentStory | None = None
+    moments: tuple[Moment, ...] = ()
+    near_miss: SingleCopy | None = None
+    """Sweeps and searches print neither of these two, and do not measure them."""
 
     @property
     def failed_checks(self) -> list[CheckResult]:

@@ -1,4 +1,4 @@
-"""Formats a result for a terminal: the harm, the lanes, what was observed, and the command that replays the run.
+"""Formats a result for a terminal: the harm, the lanes, the story, and the command that replays the run.
 
 The text is plain, so that a name such as `[acks-1]` is never markup and a pipe gets what a screen gets.
 """
@@ -11,7 +11,6 @@ from itertools import dropwhile
 from typing import NamedTuple
 
 from fencepost.analysis.cluster.wording import count, listed
-from fencepost.analysis.outages.outage import OutageEvent
 from fencepost.analysis.outcomes.counts import ShareGroupRecords
 from fencepost.analysis.plurals import noun_for
 from fencepost.analysis.report import harm
@@ -19,7 +18,7 @@ from fencepost.analysis.report.figures.definitions import DEFINITIONS
 from fencepost.analysis.report.lanes import lane_lines
 from fencepost.analysis.report.layout import WIDTH, shortened, wrapped
 from fencepost.analysis.report.leading_check import failure_sentence, leading_check
-from fencepost.analysis.report.observations import in_order, ranked_events
+from fencepost.analysis.report.narration import LINES_MAX, story_events, timed_lines
 from fencepost.analysis.report.result import Anomaly, CheckResult, RunResult, StoryEntry
 from fencepost.analysis.verdicts import BY_NAME, FAIL, FAILS_AS_EXPECTED, PASS, VerdictWords, worst
 from fencepost.base.own_clients import READER
@@ -35,7 +34,6 @@ _UNEXPECTED = {"violated": "failed", "holds": "held, but should have failed", "u
 _MARKS = {"holds": "✔", "violated": "✖", "unknown": "?"}
 _VIOLATIONS_SHOWN_MAX = 3
 _STORY_SHOWN_MAX = 16
-_EVENTS_SHOWN_MAX = 4
 _MISSING = (*harm.LOSSES, "lost-write", "removed", "group-skip", "share-skip", "share-archived")
 
 
@@ -55,18 +53,18 @@ class _Layout(NamedTuple):
     has_compact_lanes: bool = False
     omits_why: bool = False
     """A failed run without a loss omits the `--why` command before it omits a record's history."""
-    omits_story: bool = False
-    omits_events: bool = False
+    omits_history: bool = False
+    story_lines_min: int = 0
+    """The story is shortened to fit on the screen, but not below this."""
 
 
-_SHORTER_LAYOUTS = (
-    _Layout(is_dense=True),
+_COMPLETE = _Layout(story_lines_min=LINES_MAX)
+_LAYOUTS = (
+    _COMPLETE,
+    _Layout(is_dense=True, story_lines_min=3),
     _Layout(is_dense=True, has_compact_lanes=True),
-    _Layout(is_dense=True, omits_why=True),
-    _Layout(omits_story=True),
-    _Layout(is_dense=True, omits_story=True),
-    _Layout(is_dense=True, has_compact_lanes=True, omits_story=True),
-    _Layout(is_dense=True, has_compact_lanes=True, omits_story=True, omits_events=True),
+    _Layout(is_dense=True, has_compact_lanes=True, omits_why=True),
+    _Layout(is_dense=True, has_compact_lanes=True, omits_history=True),
 )
 
 
@@ -75,14 +73,13 @@ def terminal_text(result: RunResult, *, verbose: bool = False) -> str:
 
     It has the first layout that fits on a screen. If none does, it is complete.
     """
-    complete = _text(result, _Layout(), verbose)
-    if verbose or _fits(complete) or not result.replay:  # a test's message has no --verbose
-        return complete
-    for layout in _SHORTER_LAYOUTS:
+    if verbose or not result.replay:  # a test's message has no --verbose
+        return _text(result, _COMPLETE, verbose)
+    for layout in _LAYOUTS:
         if _fits(shortest := _text(result, layout, verbose)):
             return shortest
     only_trace_overflows = trace_command(result) and len(shortest.splitlines()) == _LINES_MAX + 1
-    return shortest if only_trace_overflows else complete
+    return shortest if only_trace_overflows else _text(result, _COMPLETE, verbose)
 
 
 def _fits(text: str) -> bool:
@@ -90,8 +87,8 @@ def _fits(text: str) -> bool:
 
 
 def _text(result: RunResult, layout: _Layout, verbose: bool) -> str:
-    """Return a result in one layout. Events and blank lines are added only while it fits on a screen."""
-    if layout.omits_story and not result.lost:
+    """Return a result in one layout. Blank lines are added only while it fits on a screen."""
+    if layout.omits_history and not result.lost:
         result = replace(result, history=None, story="")
     if layout.is_dense:
         checks = (replace(check, evidence_count=0) if check.is_as_expected else check for check in result.checks)
@@ -103,18 +100,17 @@ def _text(result: RunResult, layout: _Layout, verbose: bool) -> str:
     for index, sentence in enumerate(steady_state_sentences(result)):
         head += wrapped(sentence, 4) if index else wrapped(sentence)
     lanes = lane_lines(result, verbose=verbose, is_compact=layout.has_compact_lanes)
-    body = [*_anomaly_lines(result, verbose), *_story_lines(result, verbose)]
+    body = [*_anomaly_lines(result, verbose), *_history_lines(result, verbose)]
     body += [line for sentence in record_sentences(result, verbose=verbose) for line in wrapped(sentence)]
     end = [*_check_lines(result, verbose), *_note_lines(result)]
     if layout.omits_why and result.verdict == "different" and result.history and not result.lost:
         end = [line for line in end if not line.startswith(WHY_PREFIX)]
     if verbose:
-        return _joined([head, lanes, [*_outage_lines(result), *body], end], blank_lines=3)
+        return _joined([head, lanes, [*timed_lines(result.moments), *_outage_lines(result), *body], end], blank_lines=3)
     body += [line for obstacle in result.obstacles for line in wrapped(obstacle)]
     room = _LINES_MAX - sum(map(len, (head, lanes, body, end)))
-    event_room = room - 3 if result.history else max(room - 3, 2)
-    has_loss_story = bool(result.lost and result.history)
-    events = [] if has_loss_story or layout.omits_events else _event_lines(_fitting(ranked_events(result), event_room))
+    story_room = min(max(room, layout.story_lines_min), LINES_MAX)
+    events = [] if _history_tells_failover(result) else timed_lines(story_events(result, story_room))
     if layout.is_dense:
         return "\n".join([*head, *lanes, *events, *body, *end])
     return _joined([head, lanes, [*events, *body], end], blank_lines=room - len(events))
@@ -205,27 +201,19 @@ def _is_in_story(loss: Anomaly, result: RunResult) -> bool:
     return len(loss.proof) == 1 and any(abs(loss.proof[0].at_s - at_s) < 0.001 for at_s in elections_s)
 
 
-def _fitting(events: Sequence[OutageEvent], lines: int) -> list[OutageEvent]:
-    """Return the first events that fit in some lines."""
-    chosen: list[OutageEvent] = []
-    for event in events[:_EVENTS_SHOWN_MAX]:
-        if len(_event_lines([*chosen, event])) <= lines:
-            chosen.append(event)
-    return in_order(chosen)
-
-
-def _event_lines(events: Sequence[OutageEvent]) -> list[str]:
-    return [line for event in events for line in wrapped(f"{event.at_s:5.1f}s  {event.text}", 3, 11)]
+def _history_tells_failover(result: RunResult) -> bool:
+    """Whether the history of a lost record has the election, so that the story would repeat it."""
+    return bool(result.lost and result.history and any(entry.kind == "elected" for entry in result.history.entries))
 
 
 def _outage_lines(result: RunResult) -> Iterator[str]:
     """Describe every outage, peak and obstacle."""
     for outage in result.outages:
         yield from wrapped(f"{outage.subject} {outage.harm}, from {outage.start_s:.1f}s {outage.until}")
-        yield from _event_lines(outage.events)
+        yield from timed_lines(outage.events)
     for client in result.clients:
         yield from wrapped(client.sentence)
-        yield from _event_lines(client.events)
+        yield from timed_lines(client.events)
     for obstacle in result.obstacles:
         yield from wrapped(obstacle)
 
@@ -383,7 +371,7 @@ def _without_routine(entries: Sequence[StoryEntry]) -> list[StoryEntry]:
     return [entry for entry in entries if entry.kind != "replicated" and entry.node != READER]
 
 
-def _story_lines(result: RunResult, verbose: bool) -> list[str]:
+def _history_lines(result: RunResult, verbose: bool) -> list[str]:
     if result.history is None:
         return wrapped(result.story)  # runs saved by earlier releases have only `story`
     chosen: Sequence[StoryEntry] = result.history.entries

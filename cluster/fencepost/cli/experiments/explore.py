@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from fencepost.analysis.verdicts import RUN_VERDICTS
 from fencepost.cli.runs.consent import AllowExec, Port, consent_options, with_consent
 from fencepost.cli.runs.scenario_files import exit_with_problems, load
 from fencepost.runtime.worker import silence_clients
@@ -130,7 +131,7 @@ def _show_one(
     if not as_json:
         for step in schedule["steps"]:
             typer.echo(f"  {step}", err=True)
-    trial = try_document(schedule, seed, _replay(command, seed), execution=execution)
+    trial = try_document(schedule, seed, _replay(command, seed), execution=execution, narrated=RUN_VERDICTS)
     print(json.dumps(_row(trial)) if as_json else trial.text)
     return trial
 

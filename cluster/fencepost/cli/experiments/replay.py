@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from fencepost.analysis.verdicts import RUN_VERDICTS
 from fencepost.cli.runs.scenario_files import exit_with_problems, load
 from fencepost.runtime.worker import silence_clients
 
@@ -49,7 +50,7 @@ def replay(
     silence_clients()
     try:
         recorded = _of_folder(path) if path.is_dir() else _of_file(path)
-        trial = try_document(recorded.document, recorded.seed, f"fencepost replay {path}")
+        trial = try_document(recorded.document, recorded.seed, f"fencepost replay {path}", narrated=RUN_VERDICTS)
     except ScenarioError as error:
         exit_with_problems(path, error.problems)
     is_same, text = _compare(recorded, trial)

@@ -5,13 +5,14 @@ from __future__ import annotations
 import time
 import traceback
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.report import RunResult, terminal_text
 from fencepost.analysis.report.remarks import NOT_IN_EXPLORE, Remark
+from fencepost.analysis.verdicts import FAIL, INCONCLUSIVE
 from fencepost.base.trace.events import RecordAcknowledged, RecordConsumed
 from fencepost.base.trace.selection import select
 from fencepost.base.trace.shares import ShareRecordProcessed
@@ -145,17 +146,18 @@ def try_document(
     execution: Execution | None = None,
     *,
     review: Callable[[Run], RunResult] | None = None,
+    narrated: Collection[str] = (FAIL.run, INCONCLUSIVE.run),
 ) -> Trial:
     """Run a document with a seed: in the simulator or, given consent to execute its programs, on processes.
 
-    `review` may revise the result in the light of the trace.
+    `review` may revise the result in the light of the trace. `narrated` has the verdicts whose text is printed.
     Raises ScenarioError for an invalid document, and LabError if real processes cannot be started.
     """
     plan = make_plan(document)
     began_s = time.perf_counter()
     try:
         if execution is None:
-            run = run_in_simulation(plan, seed, replay, is_hashing=is_hashing)
+            run = run_in_simulation(plan, seed, replay, is_hashing=is_hashing, narrated=narrated)
         else:
             run = run_in("local", replace(plan, execution=execution), seed, replay)
     except (SimulationError, AssertionError, LabError) as error:
@@ -188,7 +190,7 @@ def try_document(
 def fails_alike(document: Document, seed: int, failure: Failure) -> bool:
     """Whether a document fails in the same way. An invalid one does not."""
     try:
-        trial = try_document(document, seed, "", is_hashing=False)
+        trial = try_document(document, seed, "", is_hashing=False, narrated=())
     except ScenarioError:
         return False
     # Removing a client leaves its check without evidence, which is not the failure being shrunk.

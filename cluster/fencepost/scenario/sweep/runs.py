@@ -98,7 +98,7 @@ def simulate(document: Document, combination: Combination, seed: int) -> Measure
     """Run one combination on one seed. An error is part of the result, so that the other runs continue."""
     plan = make_plan(document, combination.variant, combination.overrides)
     try:
-        return MeasuredRun.of(combination, run_in_simulation(plan, seed, "", is_hashing=False))
+        return MeasuredRun.of(combination, run_in_simulation(plan, seed, "", is_hashing=False, narrated=()))
     except LabError as error:
         problem, code = error.cause, error.exit_code
     except ScenarioError as error:

@@ -115,7 +115,7 @@ def observe(document: Document, seed: int) -> Observed:
     """Run a scenario in the simulator."""
     plan = make_plan(document)
     try:
-        run = run_in_simulation(plan, seed, "", is_hashing=False)
+        run = run_in_simulation(plan, seed, "", is_hashing=False, narrated=())
     except (SimulationError, LabError, ScenarioError) as error:
         return Observed(Figures(), error=f"seed {seed}: {type(error).__name__}: {error}")
     outcomes = {check.id: check.outcome for check in run.result.checks}

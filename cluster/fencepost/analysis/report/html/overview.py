@@ -9,20 +9,20 @@ from fencepost.analysis.outages.outage import OutageEvent
 from fencepost.analysis.report import harm
 from fencepost.analysis.report.html.lane_chart import LaneChart, lane_chart, overlaid_chart
 from fencepost.analysis.report.incident import IncidentStory
-from fencepost.analysis.report.observations import in_order, ranked_events
+from fencepost.analysis.report.narration import story_events
 from fencepost.analysis.report.result import RunResult
 from fencepost.analysis.report.terminal import checks_text, closing_line, headline, unchecked_loss, why_command
 from fencepost.analysis.report.variants import Comparison, compare, verdict_label
 from fencepost.analysis.verdicts import BY_NAME, FAIL, INCONCLUSIVE, VerdictWords, worst
 
 _STORIES_MAX = 4
-_EVENTS_MAX = 10
+_ENTRIES_MAX = 20
 _SUGGESTED_LIMITS_S = (10, 5, 2, 1)
 TONES = {FAIL: "bad", INCONCLUSIVE: "warn"}
 
 
 class Overview(NamedTuple):
-    """One run. `stories` has a heading and its proven events for each anomaly, and `events` are those of outages."""
+    """One run. `stories` has a heading and its proven events for each anomaly, and `events` tell the run."""
 
     sentences: Sequence[str]
     is_bad: bool
@@ -59,7 +59,7 @@ def overview(result: RunResult) -> Overview:
         tone=_tone(verdict, is_bad=is_bad),
         lanes=lane_chart(result),
         stories=list(_stories(result))[:_STORIES_MAX],
-        events=in_order(ranked_events(result)[:_EVENTS_MAX]),
+        events=story_events(result),
         why_command=why_command(result),
         suggested_check=_suggested_check(result),
         incident=result.incident,
@@ -82,7 +82,7 @@ def _tone(verdict: VerdictWords, *, is_bad: bool) -> str:
 def _stories(result: RunResult) -> Iterator[tuple[str, Sequence[OutageEvent]]]:
     for index, anomaly in enumerate(harm.shown_anomalies(result.anomalies)):
         if index == 0 and result.lost and result.history:
-            entries = result.history.entries[: 2 * _EVENTS_MAX]
+            entries = result.history.entries[:_ENTRIES_MAX]
             heading = f"{anomaly.sentence}. The history of {result.history.subject}"
             yield heading, [OutageEvent(entry.at_s, entry.kind, entry.text) for entry in entries]
         else:

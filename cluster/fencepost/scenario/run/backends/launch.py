@@ -9,7 +9,7 @@ import asyncio
 import logging
 import shlex
 import time
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import replace
 from functools import cache, partial
@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import Any, Literal, TypeVar, get_args
 
 from fencepost.analysis.report.remarks import remarks_of
+from fencepost.analysis.verdicts import RUN_VERDICTS
 from fencepost.base.trace.events import Traced
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab import Target
@@ -155,13 +156,14 @@ def run_in_simulation(
     is_hashing: bool = True,
     on_simulation: Callable[[Simulation], None] | None = None,
     measures_waits: bool = True,
+    narrated: Collection[str] = RUN_VERDICTS,
 ) -> Run:
     """Run in virtual time. `on_event` receives each trace event, and `on_message` each network message.
 
     `on_model` receives the model of the checks before the first event, and `on_simulation` the simulation.
 
     If something waits at the duration, the run goes into overtime. Without `measures_waits`, it does so only for an
-    open check.
+    open check. Only a result whose verdict is in `narrated` has a story and a near miss.
 
     The trace hash, which is used to compare runs, costs about 5 % of the time; `is_hashing=False` skips it. Raises the
     simulation's errors: a node crashed by a bug, a deadlock or a livelock.
@@ -177,7 +179,15 @@ def run_in_simulation(
             on_simulation(simulation)
         target = SimTarget(simulation, plan.cluster)
         return await run_plan(
-            plan, target, seed, replay, tap, on_model=on_model, has_overtime=True, measures_waits=measures_waits
+            plan,
+            target,
+            seed,
+            replay,
+            tap,
+            on_model=on_model,
+            has_overtime=True,
+            measures_waits=measures_waits,
+            narrated=narrated,
         )
 
     _import_simulated_code(plan)  # import time is not part of the run

@@ -14,6 +14,8 @@ from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.invariants.invariant import Invariant
 from fencepost.analysis.invariants.invariant_set import InvariantSet
 from fencepost.analysis.invariants.registry import INVARIANTS, white_box_of
+from fencepost.analysis.moments.clients import client_changes
+from fencepost.analysis.moments.near_miss import near_miss
 from fencepost.analysis.outages.degradation import client_services
 from fencepost.analysis.outages.delays import delays_of
 from fencepost.analysis.outages.explanation import Explanation
@@ -25,8 +27,10 @@ from fencepost.analysis.outages.unfinished import UnfinishedWait, unfinished_wai
 from fencepost.analysis.outcomes.checker import HistoryOperation
 from fencepost.analysis.outcomes.evidence import Evidence, ReplicaLog
 from fencepost.analysis.report import CheckResult, RunResult, given_up, verdict_of
+from fencepost.analysis.report.narration import moments_of
 from fencepost.analysis.report.remarks import Remark, remarks_of
 from fencepost.analysis.report.timeline import timeline_of
+from fencepost.analysis.verdicts import RUN_VERDICTS
 from fencepost.base.config.configs import Configs
 from fencepost.base.ids import TopicPartition
 from fencepost.base.own_clients import READER
@@ -251,7 +255,9 @@ class Evaluation:
             found.append(self._found(named_check(CLIENTS_RECOVER), evaluator, run))
         return found
 
-    def result(self, found: Sequence[Found], certain: Sequence[CheckResult] = ()) -> RunResult:
+    def result(
+        self, found: Sequence[Found], certain: Sequence[CheckResult] = (), *, narrated: Collection[str] = RUN_VERDICTS
+    ) -> RunResult:
         """Apply the doubts to what the checks saw, and return the result. The caller adds the run's name and seed."""
         invariants, observer, evidence, run = self.invariants, self.observer, self.invariants.evidence, found[-1].run
         start_us, end_us = observer.phases["faults"], observer.phases.get("heal", evidence.time_us)
@@ -269,7 +275,7 @@ class Evaluation:
         delays = delays_of(self.outages, evidence.time_us, self._join_delay_us, self.warm_up_us, self._unfinished)
         story = story_of(invariants, start_us)
         counts, stop = result_totals(observer.view), self.end.load_stop
-        return RunResult(
+        result = RunResult(
             scenario="",
             variant=None,
             target="",
@@ -305,6 +311,16 @@ class Evaluation:
             healing_s=_seconds(end_us - start_us) if "heal" in observer.phases else None,
             has_outlasted_timeouts=self.end.has_outlasted_timeouts,
             overtime=None if stop is None else overtime_of(self.outages, stop.waits, delays, evidence),
+        )
+        return self._narrated(result, start_us, end_us) if verdict in narrated else result
+
+    def _narrated(self, result: RunResult, start_us: int, end_us: int) -> RunResult:
+        trace, view = self.observer.trace, self.observer.view
+        of_clients = client_changes(result.outages, result.delays, _seconds(end_us - start_us))
+        return replace(
+            result,
+            moments=moments_of(trace, view.names, of_clients, start_us, end_us),
+            near_miss=near_miss(trace, view.brokers, start_us, end_us) if self.sees_inside else None,
         )
 
     def overloads(self, unfinished: Sequence[UnfinishedWait], now_us: int) -> list[UnfinishedWait]:

@@ -24,6 +24,7 @@ from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.analysis.report import RunResult
 from fencepost.analysis.report.figures.steady_state import OfferedLoad, RecordTimes, steady_state
 from fencepost.analysis.report.remarks import Remark, remarks_of
+from fencepost.analysis.verdicts import RUN_VERDICTS
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import NodeFaulted, PhaseBegan, Traced
 from fencepost.base.units import US_PER_SECOND
@@ -108,6 +109,7 @@ async def run_plan(
     recorder: Recorder | None = None,
     has_overtime: bool = False,
     measures_waits: bool = True,
+    narrated: Collection[str] = RUN_VERDICTS,
 ) -> Run:
     """Run a plan on a target that has not been started, and always close the target.
 
@@ -119,7 +121,7 @@ async def run_plan(
         stack.push_async_callback(target.close)
         runner = _Runner(plan, target, seed, replay, tap)
         runner.has_overtime &= has_overtime or target.kind != "sim"
-        runner.measures_waits = measures_waits
+        runner.measures_waits, runner.narrated = measures_waits, narrated
         stack.push_async_callback(runner.close)
         if on_model is not None:
             on_model(runner.model)
@@ -166,6 +168,7 @@ class _Runner:
         self._observer.scope.program_value = self._programs.value
         self.stalls: list[RunnerStall] = []
         self.has_overtime, self.measures_waits = may_have_overtime(plan, target.kind), True
+        self.narrated: Collection[str] = RUN_VERDICTS
         self._attached_us = 0
         self._locked_out: Collection[str] = ()
         self._idle_steps: Sequence[Remark] = ()
@@ -466,7 +469,7 @@ class _Runner:
 
     def _result(self, found: Sequence[Found], evidence: Evidence) -> RunResult:
         """Settle the checks, and add the run's identity, its throughput, and how it differed from the plan."""
-        result = self._evaluation.result(found)
+        result = self._evaluation.result(found, narrated=self.narrated)
         result = with_start_up_advice(result, self._evaluation, partial(self._evaluate_again, evidence))
         drawn_us = movable_steps(self._plan) if self._plan.scenario.step_jitter else {}
         load, trace = self._load(), self._observer.trace

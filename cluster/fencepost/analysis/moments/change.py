@@ -1,0 +1,83 @@
+"""One change during a run, and the sentences for the changes that happen together."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from enum import IntEnum
+from typing import NamedTuple
+
+from fencepost.analysis.cluster.wording import count, listed
+
+_NAMES_MAX = 4
+_PARTITIONS_MAX = 2
+
+
+class Role(IntEnum):
+    """What a change is to the story of a run. A short story omits the last of these first."""
+
+    REASON = 0
+    FAULT = 1
+    REACTION = 2
+    REPAIR = 3
+    DETAIL = 4
+    NOTE = 5
+
+
+class Wording(NamedTuple):
+    """A sentence for one subject and for several. It may contain `{who}` and `{partitions}`."""
+
+    role: Role
+    singular: str
+    plural: str = ""
+
+
+class Change(NamedTuple):
+    """Something that happened `at_s` seconds after the faults began."""
+
+    at_s: float
+    wording: Wording
+    who: tuple[str, ...] = ()
+    partition: str = ""
+    title: str = ""
+    """What `who` was until then, such as `the active controller`."""
+    outcome: str = ""
+    """A further sentence, such as `In sync: b2, b3.`"""
+
+
+class Moment(NamedTuple):
+    """The changes that happened together, with the role of the most important one."""
+
+    at_s: float
+    role: Role
+    text: str
+
+
+def stated(at_s: float, role: Role, text: str) -> Change:
+    """Return a change that has a sentence of its own."""
+    return Change(at_s, Wording(role, text.replace("{", "{{").replace("}", "}}")))
+
+
+def described(changes: Iterable[Change]) -> str:
+    """Return one sentence for each wording among some changes."""
+    alike: dict[Wording, list[Change]] = {}
+    for change in changes:
+        alike.setdefault(change.wording, []).append(change)
+    return " ".join(map(_sentence, alike.values()))
+
+
+def partitions_text(names: Sequence[str]) -> str:
+    """Name a few partitions, or count many."""
+    return listed(names) if len(names) <= _PARTITIONS_MAX else count(len(names), "partition")
+
+
+def _sentence(changes: Sequence[Change]) -> str:
+    first = changes[0]
+    names = list(dict.fromkeys(name for change in changes for name in change.who))
+    partitions = sorted({change.partition for change in changes})
+    template = first.wording.plural if len(names or partitions) > 1 else first.wording.singular
+    if len(names) > _NAMES_MAX:
+        names[_NAMES_MAX - 1 :] = [f"{len(names) - _NAMES_MAX + 1} more"]
+    who = f"{names[0]}, {first.title}," if len(names) == 1 and first.title else listed(names)
+    text = (template or first.wording.singular).format(who=who, partitions=partitions_text(partitions))
+    has_one_outcome = all(change.outcome == first.outcome for change in changes)
+    return f"{text} {first.outcome}".rstrip() if has_one_outcome else text
