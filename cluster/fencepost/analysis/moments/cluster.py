@@ -129,7 +129,9 @@ class ClusterChanges:
             return  # the trace reports the change of the process
         elif kind.is_lasting:
             self._active_faults[step.step] = step_text(step)
-            yield stated(self._at_s, Role.FAULT, f"Fault begins: {text}.")
+            ends_with_its_node = len(step.targets) == 1 and text == f"{step.action} {step.targets[0]}"
+            title = self._title(step.targets[0]) if ends_with_its_node else ""
+            yield stated(self._at_s, Role.FAULT, f"Fault begins: {', '.join(filter(None, (text, title)))}.")
         else:
             yield stated(self._at_s, Role.FAULT, f"Step: {text}.")
 
