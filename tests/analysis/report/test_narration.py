@@ -54,7 +54,9 @@ def test_metadata_that_a_late_node_replays_is_not_reported():
 
 def test_only_three_of_the_users_partitions_are_followed():
     keys = [(number, topic) for topic in ("__consumer_offsets", "t") for number in range(10)]
-    lines = narrated(FAULTS, *(metadata(leader, leader, (1, 2)[leader - 1 :], *key) for leader in (1, 2) for key in keys))
+    lines = narrated(
+        FAULTS, *(metadata(leader, leader, (1, 2)[leader - 1 :], *key) for leader in (1, 2) for key in keys)
+    )
     assert lines[2:] == [
         "b2 becomes the leader of t-2. In sync: b2.",
         "More partitions change, and are not listed here.",
@@ -115,7 +117,7 @@ def test_graceful_shutdown_is_told_once_at_its_beginning():
 
 def test_repeated_rebalances_are_counted_without_the_first_join():
     states = [(2 * number, GroupStateChanged("g{0}", "Stable", number, ("m",), "m")) for number in (1, 2, 2, 3)]
-    assert told(*states) == ["Group g{0} has rebalanced, and has 1 member. (2 times, until 6.0s)"]
+    assert told(*states) == ["Group g{0} has rebalanced. Members: 1. (2 times, until 6.0s)"]
 
 
 def test_abort_is_told_unless_the_workload_asked_for_it():

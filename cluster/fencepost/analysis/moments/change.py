@@ -21,6 +21,7 @@ class Role(IntEnum):
     REPAIR = 3
     DETAIL = 4
     NOTE = 5
+    """Only a live run prints it."""
 
 
 class Wording(NamedTuple):
@@ -73,6 +74,7 @@ def partitions_text(names: Sequence[str]) -> str:
 def _sentence(changes: Sequence[Change]) -> str:
     first = changes[0]
     names = list(dict.fromkeys(name for change in changes for name in change.who))
+    names = sorted(names) if first.partition else names
     partitions = sorted({change.partition for change in changes})
     template = first.wording.plural if len(names or partitions) > 1 else first.wording.singular
     if len(names) > _NAMES_MAX:

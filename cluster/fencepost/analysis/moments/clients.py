@@ -8,7 +8,7 @@ from operator import attrgetter
 
 from fencepost.analysis.moments.change import Change, Role, Wording, stated
 from fencepost.analysis.outages.delay import Delay
-from fencepost.analysis.outages.outage import CLIENT_KINDS, Outage, OutageEvent
+from fencepost.analysis.outages.outage import Outage, OutageEvent
 from fencepost.base.trace.events import ABORTED, CLIENT_EXITS
 
 _RESUMED = Wording(Role.REACTION, "{who} resumes.", "{who} resume.")
@@ -16,7 +16,7 @@ _GIVES_UP = Wording(Role.REACTION, "{who} gives up on a send.", "{who} give up o
 _UNRESUMED = Wording(
     Role.REPAIR, "{who} is still waiting when the run ends.", "{who} are still waiting when the run ends."
 )
-_IMPLIED = re.compile(r"the leader of \S+ \S+ is (down|paused)|the voters have not elected")
+_IMPLIED = re.compile(r"the leader of \S+ \S+ is (down|paused)|the voters have not elected|\S+ is fenced")
 """States that only restate the fault before them."""
 _FIRST_WORD = re.compile(r"^(the|writes|no|topic|an?) ")
 """Any other first word is a name, which keeps its case."""
@@ -32,7 +32,7 @@ def client_changes(outages: Sequence[Outage], delays: Sequence[Delay], end_s: fl
         is_first_join = delay is not None and outage.end_s <= delay.joined_s
         if outage.start_s >= end_s or is_first_join or (outage.is_internal and outage.name not in awaited):
             continue
-        subject = outage.name if outage.kind in CLIENT_KINDS else outage.kind  # one partition stands for the others
+        subject = outage.name if outage.kind == "group" else outage.kind  # groups have reasons of their own
         longest.setdefault((subject, outage.problem, outage.is_internal), outage)
         if delay is None:
             continue

@@ -45,16 +45,18 @@ _ELECTED_UNCLEANLY = Wording(
     "{who}, which was not in sync, becomes the leader of {partitions}.",
     "{who}, which were not in sync, become the leaders of {partitions}.",
 )
-_OFFLINE = Wording(Role.DETAIL, "{partitions} has no leader.", "{partitions} have no leader.")
+_OFFLINE = Wording(Role.NOTE, "{partitions} has no leader.")
+"""A result has this from the partition's outage, together with the reason."""
 _LEFT = Wording(
-    Role.REPAIR,
+    Role.DETAIL,
     "{who} leaves the in-sync replicas of {partitions}.",
     "{who} leave the in-sync replicas of {partitions}.",
 )
 _JOINED = Wording(
     Role.DETAIL, "{who} joins the in-sync replicas of {partitions}.", "{who} join the in-sync replicas of {partitions}."
 )
-_COORDINATES = Wording(Role.DETAIL, "{who} gets a new coordinator.", "{who} get new coordinators.")
+_COORDINATES = Wording(Role.REACTION, "The coordinator of {who} moves.", "The coordinators of {who} move.")
+_REBALANCED = Wording(Role.REACTION, "Group {who} has rebalanced.", "Groups {who} have rebalanced.")
 _ABORTED = Wording(
     Role.REACTION, "The open transaction of {who} is aborted.", "The open transactions of {who} are aborted."
 )
@@ -68,6 +70,7 @@ class ClusterChanges:
         self.began_us = began_us
         self.step_arguments: dict[str, str] = {}
         self._at_s = 0.0
+        self._has_faults = False
         self._active_faults: dict[str, str] = {}
         self._process_states: dict[str, str] = {}
         self._generations: dict[str, int] = {}
@@ -82,6 +85,7 @@ class ClusterChanges:
         if not isinstance(event, events.PartitionMetadataApplied):
             changes = list(self._of_event(traced))  # first, because a node that is killed loses its roles
             cluster.apply(traced)
+            self._has_faults |= any(change.wording.role is Role.FAULT for change in changes)
             return changes
         key = TopicPartition(event.topic, event.partition)
         before = cluster.metadata(key)
@@ -120,12 +124,12 @@ class ClusterChanges:
     def _of_step(self, step: events.StepFired) -> Iterator[Change]:
         kind = kind_of(step.action)
         text = f"{step_text(step)} {self.step_arguments.get(step.step, step.options)}".strip(" →")
-        if step.action in ("when", "note", "produce"):
+        if step.action in ("when", "note", "produce", "heal"):
             yield stated(self._at_s, Role.NOTE, f"Step: {step_text(step)}")
         elif step.action == "stop":
             for name in step.targets:
                 yield from self._of_process(name, "stopped")
-        elif kind.signals_clients or step.action == "power-off":
+        elif step.action in ("kill", "start", "restart", "pause", "resume", "power-off"):
             return  # the trace reports the change of the process
         elif kind.is_lasting:
             self._active_faults[step.step] = step_text(step)
@@ -197,11 +201,13 @@ class ClusterChanges:
         if not is_at_rest or known == event.generation:
             return
         self._generations[event.group] = event.generation
-        members = count(len(event.members), "member")
         if known is None:
-            yield stated(self._at_s, Role.NOTE, f"Group {event.group} forms, with {members}.")
+            yield stated(
+                self._at_s, Role.NOTE, f"Group {event.group} forms, with {count(len(event.members), 'member')}."
+            )
         elif event.members:
-            yield stated(self._at_s, Role.REACTION, f"Group {event.group} has rebalanced, and has {members}.")
+            wording = _REBALANCED if self._has_faults else _REBALANCED._replace(role=Role.DETAIL)
+            yield Change(self._at_s, wording, (event.group,), outcome=f"Members: {len(event.members)}.")
         else:
             yield stated(self._at_s, Role.REPAIR, f"Group {event.group} has no members left.")
 

@@ -10,7 +10,7 @@ from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.moments.change import Change, Moment, Role, described, stated
 from fencepost.analysis.moments.cluster import ClusterChanges, changes_between
 from fencepost.analysis.outages.outage import OutageEvent
-from fencepost.analysis.report.layout import wrapped
+from fencepost.analysis.report.layout import WIDTH, wrapped
 from fencepost.analysis.report.result import RunResult
 from fencepost.base.plain_text import shown
 from fencepost.base.trace.events import LoadStopped, PhaseBegan, Traced
@@ -107,7 +107,10 @@ def _belongs_to(moment: Sequence[Change], change: Change) -> bool:
 
 
 def _moment(changes: Sequence[Change]) -> Moment:
+    """Details do not make a reaction take a second line."""
     role = min(change.wording.role for change in changes)
+    if role is Role.REACTION and len(described(changes)) > WIDTH - _TIME_WIDTH:
+        changes = [change for change in changes if change.wording.role is not Role.DETAIL]
     return Moment(round(changes[0].at_s, 3), role, shown(described(changes), _TEXT_LENGTH_MAX))
 
 
@@ -133,9 +136,11 @@ def story_events(result: RunResult, lines: int = LINES_MAX) -> list[OutageEvent]
 
 
 def _by_importance(result: RunResult) -> list[Moment]:
-    """The longest outage comes first, with its first fault and its reasons. Otherwise, earlier moments do."""
-    longest = result.outages[0] if result.outages else None
-    during = [each for each in result.moments if longest and longest.start_s - _ALIKE_S <= each.at_s <= longest.end_s]
+    """The first long outage leads, with its first fault and its reasons. Otherwise, earlier moments do."""
+    alike = [outage for outage in result.outages if outage.kind == result.outages[0].kind]
+    long = (outage for outage in alike if outage.duration_s >= alike[0].duration_s / 2)
+    first = min(long, key=attrgetter("start_s"), default=None)
+    during = [each for each in result.moments if first and first.start_s - _ALIKE_S <= each.at_s <= first.end_s]
     essential = [moment for moment in during if moment.role is Role.FAULT][:1]
     essential += (moment for moment in during if moment.role is Role.REASON)
     return sorted(
