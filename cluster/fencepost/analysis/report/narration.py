@@ -130,7 +130,7 @@ def story_events(result: RunResult, lines: int = LINES_MAX) -> list[OutageEvent]
     chosen.sort(key=result.moments.index)
     if chosen and (omitted := len(result.moments) - len(chosen)):
         last = chosen[-1]
-        marked = (last._replace(text=f"{last.text} {mark}") for mark in (f"(+{omitted:,} more events)", "…"))
+        marked = (last._replace(text=f"{last.text} {mark}") for mark in (f"(+{omitted:,} more)", "…"))
         chosen[-1] = next((each for each in marked if len(timed_lines([*chosen[:-1], each])) <= lines), last)
     return [OutageEvent(at_s, "fault" if role is Role.FAULT else "cluster", text) for at_s, role, text in chosen]
 
