@@ -121,7 +121,7 @@ def test_open_transaction_blocks_its_partition_and_committed_readers_only():
 steps: [{id: s, at: 1500ms, pause: job, for: 4s}]"""
     result = run(SHOP + text)
     assert [(one.name, one.problem) for one in result.outages] == [("strict", "stalled"), ("orders-0", "blocked")]
-    assert "an open transaction of job" in text_of(result)
+    assert "An open transaction of job" in text_of(result)
 
 
 @pytest.mark.thorough
