@@ -87,7 +87,7 @@ def test_added_partition_without_an_owner_has_a_cause_and_waits_for_new_metadata
     steps = "steps: [{id: s, at: 2s, add-partitions: {topic: orders, total: 2}}, {id: r, at: 3s, restart: shop}]"
     result = run(SHOP + WORKER + steps + expecting("outage(worker) < 1m"))
     assert (outage_of(result, "billing").ended, result.checks[0].outcome) == ("itself", "violated")
-    assert "add-partitions" in text_of(result) and "no member of billing is assigned orders-1" in text_of(result)
+    assert "add-partitions" in text_of(result) and "No member of billing is assigned orders-1" in text_of(result)
 
 
 def test_copier_waits_for_the_partition_that_it_writes():

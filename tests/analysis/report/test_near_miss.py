@@ -4,7 +4,7 @@ import pytest
 
 from fencepost.analysis.logs.single_copies import SingleCopy
 from fencepost.analysis.moments.near_miss import near_miss
-from fencepost.analysis.report import summary
+from fencepost.analysis.report.terminal import summary
 from fencepost.base.trace import events
 from fencepost.base.trace.clients import ProduceCompleted
 from fencepost.base.trace.gaps import TraceInterrupted

@@ -9,7 +9,7 @@ from collections import defaultdict, deque
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from operator import attrgetter
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from fencepost.base.own_clients import is_probe
 from fencepost.base.trace.clients import ProduceCompleted
@@ -64,7 +64,7 @@ def _single_copies(trace: Sequence[Traced], start_us: int, end_us: int) -> Itera
     for traced in select(trace, BatchAppended, ProduceCompleted, PartitionMetadataApplied, TopicDeleted):
         if traced.time_us >= end_us:
             break
-        event = traced.event
+        event: Any = traced.event
         if isinstance(event, TopicDeleted):
             for key in [key for key in metadata if key[0] == event.topic]:
                 if metadata[key].metadata_offset < event.metadata_offset:
@@ -101,5 +101,5 @@ def _probes(trace: Sequence[Traced]) -> set[tuple[str, int, int]]:
         (traced.event.topic, traced.event.partition, traced.event.offset)
         for overtime in select(trace, OvertimeBegan)
         for traced in select_since(trace, overtime.time_us, (RecordAcknowledged,))
-        if is_probe(traced.event.value)
+        if isinstance(traced.event, RecordAcknowledged) and is_probe(traced.event.value)
     }
