@@ -36,6 +36,7 @@ steps: [{at: 2500ms, feature: {downgrade: transaction.version, to: 0}}]
 """,
     stuck_clients.retries_an_overtaken_batch: """
 clients: {stuck: {produce: orders, rate: 20/s, count: 40, starts: 1s}}
+overtime: false
 steps:
   - {at: 0s, slow: b1 -> stuck, latency: 200ms}
   - {at: 0s, fail: b1, apis: [Produce], error: NOT_LEADER_OR_FOLLOWER, count: 1}
@@ -97,7 +98,7 @@ steps:
 def test_partition_whose_elr_was_dropped_while_it_was_offline_is_exempt() -> None:
     run = run_of("  - {at: 1s, kill: b2, for: 3s}", ELR_DISABLED)  # unfencing b2 first empties the ELR
     assert run.result.verdict == "different"
-    assert exempting_known_patterns(run).verdict == "inconclusive"  # its records cannot be read back
+    assert exempting_known_patterns(run).verdict == "as-expected"  # although its records cannot be read back
 
 
 def test_disabling_elr_exempts_nothing_if_the_partition_got_a_leader(monkeypatch) -> None:
