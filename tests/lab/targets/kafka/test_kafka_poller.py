@@ -34,7 +34,7 @@ class Cluster:
     def __init__(self):
         self.leader, self.epoch, self.isr = 1, 0, (1, 2)
         self.ends = {"b1": 0, "b2": 0}
-        self.committed = 0
+        self.committed, self.committed_error = 0, ErrorCode.NONE
         self.topic_id = 1
         self.groups = {}
         self.unfenced = (1, 2)
@@ -65,7 +65,8 @@ class Cluster:
             return Response(next_cursor=None, topics=[topic] if self.topic_id else [])
         if api == ApiKey.LIST_OFFSETS:
             end = self.ends[address] if request["replica_id"] == -2 else self.committed
-            part = Response(partition_index=0, error_code=ErrorCode.NONE, offset=end)
+            error = ErrorCode.NONE if request["replica_id"] == -2 else self.committed_error
+            part = Response(partition_index=0, error_code=error, offset=end)
             return Response(topics=[Response(name="orders", partitions=[part])])
         if api == ApiKey.LIST_GROUPS:
             mine = self.groups if address == "b2" else {}
@@ -144,6 +145,22 @@ def test_each_poll_emits_only_changes():
     cluster.leader, cluster.epoch = 1, 0  # a broker with stale metadata
     assert not [event for _, event in poll() if isinstance(event, PartitionMetadataApplied)]
     assert poller.partitions[TopicPartition("orders", 0)].leader == 2
+
+
+@pytest.mark.parametrize(
+    ("error", "leads"), [(ErrorCode.OFFSET_NOT_AVAILABLE, True), (ErrorCode.NOT_LEADER_OR_FOLLOWER, False)]
+)
+def test_new_leader_that_withholds_its_high_watermark_leads(error, leads):
+    cluster, emitted = Cluster(), []
+    poller = KafkaPoller(
+        cluster, {"b1": "b1", "b2": "b2"}, {"c1": "c1"}, IDS,
+        trace_ids=IDS, emit=lambda node, event: emitted.append((node, event)), is_awake=lambda name: True,
+    )  # fmt: skip
+    cluster.ends, cluster.committed = {"b1": 5, "b2": 5}, 3
+    asyncio.run(poller.poll())
+    cluster.leader, cluster.epoch, cluster.isr, cluster.committed, cluster.committed_error = 2, 1, (2,), -1, error
+    asyncio.run(poller.poll())
+    assert (("b2", PartitionRoleChanged("orders", 0, "leader", 1, 5, 3)) in emitted) == leads
 
 
 def test_deleted_or_recreated_topic_is_detected_only_from_responses():

@@ -37,6 +37,8 @@ INTERVAL_S = 0.1
 
 _PARTITIONS_MAX = 2000
 _LATEST = -1
+_WITHHELD = -1
+"""Stands for the high watermark of a new leader, which withholds it until it has reached the start of its epoch."""
 _CLIENT, _DEBUGGER = -1, -2
 """Replica IDs for ListOffsets: a client gets the leader's high watermark, a debugger any replica's log end offset."""
 
@@ -389,18 +391,24 @@ class KafkaPoller:
             "topics": [{"name": topic, "partitions": parts} for topic, parts in topics.items()],
         }
         response = await self._request(self._brokers[name], ApiKey.LIST_OFFSETS, request)
-        return {
-            TopicPartition(str(topic.name), int(part.partition_index)): int(part.offset)
-            for topic in (() if response is None else response.topics)
-            for part in topic.partitions
-            if part.error_code == ErrorCode.NONE and part.offset >= 0
-        }
+        ends = {}
+        for topic in () if response is None else response.topics:
+            for listed in topic.partitions:
+                key = TopicPartition(str(topic.name), int(listed.partition_index))
+                if listed.error_code == ErrorCode.NONE and listed.offset >= 0:
+                    ends[key] = int(listed.offset)
+                elif listed.error_code == ErrorCode.OFFSET_NOT_AVAILABLE and replica_id == _CLIENT:
+                    ends[key] = _WITHHELD
+        return ends
 
     def _note_replica(self, name: str, key: TopicPartition, end: int, high_watermark: int | None) -> None:
         metadata = self.partitions[key]
         role = "follower" if high_watermark is None else "leader"
         if role == "follower" and metadata.leader == int(self._trace_ids[name]):
-            return  # it has not learned the high watermark yet
+            return  # it has not learned of its election yet
+        if high_watermark == _WITHHELD:  # below min.insync.replicas, that can last. It serves acks=1 meanwhile
+            known = (self._replicas.get((broker, key)) for broker in self._brokers)
+            high_watermark = min(end, max((replica.high_watermark for replica in known if replica), default=0))
         previous = self._replicas.get((name, key))
         committed = (previous.high_watermark if previous else 0) if high_watermark is None else high_watermark
         now = self._replicas[name, key] = _ObservedReplica(role, metadata.leader_epoch, max(end, committed), committed)
