@@ -249,7 +249,10 @@ def test_order_of_key_that_changed_partition_is_checked_per_consumer(
 def test_each_topic_has_its_own_availability() -> None:
     topics = "{orders: {replicas: [[b1, b2]], replication-factor: 2}, logs: {replicas: [[b2]]}, "
     topics += "other: {replicas: [[b1, b3]]}}"
-    result = run(f"{PRODUCER}steps: [{{id: lose, at: 500ms, kill: b2}}]", overrides=(f"cluster/topics={topics}",))
+    result = run(
+        f"{PRODUCER}steps: [{{id: lose, at: 500ms, kill: b2}}]",
+        overrides=(f"cluster/topics={topics}", "overtime=false"),
+    )
     found = {one.topic: (one.unwritable_s, one.unreadable_s, one.lost) for one in result.topics}
     assert found == {"orders": (1.5, 0, 0), "logs": (1.5, 1.5, None), "other": (0, 0, None)}
     assert "orders\n  as written  ≥1.5 s " in variants_text([result])
@@ -268,7 +271,9 @@ def test_stalled_transactional_producer_makes_its_topic_unwritable(api: str, is_
 def test_outage_that_outlasts_its_fault_is_not_reported_as_ended_by_healing() -> None:
     client = "{produce: orders, rate: 2/s, config: {metadata.recovery.strategy: none}}"
     text = f"clients: {{p1: {client}}}\nsteps: [{{id: move, at: 1s, readdress: brokers, for: 500ms}}]"
-    result = run(text, overrides=("lab=v2", "duration=5s", "cluster/network={stable-bootstrap: true}"))
+    result = run(
+        text, overrides=("lab=v2", "duration=5s", "cluster/network={stable-bootstrap: true}", "overtime=false")
+    )
     assert result.topics[0].unwritable_after_healing_s == 3.5
     assert result.topics[0].unwritable_s == 4.0
 

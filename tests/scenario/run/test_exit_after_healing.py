@@ -22,6 +22,7 @@ EXITS_AFTER_HEALING = """
 lab: v2
 name: exits-after-healing
 duration: 1s
+overtime: false
 cluster: {brokers: 3, controllers: 1, profile: fast, topics: {orders: {replicas: [[b1, b2, b3]]}}}
 clients:
   p1: {produce: orders, rate: 50/s}

@@ -15,6 +15,7 @@ HEAD = """
 lab: v2
 name: durations
 duration: 6s
+overtime: false
 cluster: {brokers: 2, controllers: 1, profile: fast, topics: {orders: {replicas: [[b1]]}}}
 clients: {shop: {produce: orders, rate: 2/s}}
 """
@@ -106,3 +107,8 @@ def test_tables_never_have_a_bare_pass_beside_a_loss(checks, label, tmp_path):
     tables = repr(sweep), sweep.save(tmp_path).read_text(), comparison_text([result_of(document)])
     assert all(label in table for table in tables)
     assert sweep.rows[0]["verdict"] == "as-expected"
+
+
+def test_fault_that_ends_in_overtime_gets_no_warning():
+    result = result_of(scenario("kill: b1, for: 30s"), "overtime=true")
+    assert (result.fault_durations, result.healing_s > 31) == ((), True)

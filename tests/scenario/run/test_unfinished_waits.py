@@ -412,9 +412,11 @@ def test_count_covers_a_record_that_met_a_fault_just_before_the_end(fault, of_wr
 )
 def test_reader_must_keep_up_only_with_the_records_that_were_acknowledged(fault, linger_ms, outcome):
     clients = f"shop: {{produce: orders, rate: 20/s, config: {{linger.ms: {linger_ms}}}}}, reader: {{consume: orders}}"
-    conditions = "consumed(reader) >= acked(shop)", "acked(shop) <= consumed(reader)", "consumed == acked"
-    checks = [f"finally: {condition}" for condition in conditions]
-    run(clients, f"{{at: 2.92s, {fault}}}", dict.fromkeys(checks, outcome), duration_s=3)
+    outcomes = dict.fromkeys(("finally: consumed(reader) >= acked(shop)", "finally: acked <= consumed"), outcome)
+    # The healing delivers a send that has timed out, and the reader then has one more record than was acknowledged.
+    outcomes["finally: consumed == acked"] = "violated" if fault == "isolate: shop" else outcome
+    result = run(clients, f"{{at: 2.92s, {fault}}}", outcomes, duration_s=3)
+    assert result.consumed == result.records[0].stored <= result.acked + result.unknown
 
 
 @pytest.mark.thorough

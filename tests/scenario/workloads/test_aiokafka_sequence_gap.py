@@ -19,4 +19,4 @@ def test_a_sequence_gap_fails_the_run_without_waiting_for_the_recovery_timeout()
     result = run_in_simulation(make_plan(read_document(GAP)), 1, "").result
     (check,) = [one for one in result.checks if not one.is_as_expected]
     assert check.id == "clients-recover" and "OutOfOrderSequenceNumber" in check.violations[0]
-    assert result.virtual_s < 20
+    assert result.virtual_s - result.healing_s < 12

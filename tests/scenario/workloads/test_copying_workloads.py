@@ -54,7 +54,7 @@ def test_transaction_interrupted_at_end_of_run_has_unknown_outcome(
 ) -> None:
     monkeypatch.setattr(runner, "FINISH_S", 0.01)
     monkeypatch.setattr(TransactionalProducer, "extra_recovery_s", 0.0)
-    text = scenario("5s", "40ms").replace("transact: orders, to: copies", client)
+    text = scenario("5s", "40ms").replace("transact: orders, to: copies", client) + "overtime: false\n"
     run = run_in_simulation(make_plan(read_document(text)), 1, "")
     resolved = [traced.event for traced in run.trace if isinstance(traced.event, TransactionResolved)]
     assert resolved[-1].outcome == "unknown"
@@ -113,6 +113,7 @@ LATE_WRITER = """
 lab: v2
 name: late-writer
 duration: 12s
+overtime: false
 cluster:
   controllers: 1
   profile: fast

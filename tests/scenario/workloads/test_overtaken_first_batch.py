@@ -13,6 +13,7 @@ SCENARIO = """
 lab: v2
 name: first-batch-overtaken
 duration: 4s
+overtime: false
 cluster: {brokers: 1, controllers: 1, profile: fast, topics: {orders: {partitions: 1}}}
 clients:
   p1: {produce: orders, rate: 20/s, count: 40, starts: 1s}

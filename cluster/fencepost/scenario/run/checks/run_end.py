@@ -91,7 +91,8 @@ class RunEnd:
             return True
         is_lag = any(side.term.measure == "lag" for side in condition.sensitivities)
         is_idle_for_good = is_lag and wait.is_starved and self.is_permanent
-        return check.id in self.overtime.open_checks and not is_idle_for_good
+        is_final_lag = is_lag and check.kind == "finally"  # the healing may have lowered it
+        return (is_final_lag or check.id in self.overtime.open_checks) and not is_idle_for_good
 
     def slow_reader(self, check: PlannedCheck) -> Reader | None:
         """Return a reader that was too slow for its load, if a check is about its lag or its count."""
