@@ -110,6 +110,42 @@ def test_reader_passes_after_catching_up_unless_it_was_too_slow(step, outcome):
     run(GROUP, f"{{{step}}}", {ALL_READ: outcome, LOW_LAG: outcome}, duration_s=12, partitions=2)
 
 
+@pytest.mark.parametrize(
+    ("settings", "steps", "outcome"),
+    [
+        ("work: 300ms", "{at: 4s, isolate: shop, for: 9s}", "violated"),
+        ("work: 50ms", "{at: 4s, isolate: shop, for: 9s}", "holds"),
+        ("work: 150ms", "{at: 1s, every: 4s, pause: r1, for: 3s}", "violated"),
+        ("work: 10ms", "{at: 1s, every: 4s, pause: r1, for: 3s}", "holds"),
+        ("work: 100ms, starts: 9s", "", "holds"),
+    ],
+)
+def test_blocked_reader_is_still_compared_with_its_load(settings, steps, outcome):
+    run(GROUP.replace("group: g", f"group: g, {settings}"), steps, {ALL_READ: outcome})
+
+
+def test_transactional_producer_probes_each_partition_that_failed():
+    config = "{delivery.timeout.ms: 3000, request.timeout.ms: 1000}"
+    shop = f"shop: {{produce: orders, rate: 5/s, transactional-id: job, transaction: 1s, config: {config}}}"
+    steps = "{at: 2s, fail: brokers, apis: [Produce], error: NOT_ENOUGH_REPLICAS, for: 6s}"
+    result = run(shop, steps, {"finally: outage(shop) < 20s": "holds"}, duration_s=4, partitions=3).result
+    assert result.failed + result.unknown > 1
+    assert not result.has_outlasted_timeouts
+
+
+def test_repeats_in_overtime_do_not_make_up_for_unread_records():
+    member = MEMBER.replace("group: g", "group: g, work: 500ms").replace("}}", ", max.poll.interval.ms: 2000}}")
+    result = run(f"{SHOP}, r1: {member}", "", {ALL_READ: "violated"}).result
+    assert result.consumed > result.acked
+
+
+def test_probes_with_acks_0_do_not_count_as_arrived():
+    steps = "{id: f, at: 2s, stop: one(followers(orders-0)), for: 6s}"
+    outcomes = {"eventually: isr-full, within: 20s, of: f": "holds"}
+    result = run(SHOP.replace("}", ", acks: 0}"), steps, outcomes, duration_s=4).result
+    assert result.delays[0].arrived == result.sent == 20
+
+
 def test_headline_has_the_backlog_at_the_duration():
     result = run(GROUP, "{at: 2s, reconfigure: {client: r1, work: 600ms}}", {}).result
     (backlog,) = result.overtime.backlogs

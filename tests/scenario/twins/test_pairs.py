@@ -23,6 +23,7 @@ from fencepost.scenario import make_plan, run_in_simulation
 pytestmark = pytest.mark.thorough
 
 ROUNDING_S = 0.002
+HEALS_ON_TIME = {"overtime": False}
 
 
 def result_of(scenario, seed):
@@ -119,7 +120,7 @@ def test_change_that_must_not_matter_keeps_the_result(kind, seed):
 
 
 def test_reused_offsets_are_a_loss_and_no_reordering():
-    result = base_result(pairs.with_more_time, 286)
+    result = result_of(pairs.with_more_time(286) | HEALS_ON_TIME, 286)
     assert "nonmonotonic-send" in [anomaly["name"] for anomaly in result["anomalies"]]
     assert (outcomes(result)["no-lost-acks"], outcomes(result)["per-partition-order"]) == ("violated", "holds")
 
@@ -136,7 +137,7 @@ def test_reset_explains_the_skip_of_a_fetch_that_was_in_flight():
 
 
 def test_evicted_member_recovers_after_repeating_a_long_batch():
-    result = base_result(pairs.with_more_time, 51)
+    result = result_of(pairs.with_more_time(51) | HEALS_ON_TIME, 51)
     assert outcomes(result)["worked-at-most-once"] == "violated"
     assert outcomes(result)["worked-at-least-once"] == "holds"  # a kill at the run's end would abandon a batch
     assert "clients-recover" not in outcomes(result)

@@ -48,6 +48,8 @@ class Workloads:
         """By name: the workloads, which are the producers and consumers that are built into Fencepost."""
         self.probe_counts: Counter[str] = Counter()
         """By workload: how many probes it has sent."""
+        self.stored_probes: Counter[str] = Counter()
+        """By workload: how many of those a client has seen in the log."""
         self.probe_offsets: defaultdict[TopicPartition, Ranges] = defaultdict(Ranges)
         """The offsets at which a client last saw a probe."""
         self.first_probe_us: int | None = None
@@ -214,6 +216,8 @@ class Workloads:
             self.probe_offsets[partition].remove(offset, offset + 1)
 
     def _report_offset(self, send: Send, offset: int) -> None:
+        if self.probe_counts and send.is_probe:
+            self.stored_probes[send.producer.name] += 1
         send.offset = offset
         for notify in self._subscribers.located:
             notify(send)

@@ -8,60 +8,87 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections import defaultdict
-from collections.abc import Sequence
-from itertools import pairwise
-from operator import itemgetter
+from collections.abc import Iterator, Sequence
 from typing import Literal, NamedTuple
 
 from fencepost.analysis.outages.reader import Reader
 from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.analysis.outages.tracker import OutageTracker
-from fencepost.analysis.outages.wait_times import WaitTimes
+from fencepost.base.ids import TopicPartition
 
-Limit = Literal["bandwidth", "latency", ""]
+Limit = Literal["bandwidth", "recurring", ""]
 """What makes a reader get its records in bursts, so that its pauses are part of its pace."""
 
 
-def is_too_slow(reader: Reader, load_end_us: int, limit: Limit) -> bool:
+class _Finished(NamedTuple):
+    """When a reader finished a record, when that became readable, and when it was sent."""
+
+    finished_us: int
+    ready_us: int
+    sent_us: int
+
+
+def is_too_slow(tracker: OutageTracker, reader: Reader, load_end_us: int, limit: Limit) -> bool:
     """Whether a consumer, or a member of a group, worked off its backlog more slowly than those records had come.
 
     For example, 40 records were sent in the last 8 s. A member that is blocked for 20 s, and then finishes them in 1 s,
-    kept up. One that works on them for 24 s did not. Records that were not readable yet are no backlog of the reader.
+    kept up. One that works on them for 24 s did not. The time until a record is readable is not the reader's.
     """
-    by_member: defaultdict[str, list[_Drain]] = defaultdict(list)
+    by_member: defaultdict[str, list[TopicPartition]] = defaultdict(list)
     for key, position in reader.positions.items():
-        if lag := reader.lag(key, load_end_us):
-            waits = list(WaitTimes.merged((position.waits, position.delays.passed)).rows())
-            first = bisect_right(waits, load_end_us, key=itemgetter(1))
-            by_member["" if reader.is_share_group else position.owner].append(_Drain(waits, first, first + lag))
-    return any(_is_slow(drains, load_end_us, reader.shortest_outage_us, limit) for drains in by_member.values())
+        by_member["" if reader.is_share_group else position.owner].append(key)
+    for keys in by_member.values():
+        backlog = sorted(record for key in keys for record in _finished_after(tracker, reader, key, load_end_us))
+        if not backlog:
+            continue
+        oldest_us = min(record.sent_us for record in backlog)
+        offered = sum(tracker.backlog.partitions[key].sent.count_sent(oldest_us, load_end_us) for key in keys)
+        sending_us = len(backlog) * (load_end_us - oldest_us) / max(1, offered)
+        # Under a limited bandwidth, the pause in which the load stopped is a transfer too.
+        started_us = min(_moved_us(reader, key, load_end_us) for key in keys) if limit == "bandwidth" else load_end_us
+        working_us = _working_us(backlog, started_us, reader.shortest_outage_us, limit)
+        if working_us > sending_us and working_us >= OUTAGE_US:
+            return True
+    return False
 
 
-class _Drain(NamedTuple):
-    """The start and the end of each wait in one partition. Those from `first` to `end` are of its backlog."""
+def _finished_after(tracker: OutageTracker, reader: Reader, key: TopicPartition, time_us: int) -> Iterator[_Finished]:
+    """Yield the records of a partition that had been sent by a time, and that a reader finished later."""
+    position = reader.positions[key]
+    first = bisect_right(position.waits.served_us, time_us)
+    next_offsets = [*position.offsets[first + 1 :], position.offset]
+    for finished_us, next_offset in zip(position.waits.served_us[first:], next_offsets, strict=False):
+        sent_us = tracker.backlog.partitions[key].sent.at(next_offset - 1)
+        if sent_us <= time_us:
+            yield _Finished(finished_us, reader.records(key).since_us(next_offset - 1) or finished_us, sent_us)
 
-    waits: Sequence[tuple[int, int]]
-    first: int
-    end: int
+
+def _moved_us(reader: Reader, key: TopicPartition, time_us: int) -> int:
+    """Return when a reader last moved in a partition before a time, or when it began."""
+    moves_us = reader.positions[key].waits.served_us
+    count = bisect_right(moves_us, time_us)
+    return moves_us[count - 1] if count else reader.began_us
 
 
-def _is_slow(drains: Sequence[_Drain], load_end_us: int, shortest_outage_us: int, limit: Limit) -> bool:
-    backlog = [wait for waits, first, end in drains for wait in waits[first:end]]
-    if not backlog:
-        return False
-    oldest_us = min(began_us for began_us, _ in backlog)
-    offered = sum(oldest_us <= began_us <= load_end_us for drain in drains for began_us, _ in drain.waits)
-    sending_us = len(backlog) * (load_end_us - oldest_us) / max(1, offered)
-    ends_us = sorted(ended_us for _, ended_us in backlog)
-    *pauses_us, _longest_us = sorted(later - earlier for earlier, later in pairwise([load_end_us, *ends_us]))
-    if limit == "bandwidth":  # every pause is a transfer, including the one in which the load stopped
-        paused_us = min(waits[first - 1][1] if first else oldest_us for waits, first, _ in drains)
-        working_us = ends_us[-1] - max(paused_us, oldest_us)
-    elif limit == "latency":  # it delays the last records once, however fast the reader is
-        working_us = sum(pauses_us)
-    else:
-        working_us = sum(pause_us for pause_us in pauses_us if pause_us < shortest_outage_us)
-    return working_us > sending_us and working_us >= OUTAGE_US
+def _working_us(backlog: Sequence[_Finished], started_us: int, shortest_outage_us: int, limit: Limit) -> int:
+    """Return how long a member took for its readable records, without the pauses in which it was blocked."""
+    previous_us = [started_us, *(record.finished_us for record in backlog)]
+    pauses_us = sorted(
+        max(0, record.finished_us - max(earlier_us, record.ready_us))
+        for earlier_us, record in zip(previous_us, backlog, strict=False)
+    )
+    if limit == "bandwidth":
+        return sum(pauses_us)
+    if limit == "recurring":  # a constant latency delays the last records once, however fast the reader is
+        return sum(pauses_us[:-1])
+    return sum(pause_us for pause_us in pauses_us[:-1] if pause_us < shortest_outage_us)
+
+
+def records_left(tracker: OutageTracker, reader: Reader, time_us: int) -> int:
+    """Return how many of a run's records a reader had not finished at a time, even if they were not stored yet."""
+    sent = {key: tracker.backlog.partitions[key].sent for key in reader.positions}
+    left = sum(times.count(reader.positions[key].offset_at(time_us), times.end) for key, times in sent.items())
+    return max(0, left - tracker.probes_for(reader))
 
 
 def behind_readers(tracker: OutageTracker, now_us: int) -> set[str]:

@@ -87,6 +87,7 @@ class _Measurement:
         is_unusual = has_delay and waits.longest_us >= max(producer.expected_delay_us for producer in instances)
         # `may_use_acks_0` is only a guess, so also require that no request of this client asked for acks.
         has_only_acks_0 = may_use_acks_0 and name not in self._tracker.clients.requests.awaiting_acks
+        arrived = self._tracker.clients.requests.arrived[name] - self._tracker.clients.workloads.stored_probes[name]
         can_count_arrivals = has_only_acks_0 and self._tracker.backlog.is_traced
         return Delay(
             name,
@@ -98,7 +99,7 @@ class _Measurement:
             topics=tuple(sorted({topic for producer in instances for topic in producer.topics})),
             errors=self._errors(failures),
             source=source,
-            arrived=self._tracker.clients.requests.arrived[name] if can_count_arrivals else None,
+            arrived=min(arrived, records) if can_count_arrivals else None,
             longest_end_s=_seconds(max(0, waits.longest_end_us - self._origin_us)),
             last_end_s=_seconds(max(0, waits.last_end_us - self._origin_us)),
             unusual_s=_seconds(waits.longest_us) if is_unusual else 0.0,

@@ -40,6 +40,10 @@ class SendTimes:
         times_us = self._between(first, end)
         return max(0, min(self.existing_end, end) - first) + len(times_us) - times_us.count(NO_RECORD)
 
+    def count_sent(self, since_us: int, until_us: int) -> int:
+        """Return the number of records that were sent from one time to another."""
+        return sum(since_us <= time_us <= until_us for time_us in self._times_us)
+
     def put(self, offset: int, count: int, time_us: int) -> None:
         """Set the send time of `count` records from an offset on, unless they existed when measuring began.
 

@@ -119,7 +119,7 @@ def awaits_arrival(tracker: OutageTracker) -> bool:
     """Whether a record that was sent with acks=0 has not reached a leader. It is either lost or still on its way."""
     built_in = (producer for producer in tracker.sends.producers.values() if producer.topic)
     names = (producer.name for producer in built_in if producer.may_use_acks_0)
-    return any(tracker.clients.requests.arrived[name] < tracker.state.client(name).acked for name in names)
+    return any(tracker.clients.requests.arrived[name] < len(tracker.state.client(name).ack_times_us) for name in names)
 
 
 def _of_cluster(tracker: OutageTracker, now_us: int) -> Iterator[UnfinishedWait]:

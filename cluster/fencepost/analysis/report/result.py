@@ -212,7 +212,7 @@ class TopicResult:
 
 @dataclass(frozen=True, slots=True)
 class Backlog:
-    """The readable records that a late group or consumer had not finished when the duration ended."""
+    """The records that a late group or consumer had not finished when the duration ended."""
 
     kind: str
     name: str

@@ -99,8 +99,12 @@ class ProducerWorkload(Workload):
         await super().finish(timeout_s)
 
     async def _connect(self, producer: Any) -> bool:
-        connecting = self.connect(producer)
-        return await (self.calls.watch(METADATA, connecting) if self._may_send() else connecting)
+        """Start a producer. If that blocks beyond the duration, the record that was due then is still sent."""
+        connecting, is_due = self.connect(producer), self._may_send() and not self.is_duration_over
+        is_connected = await (self.calls.watch(METADATA, connecting) if self._may_send() else connecting)
+        if is_connected and is_due and self.is_duration_over and self.calls.has_blocked and self._may_send():
+            await self._send_next(producer, is_overdue=True)
+        return is_connected
 
     async def _check_metadata(self, producer: Any) -> None:
         """Java's producer starts even if no broker responds. The first record would show that, but none is due."""
@@ -112,7 +116,8 @@ class ProducerWorkload(Workload):
 
     async def _produce(self, producer: Any, acks: int | str) -> None:
         loop = asyncio.get_running_loop()
-        await self.wait_for_first_tick()
+        if not self.is_load_over:
+            await self.wait_for_first_tick()
         due_s = loop.time()
         while self._may_send() and self.client.acks == acks:
             if self.is_load_over:
@@ -163,11 +168,12 @@ class ProducerWorkload(Workload):
         is_permanent = self.client.library == "aiokafka" and codes == {ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER}
         return not is_permanent
 
-    async def _send_next(self, producer: Any, partition: int | None = None) -> bool:
+    async def _send_next(self, producer: Any, partition: int | None = None, *, is_overdue: bool = False) -> bool:
         """Send a record, and return whether the producer has queued it."""
         record: Outgoing | None = None
         topic, called_us = self._records.topic, self.target.now_us()
-        begin = partial(self._begin, partition, is_probe=self.is_duration_over)  # the call may block beyond it
+        is_probe = self.is_duration_over and not is_overdue  # the next call may block beyond the duration
+        begin = partial(self._begin, partition, is_probe=is_probe)
         try:
             self._partitions = len(await self.calls.watch(METADATA, producer.partitions_for(topic))) or self._partitions
             record = begin(self.sticky_partition(producer) if partition is None else None)

@@ -37,6 +37,8 @@ class TransactionalProducer(Workload):
         timeout_ms = client.config.get(DELIVERY_TIMEOUT)
         self._delivery_timeout_s = int(timeout_ms) / 1000 if timeout_ms and self._is_aiokafka else None
         self._has_given_up = False
+        self._written: set[int] = set()  # the partitions of the open transaction
+        self._unserved: set[int] = set()  # those whose last transaction failed
 
     @classmethod
     def accepts(cls, client: Client) -> bool:
@@ -76,7 +78,7 @@ class TransactionalProducer(Workload):
         is_usable = await (self.calls.watch(TRANSACTIONS, connecting) if has_work else connecting)
         await self.wait_for_first_tick()
         while is_usable and self.should_run:
-            is_done = self._records.remaining <= 0 or (self.is_load_over and not self.problem)
+            is_done = self._records.remaining <= 0 or (self.is_load_over and not (self.problem or self._unserved))
             if self._has_given_up or is_done:
                 self.problem = ""
                 await asyncio.sleep(RETRY_S)  # stay connected, like an application that waits for an operator
@@ -85,7 +87,7 @@ class TransactionalProducer(Workload):
 
     async def _transaction(self, producer: Any) -> bool:
         """Run one transaction. Return whether the producer can begin another."""
-        every = self.client.abort_every
+        every, self._written = self.client.abort_every, set()
         try:
             await self._log.begin(producer)
             await self._write(producer)
@@ -96,10 +98,12 @@ class TransactionalProducer(Workload):
             if self.is_fenced(error):
                 raise
             self.problem = f"its transactions fail: {error_name(error)}"
+            self._unserved |= self._written
             is_aborted = await self._abort(producer, error_name(error))
             await asyncio.sleep(RETRY_S)
             return is_aborted or self._has_given_up
         self.problem = ""
+        self._unserved = set() if self.is_load_over else self._unserved - self._written
         return True
 
     async def _write(self, producer: Any) -> None:
@@ -111,14 +115,23 @@ class TransactionalProducer(Workload):
             partitions = len(await self.calls.watch(METADATA, producer.partitions_for(self.client.topic)))
             if partitions <= (self.client.partition or 0):
                 raise self.library.error_for(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
-            needs_record = not (self.is_load_over and self._log.deliveries)
-            if self._records.remaining > 0 and needs_record:
-                sticky = self.sticky_partition(producer)
-                record = self._records.next(partitions, self._log.suffix, sticky=sticky, is_probe=is_probe)
-                await self._log.send(producer, record)
+            for partition in self._next_partitions():
+                if self._records.remaining > 0:
+                    sticky = self.sticky_partition(producer) if partition is None else None
+                    record = self._records.next(partitions, self._log.suffix, partition, sticky, is_probe=is_probe)
+                    self._written.add(record.event.partition)
+                    await self._log.send(producer, record)
             await self.idle(1.0 / self.client.rate)
             if loop.time() >= end_s or self.is_run_ending or not self.should_run:
                 return
+
+    def _next_partitions(self) -> list[int | None]:
+        """Return where to send now; None is any partition. Without load, only a success in each ends its outage."""
+        if not self.is_load_over:
+            return [None]
+        untried: list[int | None] = [*sorted(self._unserved - self._written)]
+        self._written |= self._unserved  # once each, even if no key belongs to one
+        return untried or ([] if self._log.deliveries else [None])
 
     async def _wait_for_deliveries(self, producer: Any) -> None:
         _, late = await asyncio.wait(self._log.deliveries, timeout=self._delivery_timeout_s)

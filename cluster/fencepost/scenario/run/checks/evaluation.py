@@ -327,7 +327,8 @@ class Evaluation:
         """Return the waits that may end only because the load stops, or the healing lifts the cluster's capacity."""
         if not self._has_capacity:
             return []
-        waits = (*self.end.waits_at_duration, *unfinished)
+        has_fault = self.outages.first_fault_us is not None  # overtime shows whether a wait for a fault ends
+        waits = (*(wait for wait in self.end.waits_at_duration if wait.is_backlog or not has_fault), *unfinished)
         of_clients = (wait for wait in waits if wait.kind in CLIENT_KINDS and not wait.is_first_transaction)
         return [*overloads_at(self.outages, self.observer.trace, self.outages.duration_end_us(now_us)), *of_clients]
 
@@ -398,16 +399,16 @@ class Evaluation:
         return Found(replace(result, may_limit_outage=_may_limit_outage(check)), check, watch, evaluator, run)
 
     def _of_condition(self, check: PlannedCheck, watch: Watch | None, evaluator: CheckEvaluator) -> CheckResult:
-        condition, stop = check.expression, self.end.load_stop or self.end.healing
+        condition = check.expression
         assert condition is not None
         totals = {word: self.invariants.by_name[name] for word, name in _TOTALS.items()}
         scope = replace(self.observer.scope, window=window_of(check, self.observer.moments))
         compared_counts: Mapping[str, Value] = {}
         if condition.outages or (condition.waits and check.moments):
             result = evaluator.of_waits(check, scope, totals, watch)
-        elif watch is None and stop is not None and (slow := self.end.slow_reader(check)):
-            reader, compared_counts = f"{slow.kind} {shown(slow.name)}", stop.values
-            result = evaluator.at_load_stop(check, stop.describe(check), reader, is_true=check.id in stop.true_checks)
+        elif watch is None and (slow := self.end.slow_reader(check)):
+            compared_counts = self.end.values_under_load(check, slow)
+            result = evaluator.under_load(check, scope, compared_counts, f"{slow.kind} {shown(slow.name)}")
         elif watch is None:
             result = evaluator.at_end(check, scope, totals)
         elif self.end.is_lag_growing(watch):

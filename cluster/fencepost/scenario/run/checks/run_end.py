@@ -5,15 +5,16 @@ Neither stopping the load nor healing the faults is a recovery, so some checks a
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from fencepost.analysis.outages.catching_up import Limit, is_too_slow
+from fencepost.analysis.outages.catching_up import Limit, is_too_slow, records_left
 from fencepost.analysis.outages.growing_lags import growing_lags
 from fencepost.analysis.outages.reader import Reader
 from fencepost.analysis.outages.tracker import OutageTracker
 from fencepost.analysis.outages.unfinished import UnfinishedWait, unfinished_waits
-from fencepost.base.trace.events import LoadStopped, OvertimeBegan, PhaseBegan, Traced
+from fencepost.base.trace.events import LoadStopped, OvertimeBegan, PhaseBegan, Traced, base_step
 from fencepost.lab.operations.models import Quota
 from fencepost.scenario.language.conditions.comparisons import Value
 from fencepost.scenario.language.planning.plan import OperationAction, PlannedCheck, PlannedStep
@@ -102,9 +103,33 @@ class RunEnd:
         terms = [side.term for side in check.expression.sensitivities if side.term.measure in ("lag", "reads")]
         for reader in self.outages.reads.readers():
             is_read = any(term.is_about(reader.kind, {reader.name, *reader.names}) for term in terms)
-            if is_read and is_too_slow(reader, stop.time_us, self._limit_on(reader)):
+            if is_read and (self._is_behind_for_good(reader, stop) or self._drained_slowly(reader, stop)):
                 return reader
         return None
+
+    def _is_behind_for_good(self, reader: Reader, stop: Snapshot) -> bool:
+        """Whether a reader never worked off its backlog. It may have raised its count by repeating records."""
+        had_backlog = any(reader.lag(key, stop.time_us) for key in reader.positions)
+        return self.is_permanent and had_backlog and not self.outages.is_starved(reader, stop.time_us)
+
+    def _drained_slowly(self, reader: Reader, stop: Snapshot) -> bool:
+        return is_too_slow(self.outages, reader, stop.time_us, self._limit_on(reader))
+
+    def values_under_load(self, check: PlannedCheck, reader: Reader) -> dict[str, Value]:
+        """Return a slow reader's lag and count in a `finally` check, as they were before it caught up without load."""
+        stop = self.load_stop or self.healing
+        assert stop is not None
+        assert check.expression is not None
+        values: dict[str, Value] = {}
+        for side in check.expression.sensitivities:
+            value = stop.values[side.text]
+            if side.term.measure == "lag":  # blocked producers had yet to deliver a part of it
+                values[side.text] = max(
+                    value if isinstance(value, int) else 0, records_left(self.outages, reader, stop.time_us)
+                )
+            elif side.term.measure == "reads":
+                values[side.text] = value
+        return values
 
     def _limit_on(self, reader: Reader) -> Limit:
         """Return what steps have done to limit a reader's pace. Brokers do not trace whether a quota was reached."""
@@ -115,7 +140,10 @@ class RunEnd:
         is_throttled = any(fault.action == "throttle" and reader.names.intersection(fault.targets) for fault in faults)
         if is_throttled or any(quota.client is None or quota.client in reader.names for quota in quotas):
             return "bandwidth"
-        return "latency" if any(fault.action in ("slow", "throttle", "limit") for fault in faults) else ""
+        on_reader = Counter(base_step(fault.step) for fault in faults if reader.names.intersection(fault.targets))
+        is_repeated = max(on_reader.values(), default=0) > 1
+        is_slowed = any(fault.action in ("slow", "throttle", "limit", "crash-loop") for fault in faults)
+        return "recurring" if is_repeated or is_slowed else ""
 
     def is_lag_growing(self, watch: Watch) -> bool:
         """Whether an `eventually` check saw only a dip of a lag that was still growing when the load stopped."""

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Sequence
 
 from fencepost.analysis.invariants.invariant import Invariant
+from fencepost.analysis.outages.catching_up import records_left
 from fencepost.analysis.outages.delay import Delay
 from fencepost.analysis.outages.explanation import Explanation
 from fencepost.analysis.outages.topics import downtimes
@@ -77,9 +78,9 @@ def overtime_of(
     recovered = (delay for delay in delays if (delay.kind, delay.name) in waiting and not delay.is_lower_bound)
     caught_up_s = (delay.last_end_s for delay in recovered if tried_topics.isdisjoint(delay.topics))
     backlogs = (
-        Backlog(reader.kind, reader.name, tracker.counted_lag(reader, reader.positions, tracker.overtime_us))
+        Backlog(reader.kind, reader.name, records_left(tracker, reader, tracker.overtime_us))
         for reader in tracker.reads.readers()
-        if (reader.kind, reader.name) in waiting
+        if (reader.kind, reader.name) in waiting and tracker.counted_lag(reader, reader.positions, tracker.overtime_us)
     )
     lost = {own.value for own in evidence.findings.of_probes if own.anomaly in LOSSES and own.acknowledged}
     return Overtime(

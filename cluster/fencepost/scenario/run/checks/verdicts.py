@@ -17,6 +17,7 @@ from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.analysis.report import CheckResult, Outcome, ViolationLocation
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.quantities import seconds_text
+from fencepost.scenario.language.conditions.comparisons import Value
 from fencepost.scenario.language.conditions.expressions import RATE_WINDOW_US, Expression, Scope
 from fencepost.scenario.language.planning.plan import PlannedCheck, PlannedStep, StepTime
 from fencepost.scenario.run.checks.observer import Moments
@@ -120,11 +121,18 @@ class CheckEvaluator:
         """Evaluate an `eventually` condition on a lag that dipped under its limit on its way up."""
         return self._of_unmet(check, watch, "true only in dips of a lag that was still growing when the load stopped")
 
-    def at_load_stop(self, check: PlannedCheck, values: str, reader: str, *, is_true: bool) -> CheckResult:
-        """Evaluate a final lag or count of a reader that was too slow for its load, and caught up only without it."""
-        if is_true:
+    def under_load(self, check: PlannedCheck, scope: Scope, values: Mapping[str, Value], reader: str) -> CheckResult:
+        """Evaluate a final lag or count on the `values` that a slow reader had before it caught up without load."""
+        assert check.expression is not None
+        sides = [side for side in check.expression.sensitivities if side.text in values]
+        if len(sides) > 1:
+            holds = sides[0].compare(*(values[side.text] for side in sides))
+        else:
+            holds = sides[0].is_true_at(scope, values[sides[0].text])
+        if holds:
             return _result(check, "holds")
-        return _result(check, "violated", f"{values} when the load stopped, and {reader} could not keep up with it")
+        seen = "; ".join(f"{text} was {value}" for text, value in values.items())
+        return _result(check, "violated", f"{seen} when the load stopped, and {reader} could not keep up with it")
 
     def _of_unmet(self, check: PlannedCheck, watch: Watch, finding: str) -> CheckResult:
         """Evaluate a condition that was awaited in vain."""
