@@ -20,6 +20,7 @@ from fencepost.analysis.cluster.handlers import Handlers, LeaderOnly
 from fencepost.analysis.outages.cluster import Track
 from fencepost.analysis.outages.outage import COORDINATOR_TOPICS
 from fencepost.analysis.outages.periods import Reason
+from fencepost.analysis.outages.replaced_logs import ReplacedLogs
 from fencepost.analysis.outages.send_times import NO_RECORD, SendTimes
 from fencepost.base.ids import TopicPartition, partition_key
 from fencepost.base.own_clients import PROBE
@@ -95,6 +96,7 @@ class PartitionBacklog:
         """The ready records for read_uncommitted and for read_committed. They are one object until a transaction."""
         self.above_high_watermark: deque[tuple[int, ProduceAppended | TransactionEnded]] = deque()
         """The batches and transaction markers that are not committed yet, each with its end offset."""
+        self._below_high_watermark: list[tuple[int, ProduceAppended | TransactionEnded]] = []
         self.open_transactions: dict[int, list[ProduceAppended]] = {}
         """By producer ID, oldest first: the batches below the high watermark whose transaction is open."""
         self.blocking_batch: ProduceAppended | None = None
@@ -108,7 +110,7 @@ class PartitionBacklog:
         self.elected_us = 0
         """When the latest leader took over."""
         self.dropped: list[tuple[int, ProduceAppended | TransactionEnded, int]] = []
-        """The uncommitted appends that only former leaders have, each with its end offset and its send time."""
+        """The appends that only former leaders have, each with its end offset and its send time."""
         self.lost_writes_us: list[int] = []
         """When each batch was written that its producer took for delivered, but that consumers could never fetch."""
         self.last_lost_us = 0
@@ -139,8 +141,11 @@ class PartitionBacklog:
         """Remove the records from the offset `end` on, which a new leader lacks."""
         for event_end, event in self.above_high_watermark:
             if event_end > end:
-                sent_us = self.sent.at(event.base_offset) if isinstance(event, ProduceAppended) else NO_RECORD
-                self.drop(event_end, event, sent_us, self.elected_us)
+                self.drop(event_end, event, self._sent_us(event), self.elected_us)
+        first_lost = bisect_right(self._below_high_watermark, end, key=itemgetter(0))
+        self.dropped += [(stop, event, self._sent_us(event)) for stop, event in self._below_high_watermark[first_lost:]]
+        self.dropped.sort(key=itemgetter(0))
+        del self._below_high_watermark[first_lost:]
         self.all.truncate(end)
         self.committed.truncate(end)
         self.sent.truncate(end)
@@ -152,6 +157,9 @@ class PartitionBacklog:
             for producer_id, batches in self.open_transactions.items()
         }
         self.open_transactions = {producer_id: batches for producer_id, batches in kept.items() if batches}
+
+    def _sent_us(self, event: ProduceAppended | TransactionEnded) -> int:
+        return self.sent.at(event.base_offset) if isinstance(event, ProduceAppended) else NO_RECORD
 
     def append(self, end: int, event: ProduceAppended | TransactionEnded, sent_us: int) -> None:
         """Queue a batch or a marker until the high watermark passes it."""
@@ -166,6 +174,15 @@ class PartitionBacklog:
             insort(self.lost_writes_us, sent_us)
             self.last_lost_us = now_us
 
+    def backdate_dropped(self, send: Send) -> None:
+        """Give a dropped batch the time of the call that sent its first record, because an election may restore it."""
+        for index in range(bisect_right(self.dropped, send.offset, key=itemgetter(0)), len(self.dropped)):
+            end, event, sent_us = self.dropped[index]
+            if not isinstance(event, ProduceAppended) or event.base_offset != send.offset:
+                continue
+            if event.client == send.producer.client_id and send.called_us < sent_us < NO_RECORD:
+                self.dropped[index] = end, event, send.called_us
+
     def commit(self, high_watermark: int, now_us: int) -> None:
         """Make the records below the high watermark ready for consumers.
 
@@ -177,7 +194,7 @@ class PartitionBacklog:
             end, event = self.above_high_watermark[0]
             if end > high_watermark:
                 break
-            self.above_high_watermark.popleft()
+            self._below_high_watermark.append(self.above_high_watermark.popleft())
             if isinstance(event, TransactionEnded):
                 outcomes.setdefault(event.producer_id, "committed" if event.is_commit else "aborted")
                 self._end_transaction(event, now_us)
@@ -237,6 +254,7 @@ class Backlog:
         A retry may append the record again. The entry is removed once the producer reports an offset for the send.
         """
         self.is_traced = is_traced
+        self.replaced = ReplacedLogs(ledger.timeline)
         self.origin_us = 0
         """When measuring began."""
         self.partitions: defaultdict[TopicPartition, PartitionBacklog] = defaultdict(PartitionBacklog)
@@ -273,6 +291,8 @@ class Backlog:
         if not self.is_traced:
             partition.sent.put(send.offset, 1, send.called_us)
             return may_be_finished
+        if partition.dropped:
+            partition.backdate_dropped(send)
         # The first record of a batch may have got the time of its call at the append (see `_backdate_first_record`).
         # If the send now has another offset, a retry wrote a duplicate there, which keeps the time of its own append.
         first_copies = self._first_copy_offsets
@@ -290,12 +310,15 @@ class Backlog:
         elif send.offset >= 0 and send.outcome == "failed":  # a consumer has seen it, but it was aborted
             self.partitions[send.partition].sent.put(send.offset, 1, NO_RECORD)
 
-    def elect(self, key: TopicPartition, log_end: int, high_watermark: int, now_us: int) -> None:
-        """Continue with a new leader's log. If it has led before, it may bring back appends that were dropped."""
+    def elect(self, key: TopicPartition, shared_end: int, log_end: int, high_watermark: int, now_us: int) -> None:
+        """Continue with a new leader's log, which equals the previous one below `shared_end`.
+
+        Beyond that, it may bring back appends that were dropped.
+        """
         if (partition := self.partitions.get(key)) is None:
             return
         partition.elected_us = now_us
-        partition.truncate(log_end)
+        partition.truncate(shared_end)
         dropped, partition.dropped = partition.dropped, []
         for end, event, sent_us in dropped:
             if partition.sent.end < end <= log_end and self._survives(key, end - 1, event):
@@ -306,7 +329,7 @@ class Backlog:
 
     def _survives(self, key: TopicPartition, offset: int, event: ProduceAppended | TransactionEnded) -> bool:
         """Whether the log has a batch or a marker at an offset. An offset without any batch holds a marker."""
-        stored = [batch.event for batch in self._writes.at(key, offset) if batch.survives]
+        stored = [batch.event for batch in self._writes.at(key, offset) if batch.survives and not batch.log.removal]
         return event in stored if isinstance(event, ProduceAppended) else not stored
 
     def _is_in_current_log(self, send: Send) -> bool:

@@ -166,13 +166,18 @@ class ConsumerOutages:
 
         A workload (a built-in consumer) reports each record that it finishes, so a fetch is no progress for it.
         """
-        if self._state.incarnations.deleted and self._is_of_replaced_log(delivery):
+        if self._state.incarnations.deleted and self._is_of_deleted_topic(delivery):
+            reader = self._workloads.get(delivery.consumer.name)
+            if reader is not None and delivery.record is not None and delivery.partition in reader.positions:
+                reader.count_unmeasured(delivery.partition, delivery.time_us)
             return
-        consumer = delivery.consumer
+        consumer, current = delivery.consumer, delivery.offsets
+        if delivery.stage == "fetched" and delivery.partition in self._backlog.replaced.keys:
+            current = current[: self._backlog.replaced.on_fetched(delivery)]
         if consumer.source == "workload":
             reader = self._workloads.get(consumer.name)
             if reader is not None and delivery.stage == "fetched":
-                reader.fetched(delivery.partition, delivery.offsets[-1], delivery.time_us)
+                reader.fetched(delivery.partition, current, delivery.time_us)
             elif reader is not None:
                 is_released = delivery.acknowledgement == "release"
                 reader.finish(
@@ -185,15 +190,19 @@ class ConsumerOutages:
         elif delivery.share_group:
             self._on_share_fetched(delivery)
         else:
-            self._on_fetched(delivery)
+            self._on_fetched(delivery, current)
 
-    def _is_of_replaced_log(self, delivery: Delivery) -> bool:
-        """Whether records are from a deleted topic, while positions already refer to a new one with its name."""
-        partition = self._state.partitions.get(delivery.partition)
-        if delivery.traced is None or partition is None:
+    def _is_of_deleted_topic(self, delivery: Delivery) -> bool:
+        """Whether records are from a deleted topic, and the backlog does not have them.
+
+        It has either moved on to a new topic with that name, or a late broker appended them after the deletion.
+        """
+        if delivery.traced is None or not self._state.incarnations.is_of_deleted_topic(delivery.traced):
             return False
-        has_had_leader = partition.acting_epoch >= 0
-        return has_had_leader and self._state.incarnations.is_of_deleted_topic(delivery.traced)
+        partition = self._state.partitions.get(delivery.partition)
+        has_new_leader = partition is not None and partition.acting_epoch >= 0
+        is_late_append = delivery.offsets[0] >= self._backlog.partitions[delivery.partition].sent.end
+        return has_new_leader or (is_late_append and self._backlog.is_traced and delivery.record is not None)
 
     def _on_role(self, traced: Traced, event: events.PartitionRoleChanged) -> None:
         """Apply an election: drop the records that the new leader lacks, and follow a partition that is new.
@@ -205,9 +214,12 @@ class ConsumerOutages:
         partition = self._state.partitions.get(key)
         if event.role != "leader" or partition is None or event.leader_epoch < partition.acting_epoch:
             return
+        shared_end = self._backlog.replaced.elect(key, log_end) if self._backlog.is_traced else log_end
         for reader in self._readers_of(key):
-            reader.truncate(key, log_end, now_us)
-        self._backlog.elect(key, log_end, event.high_watermark, now_us)
+            reader.truncate(key, shared_end, now_us)
+        self._backlog.elect(key, shared_end, log_end, event.high_watermark, now_us)
+        for reader in self._readers_of(key):
+            reader.pass_restored(key, now_us)
         self._follow_new_partition(key, now_us, is_empty=not log_end)
 
     def _follow_new_partition(self, key: TopicPartition, now_us: int, *, is_empty: bool) -> None:
@@ -402,7 +414,7 @@ class ConsumerOutages:
                     reader.positions[key].offset = offset
                     reader.positions[key].delays.start_at(offset)
 
-    def _on_fetched(self, fetch: Delivery) -> None:
+    def _on_fetched(self, fetch: Delivery, current: Sequence[int]) -> None:
         """Count a fetch as progress of each group in which its client ID has the partition.
 
         A fetch names neither a group nor a member. If there are several groups, it may belong to any, so they are
@@ -410,7 +422,7 @@ class ConsumerOutages:
 
         A group has one reader for each stage of delivery (fetched, polled, processed). All three note that the records
         have reached the consumer, but that is progress only for the stage `fetched`. The first fetch also settles the
-        offset at which the group starts.
+        offset at which the group starts. `current` has those of its offsets whose records the current log has.
         """
         key, now_us = fetch.partition, fetch.time_us
         candidates = self._groups_by_assignment.get((fetch.consumer.client_id, key), {})
@@ -419,7 +431,7 @@ class ConsumerOutages:
             self._unknown_starts.discard((group, key))
             for reader in self._readers_of(key, group):
                 reader.reads_committed = fetch.committed_only
-                reader.fetched(key, fetch.offsets[-1], now_us)
+                reader.fetched(key, current, now_us)
             reader = self._readers_of_group(group)["fetched"]
             reader.shares_client_id |= len(candidates) > 1
             reader.finish(key, fetch.offsets, member="", now_us=now_us)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from array import array
 from bisect import bisect_right
+from collections.abc import Iterable
 
 from fencepost.analysis.cluster.ranges import Ranges
 from fencepost.analysis.outages.backlog import PartitionBacklog
@@ -118,6 +119,19 @@ class ReadDelays:
             self._unfinished = self._unfinished.below(end)
             kept = bisect_right(self._past_read_ends, end)
             del self._past_read_ends[kept:], self._advance_times_us[kept:]
+
+    def restore(self, end: int, late_reads: Iterable[tuple[int, int]], measured_end: int, now_us: int) -> None:
+        """Pass the finished records below `end`, which one election dropped and another has brought back.
+
+        Those below `measured_end` were finished before their loss. The others have waited until their `late_reads`,
+        each of which is a last offset and a time.
+        """
+        first = max(self._read_end, measured_end)
+        for last, read_us in late_reads:
+            if first <= last < end:
+                self._add_wait(self._backlog.sent.oldest_us(first, last + 1), read_us)
+                first = last + 1
+        self._advance(end, now_us)
 
     def correct(self, offset: int, called_us: int) -> None:
         """Measure a record's wait again, if the consumer finished it before its producer learned its offset.

@@ -1,14 +1,15 @@
 """Measures how long records waited for one group or consumer while it made no progress on their partition.
 
 A record waits from its send, as in `read_delays`, so a reader also stalls while its records cannot reach the log.
-Progress is a record that the reader had not finished before. A consumer works through what it has fetched in order, so
-a partition is not stalled while its owner makes progress on records that were there before that partition was fetched.
+Progress is a record of the current log that the reader had not finished before. A consumer works through what it has
+fetched in order, so a partition is not stalled while its owner makes progress on records that were there before that
+partition was fetched.
 """
 
 from __future__ import annotations
 
 from array import array
-from bisect import bisect_right
+from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Literal
@@ -17,6 +18,7 @@ from msgspec import Struct, field
 from msgspec.structs import replace
 
 from fencepost.analysis.clients.model import DeliveryStage
+from fencepost.analysis.logs.timeline import Leadership
 from fencepost.analysis.outages.backlog import Backlog, ReadyRecords
 from fencepost.analysis.outages.periods import Period
 from fencepost.analysis.outages.read_delays import ReadDelays
@@ -64,6 +66,14 @@ class Position(Struct):
     """Kept only for readers that may finish records out of order."""
     offsets: array[int] = field(default_factory=lambda: array("q"))
     """The offset that it left at each of `waits.served_us`."""
+    dropped_ends: dict[Leadership, int] = field(default_factory=dict)
+    """By former leader: the offset after the last of its dropped records that the reader has finished."""
+    lost_end: int = 0
+    """Its offset when an election last moved it back."""
+    late_reads: list[tuple[Leadership, int, int]] = field(default_factory=list)
+    """Those that it finished after their loss: the former leader, the last offset, and the time."""
+    dropped_reads_us: array[int] = field(default_factory=lambda: array("q"))
+    """When it finished a record that the log no longer had."""
 
     @property
     def active_us(self) -> int:
@@ -149,14 +159,14 @@ class Reader:
         position.owner, position.stay.owners = member, tuple(dict.fromkeys((*position.stay.owners, member)))
         position.fetched_us, position.examined_us = 0, now_us
 
-    def fetched(self, key: TopicPartition, last_offset: int, now_us: int) -> None:
+    def fetched(self, key: TopicPartition, offsets: Sequence[int], now_us: int) -> None:
         """Record when a broker first sent the record at the reader's position.
 
         That is when the record entered the consumer's queue. Records of other partitions that were ready by then may be
         ahead of it, so the time spent on those is not a stall. `fetched_us` is 0 until this happens.
         """
         position = self.positions.get(key)
-        if position is not None and not position.fetched_us and last_offset >= position.offset:
+        if position is not None and not position.fetched_us and offsets and offsets[-1] >= position.offset:
             if now_us - position.moved_us >= OUTAGE_US and now_us - position.active_us >= OUTAGE_US:
                 self._update_stay(key, now_us)  # a late fetch must not excuse the wait before it
             position.fetched_us = now_us
@@ -171,7 +181,16 @@ class Reader:
         the partition's owner.
         """
         self.undecided_starts.discard(key)
-        position, last_offset = self.positions.get(key) or self.expect(key, offsets[0], self.began_us), offsets[-1]
+        position = self.positions.get(key) or self.expect(key, offsets[0], self.began_us)
+        if key in self._backlog.replaced.keys:
+            names = (member,) if self.is_built_in else self.names
+            kept = self._backlog.replaced.count_current(key, offsets, names)
+            if kept < len(offsets):
+                self._finish_dropped(key, offsets[kept:], now_us)
+                offsets = offsets[:kept]
+            if not offsets:
+                return
+        last_offset = offsets[-1]
         if self.finishes_out_of_order or self.is_share_group:
             for finished in offsets:
                 position.delays.finish_only(finished, now_us, is_released=is_released)
@@ -191,6 +210,32 @@ class Reader:
         progress.times_us.append(now_us)
         progress.ready_us.append(self.records(key).since_us(last_offset) or now_us)
 
+    def _finish_dropped(self, key: TopicPartition, offsets: Sequence[int], now_us: int) -> None:
+        """Note records that an election has dropped. They are no progress, because other records get their offsets."""
+        position, appender = self.positions[key], self._backlog.replaced.former_appender(key, offsets[-1])
+        if appender is None:
+            return
+        if unread := len(offsets) - bisect_left(offsets, position.dropped_ends.get(appender, 0)):
+            position.dropped_ends[appender] = offsets[-1] + 1
+            position.late_reads.append((appender, offsets[-1], now_us))
+            position.dropped_reads_us.append(now_us)
+            position.delays.finished += unread
+
+    def count_unmeasured(self, key: TopicPartition, now_us: int) -> None:
+        """Count a record of a deleted topic, whose offset says nothing about the current log."""
+        self.positions[key].dropped_reads_us.append(now_us)
+        self.positions[key].delays.finished += 1
+
+    def pass_restored(self, key: TopicPartition, now_us: int) -> None:
+        """Move past the dropped records that it has finished, if a new leader has brought them back."""
+        position = self.positions[key]
+        for appender, finished_end in position.dropped_ends.items():
+            end = self._backlog.replaced.restored_end(key, appender, finished_end)
+            if end > position.offset:
+                reads = [(last, time_us) for leader, last, time_us in position.late_reads if leader is appender]
+                position.delays.restore(end, reads, position.lost_end, now_us)
+                position.offset = end
+
     def skip_to(self, key: TopicPartition, offset: int, now_us: int) -> None:
         """Record that the reader is not going to get the records below an offset."""
         self.positions[key].delays.skip_to(offset, now_us)
@@ -204,7 +249,9 @@ class Reader:
         """
         self.positions[key].delays.lose(end, self.records(key).end_at(now_us), now_us)
         self.positions[key].delays.truncate(end)
-        if end < self.positions[key].offset:
+        if end < (offset := self.positions[key].offset):
+            if appender := self._backlog.replaced.former_appender(key, offset - 1):
+                self.positions[key].dropped_ends[appender] = self.positions[key].lost_end = offset
             self._move(key, end, now_us)
 
     def rewind(self, key: TopicPartition, offset: int, now_us: int) -> None:
