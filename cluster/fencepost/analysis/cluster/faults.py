@@ -1,4 +1,4 @@
-"""Reads the targets of a traced network fault."""
+"""Reads the targets of a traced network fault, and tells which nodes and clients it separates."""
 
 from __future__ import annotations
 

@@ -12,8 +12,8 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 from fencepost.analysis.cluster.cluster_view import ClusterView
-from fencepost.analysis.cluster.faults import sides_of
 from fencepost.analysis.cluster.handlers import Handlers, LeaderOnly
+from fencepost.analysis.cluster.reachability import Reachability
 from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.outages.periods import Period, Reason, union
 from fencepost.analysis.outages.thresholds import OUTAGE_US
@@ -132,8 +132,9 @@ class ClusterOutages:
         self._past_commit_waits: defaultdict[TopicPartition, list[Period]] = defaultdict(list)
         self._absent_nodes: dict[str, str] = {}
         """The nodes that no other can reach, and whether each is down, paused or isolated."""
-        self._network_partitions: list[list[list[str]]] = []
-        """The sides of each active network partition."""
+        self._network = Reachability(state)
+        self._unreachable_brokers: dict[str, str] = {}
+        """The absent nodes, and the brokers that only clients cannot reach, each with its condition."""
         self._restarting: set[str] = set()
         self._exited_by_themselves: set[str] = set()
         self._fenced: set[str] = set()
@@ -182,13 +183,13 @@ class ClusterOutages:
         self._refreshed_us = state.now_us
         self._proven.clear()
         steps = state.active_steps.values()
-        self._absent_nodes = {
-            name: "isolated" for step in steps if step.action in ("isolate", "disconnect") for name in step.targets
-        }
+        self._network = Reachability(state)
+        self._absent_nodes = dict.fromkeys(self._network.isolated, "isolated")
         self._absent_nodes |= {name: "paused" for name, node in state.nodes.items() if node.state == "paused"}
         self._absent_nodes |= {name: "down" for name, node in state.nodes.items() if not node.is_running}
         self._restarting = {name for name, node in state.nodes.items() if node.is_restarting}
-        self._network_partitions = [sides_of(step) for step in steps if step.action == "partition"]
+        cut_off = dict.fromkeys(self._network.without_clients, "cut off from every client")
+        self._unreachable_brokers = cut_off | self._absent_nodes
         self._fails_requests = any(step.action == "fail" for step in steps)
         if not self._fails_requests:
             for track in self._rejecting.values():
@@ -329,8 +330,7 @@ class ClusterOutages:
         """Record whether each of some partitions can be read and written now, and if not, why."""
         state, now_us = self._state, self._state.now_us
         for key in keys:
-            replica = state.acting_leader(key)
-            leader = "" if replica is None or replica.node in self._absent_nodes else replica.node
+            leader = self._reachable_leader(key)
             if key in self._current_commit_waits and self._current_commit_waits[key].leader != leader:
                 # The leader is gone. Its wait ends a microsecond later, to overlap the time without a leader.
                 self._past_commit_waits[key] += self._commit_wait_as_outage(key, now_us + 1)
@@ -350,6 +350,20 @@ class ClusterOutages:
             reason = None if key in self._proven else self._why_unwritable(key, leader, isr)
             self._unwritable[key].update(now_us, reason, recovery, isr)
 
+    def _reachable_leader(self, key: TopicPartition) -> str:
+        """Return a partition's leader, or an empty string if it has none that serves clients.
+
+        Clients that reach a former leader are served by that, as long as it does not know of its successor.
+        """
+        replica = self._state.acting_leader(key)
+        if replica is None or replica.node in self._absent_nodes:
+            return ""
+        if replica.node in self._unreachable_brokers:
+            former = self._state.zombie_leader(key)
+            if former is None or former in self._unreachable_brokers:
+                return ""
+        return replica.node
+
     def _why_leaderless(self, key: TopicPartition) -> Reason | None:
         """Return why a partition has no reachable leader, or None if it has not been created yet.
 
@@ -366,9 +380,10 @@ class ClusterOutages:
             text = f"{key} has no leader" + (f": {which} {' or '.join(eligible)}" if eligible else "")
             others = [name for name in state.replicas(key) if name not in eligible]
             text += f" (not eligible: {', '.join(others)})" if others and eligible else ""
-            return Reason(text, state.replicas(key), needs_controller=True)
+            ineligible = tuple(others) if eligible else ()
+            return Reason(text, state.replicas(key), needs_controller=True, ineligible=ineligible)
         leader = state.name(metadata.leader)
-        condition = self._absent_nodes.get(leader, "not serving it")
+        condition = self._unreachable_brokers.get(leader, "not serving it")
         return Reason(f"the leader of {key}, {leader}, is {condition}", (leader,), needs_controller=True)
 
     def _why_unwritable(self, key: TopicPartition, leader: str, isr: tuple[str, ...]) -> Reason | None:
@@ -386,13 +401,7 @@ class ClusterOutages:
 
     def _unreachable_from(self, source: str, names: Iterable[str]) -> tuple[str, ...]:
         """Return those of some nodes that are away, or on another side of a network partition than `source`."""
-        if not self._absent_nodes and not self._network_partitions:
-            return ()
-        return tuple(
-            name
-            for name in names
-            if name in self._absent_nodes or any(_separates(sides, source, name) for sides in self._network_partitions)
-        )
+        return tuple(name for name in names if name in self._absent_nodes or self._network.are_separated(source, name))
 
     def _update_nodes(self) -> None:
         """Record whether the quorum has an active controller now, and whether each broker serves clients."""
@@ -417,7 +426,7 @@ class ClusterOutages:
             reason = Reason(f"{name} is fenced" if is_fenced else "", (name,), needs_controller=True)
             self.failing_brokers[name].update(now_us, reason if is_failing else None)
             self.brokers[name].update(
-                now_us, reason if is_failing or name in self._absent_nodes else None, f"{name} is back"
+                now_us, reason if is_failing or name in self._unreachable_brokers else None, f"{name} is back"
             )
 
     def _why_no_controller(self) -> Reason | None:
@@ -435,10 +444,3 @@ class ClusterOutages:
         if voters and len(voters) - len(self._unreachable_from(active, voters)) < needed:
             return Reason(f"the controller {active} cannot reach a majority of the voters", voters)
         return None
-
-
-def _separates(sides: list[list[str]], node: str, other: str) -> bool:
-    """Whether a network partition cuts two nodes off from each other: both are in it, and they share no side."""
-    node_sides = {index for index, side in enumerate(sides) if node in side}
-    other_sides = {index for index, side in enumerate(sides) if other in side}
-    return bool(node_sides and other_sides) and node_sides.isdisjoint(other_sides)

@@ -80,11 +80,17 @@ class Explanation:
         return tuple(sorted(outages, key=outage_rank))
 
     def downtimes(self, outages: Sequence[Outage]) -> Iterator[SubjectDowntime]:
-        """Yield the total of each problem of each partition, the controllers and each failing broker."""
+        """Yield the total of each problem of each partition, the controllers and each failing broker.
+
+        A coordinator's partition counts only if it stores a group or a transactional ID.
+        """
+        used = self._used_coordinators()
         longest = {(outage.kind, outage.name, outage.problem): outage for outage in reversed(outages)}
         by_problem: defaultdict[tuple[SubjectKind, TopicPartition | str, Problem], list[Period]] = defaultdict(list)
         for kind, subject, problem, period in self._cluster_periods:
-            by_problem[kind, subject, problem].append(period)
+            is_coordinator = isinstance(subject, TopicPartition) and subject.topic in (OFFSETS_TOPIC, TRANSACTION_TOPIC)
+            if subject in used or not is_coordinator:
+                by_problem[kind, subject, problem].append(period)
         for (kind, subject, problem), periods in by_problem.items():
             yield SubjectDowntime(
                 kind,
@@ -126,6 +132,13 @@ class Explanation:
             yield from self._coordinator_partition(TRANSACTION_TOPIC, producer.transactional_id)
         for reader in self.tracker.reads.readers():
             yield from self._coordinator_partition(OFFSETS_TOPIC, reader.name if reader.kind == "group" else "")
+
+    def _used_coordinators(self) -> set[TopicPartition]:
+        """Return the `coordinators`, and those of the groups and transactional IDs that only brokers saw."""
+        state, used = self.tracker.state, set(self.coordinators())
+        for topic, names in (OFFSETS_TOPIC, state.groups), (TRANSACTION_TOPIC, state.transactions):
+            used.update(key for name in names for key in self._coordinator_partition(topic, name))
+        return used
 
     def problems_of(self, key: TopicPartition) -> list[tuple[Problem, Period]]:
         """Return a partition's interruptions: without a leader, unwritable, or blocked by an open transaction.
@@ -239,10 +252,14 @@ class Explanation:
         """Return the nodes that an outage still lacked when the final healing began. A finished outage has none."""
         heal_us = self.tracker.phases.get("heal", self.now_us)
         reasons = tuple((time_us, reason) for time_us, reason in period.reasons if time_us < heal_us)
-        last_state = Period(period.began_us, period.ended_us, reasons=reasons[-1:])
-        missing = self._missing_nodes(last_state) if self.tracker.is_cut_short(period) else []
+        if not reasons or not self.tracker.is_cut_short(period):
+            return []
+        _, reason = reasons[-1]
+        needed = (node for node in reason.nodes if node not in reason.ineligible)
+        missing = [node for node in needed if self._index.of_process(node, heal_us, heal_us)]
         lacks_controller = any(map(self.tracker.is_cut_short, self.tracker.cluster.controllers.periods(self.now_us)))
-        return [node for node in missing if node != "controllers" or lacks_controller]
+        waits_for_controller = reason.needs_controller and lacks_controller and self._lacked_controller(period)
+        return [*missing, "controllers"] if waits_for_controller else missing
 
     def _lacked_controller(self, period: Period) -> bool:
         """Whether the quorum had no active controller for at least a second of a period."""
@@ -328,7 +345,8 @@ class Explanation:
             for _, partition_outage in self.problems_of(key):
                 if partition_outage.overlap_us(period) >= HANDOVER_US:
                     waited_for += (str(key), *self._missing_nodes(partition_outage))
-                    still_missing += (str(key), *self._missing_at_healing(partition_outage))
+                    if self.tracker.is_cut_short(partition_outage) or key not in coordinator:
+                        still_missing += (str(key), *self._missing_at_healing(partition_outage))
         no_longer_awaited = tuple(node for node in waited_for if node not in still_missing)
         outage = self._outage(kind, name, waits, keys, [*related, *errors, *self._overloads.waits(names, period)])
         if outage.is_lower_bound:

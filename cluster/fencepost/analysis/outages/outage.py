@@ -69,7 +69,7 @@ class Outage:
     is_lower_bound: bool = False
     """Whether it never ended, or was going on when the final healing began."""
     no_longer_awaited: tuple[str, ...] = ()
-    """The nodes in a client's `waited_for` that its partitions no longer lacked when the final healing began."""
+    """The nodes and coordinators in a client's `waited_for` that it did not wait for when the final healing began."""
 
     @property
     def subject(self) -> str:

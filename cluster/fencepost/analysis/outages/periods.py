@@ -26,6 +26,8 @@ class Reason(NamedTuple):
     text: str
     nodes: tuple[str, ...] = ()
     needs_controller: bool = False
+    ineligible: tuple[str, ...] = ()
+    """Those of the nodes whose return would not end the state, because they cannot be elected."""
 
 
 class Period(Struct, frozen=True):

@@ -186,7 +186,7 @@ def _unresumed(result: RunResult, _figures: Figures) -> Iterator[str]:
     ]
     frozen = {name for kind, name in waiting if kind == "producer"}  # a paused producer has no outage
     if of_clients:
-        yield _unresumed_clients(of_clients)
+        yield _unresumed_clients(of_clients, {one.name for one in result.downtimes if one.kind == "partition"})
     elif frozen and result.has_outlasted_timeouts:
         yield f"Sends of {_some_of(frozen)} were still waiting when the run ended."
     elif of_cluster:
@@ -240,10 +240,11 @@ def _actions(outages: Sequence[Outage]) -> str:
     return listed(sorted(actions, reverse=True)).capitalize()
 
 
-def _unresumed_clients(outages: Sequence[Outage]) -> str:
+def _unresumed_clients(outages: Sequence[Outage], interrupted_partitions: set[str]) -> str:
     start = f"{_actions(outages)} had not resumed when the run ended"
     partitions = {name for outage in outages for name in outage.partitions}
     awaited = {name for outage in outages for name in outage.waited_for if name not in outage.no_longer_awaited}
+    partitions |= awaited & interrupted_partitions  # such as a coordinator's
     missing = awaited - partitions
     if missing and partitions:
         return f"{start}, and were waiting for {_some_of(missing)} in {_some_of(partitions)}."
