@@ -99,7 +99,7 @@ class LossCauses:
                     log, appender.node, appended_us, successor.began_us, elections, successor=successor.node
                 )
             if cause is not None:
-                return cause.because(self.took_over(log.key, successor, offset))
+                return cause.because(self.took_over(log.key, log.first_without(appender, offset, successor), offset))
         return None
 
     def rewritten(

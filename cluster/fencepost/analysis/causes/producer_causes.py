@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from functools import cached_property
+from itertools import product
 
 from fencepost.analysis.causes import contract, facts
 from fencepost.analysis.causes.contract import PermittedAnomaly
@@ -257,9 +258,7 @@ class ProducerCauses:
         late_batches = self._writes.at(finding.partition, finding.previous, finding.incarnation)
         if finding.batch is None:  # only a finding about a user's client comes with its batch
             return self._reordered_by_workload(finding, late_batches)
-        # Several batches may have held that offset. Only records that no election dropped are checked for their order,
-        # so prefer such a batch, of a topic that still exists.
-        stored = [batch for batch in late_batches if batch.survives and batch.log.removal is None] or late_batches
+        stored = _stored(late_batches)
         if finding.send is not None:  # its producer's calls were recorded
             return self._late_by_history(finding.send, finding.batch, stored[-1], finding.previous)
         # Without recorded calls, it takes a failed earlier attempt that brokers saw (`repetition`) to explain the
@@ -281,9 +280,10 @@ class ProducerCauses:
             for batch, offset in at_either_offset
             if batch.event.client == finding.process and not batch.is_pending
         ]
+        pairs = [*product(_stored(overtakers), _stored(late_batches)), *product(overtakers, late_batches)]
         return (
             first_permission(self.dropped(batch, offset) for batch, offset in acknowledged)
-            or first_permission(self._overtaken(finding, ahead, late) for ahead in overtakers for late in late_batches)
+            or first_permission(self._overtaken(finding, ahead, late) for ahead, late in pairs)
             or first_permission(self.dropped(batch, offset) for batch, offset in at_either_offset)
         )
 
@@ -341,6 +341,11 @@ class ProducerCauses:
         if self._repetitions.is_late_retry_by_workload(overtaker, late, self._writes.rejections):
             return contract.RETRIES.because(self.appended("an earlier batch", late, finding.previous))
         return None
+
+
+def _stored(batches: list[LedgerBatch]) -> list[LedgerBatch]:
+    """Of the batches that have held one offset, return those that the log still has, or else all."""
+    return [batch for batch in batches if batch.survives and batch.log.removal is None] or batches
 
 
 def _is_idempotent(batch: LedgerBatch) -> bool:

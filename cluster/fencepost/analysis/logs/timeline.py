@@ -10,7 +10,7 @@ from array import array
 from bisect import bisect_left, bisect_right, insort
 from collections.abc import Callable, Iterable, Iterator, MutableSequence
 from dataclasses import dataclass
-from itertools import pairwise
+from itertools import pairwise, takewhile
 from typing import Any, NamedTuple
 
 from msgspec import Struct, field
@@ -228,6 +228,15 @@ class PartitionLog(Struct, eq=False):
     def droppers(self, appender: Leadership, offset: int) -> list[Leadership]:
         """Return the leaders that started without a record that their predecessor had."""
         return [later for (_, had), (later, has) in pairwise(self.possession(appender, offset)) if had and not has]
+
+    def first_without(self, appender: Leadership, offset: int, dropper: Leadership) -> Leadership:
+        """Return the leader that took over first, of a dropper and those that lacked a record directly after it.
+
+        A broker that is cut off may learn of its election only after a later one has taken effect.
+        """
+        later = (held for held in self.possession(appender, offset) if held[0].epoch >= dropper.epoch)
+        lacking = (leader for leader, _ in takewhile(lambda held: not held[1], later))
+        return min(lacking, key=lambda leader: leader.began_us, default=dropper)
 
     def survives(self, appender: Leadership, offset: int) -> bool:
         """Whether every election has kept a record, or the last one brought it back."""
