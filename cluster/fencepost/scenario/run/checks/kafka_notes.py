@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from fnmatch import fnmatchcase
+from math import inf
 
 from msgspec import Struct
 
@@ -32,6 +33,7 @@ from fencepost.base.trace.events import (
     NodeFaulted,
     NodeStarted,
     PartitionMetadataApplied,
+    PhaseBegan,
     RaftVotersChanged,
     StepFired,
     TopicConfigApplied,
@@ -50,6 +52,8 @@ _DESTROYING = _LOSING_SYNCED_DATA | {kind.verb for kind in CATALOGUE if kind.los
 _FLUSH_SCHEDULER = "log.flush.scheduler.interval.ms"
 _SEGMENT_BYTES = "log.segment.bytes"
 _UNCLEAN_ELECTIONS = "unclean.leader.election.enable"
+_MIN_ISR = "min.insync.replicas"
+_OFFLINE, _BELOW_MIN_ISR = "offline", f"below {_MIN_ISR}"
 
 _ConfigEvent = NodeConfigured | BrokerConfigApplied | TopicConfigApplied | GroupConfigApplied
 _CONFIG_EVENTS: Mapping[type[_ConfigEvent], ConfigTable] = {
@@ -192,33 +196,53 @@ def _corrupt_files(run: _Run) -> Iterator[str]:
 
 
 def _startup_time(run: _Run) -> Iterator[str]:
-    if STARTUP_TIME not in run.configs and _restart_ended_outage(run.trace, run.since_us):
+    if STARTUP_TIME in run.configs:
+        return
+    problems = set(_ended_by_restarts(run))
+    if problem := next((text for text in (_OFFLINE, _BELOW_MIN_ISR) if text in problems), None):
         yield (
-            "a partition was offline until a broker restarted, which takes Kafka several seconds longer; "
+            f"a partition was {problem} until a broker restarted, which takes Kafka several seconds longer; "
             "state that time in cluster/restarts/startup-time"
         )
 
 
-def _restart_ended_outage(trace: Sequence[Traced], since_us: int) -> bool:
-    """Whether an offline partition got a leader that started while it was offline."""
+def _ended_by_restarts(run: _Run) -> Iterator[str]:
+    """Yield each problem of a partition that a broker ended, which had started while that problem lasted.
+
+    A small ISR that only the final healing ends is left out. That is common, and its length is no measurement.
+    """
+    healings_us = [began.time_us for began in select(run.trace, PhaseBegan) if began.event.phase == "heal"]
+    healing_us = min(healings_us, default=inf)
     started_us: dict[int, int] = {}
-    epochs: dict[tuple[str, int | None, int], int] = {}
-    offline_us: dict[tuple[str, int | None, int], int] = {}
-    for traced, incarnation in with_incarnations(trace, NodeStarted, PartitionMetadataApplied):
+    min_isrs: dict[str, str | None] = {}
+    latest: dict[tuple[str, int | None, int], PartitionMetadataApplied] = {}
+    began_us: dict[tuple[object, str], int] = {}
+    for traced, incarnation in with_incarnations(run.trace, NodeStarted, TopicConfigApplied, PartitionMetadataApplied):
         event = traced.event
         if isinstance(event, NodeStarted):
             started_us[event.node_id] = traced.time_us
             continue
+        if isinstance(event, TopicConfigApplied):
+            min_isrs[event.topic] = configs_by_name(event.configs).get(_MIN_ISR)
+            continue
         assert isinstance(event, PartitionMetadataApplied)
         key = event.topic, incarnation, event.partition
-        if event.partition_epoch <= epochs.get(key, -1):
+        if key in latest and event.partition_epoch <= latest[key].partition_epoch:
             continue  # another node has applied it already
-        epochs[key] = event.partition_epoch
-        if event.leader == NO_NODE:
-            offline_us.setdefault(key, traced.time_us)
-        elif key in offline_us and since_us <= offline_us.pop(key) <= started_us.get(event.leader, -1):
-            return True
-    return False
+        joined = set(event.isr).difference(latest.get(key, event).isr)
+        restarted = {broker for broker in joined if started_us.get(broker, -1) < healing_us}
+        latest[key] = event
+        min_isr = min(int(min_isrs.get(event.topic) or run.configs.get(_MIN_ISR, "1")), len(event.replicas))
+        for problem, is_present, remedies in (
+            (_OFFLINE, event.leader == NO_NODE, {event.leader}),
+            (_BELOW_MIN_ISR, len(event.isr) < min_isr, restarted),
+        ):
+            if is_present:
+                began_us.setdefault((key, problem), traced.time_us)
+                continue
+            since_us = began_us.pop((key, problem), -1)
+            if any(run.since_us <= since_us <= started_us.get(broker, -1) for broker in remedies):
+                yield problem
 
 
 def _interrupted_move(run: _Run) -> Iterator[str]:

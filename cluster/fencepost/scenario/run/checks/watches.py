@@ -32,6 +32,7 @@ class MomentTimes(Protocol):
 
 
 _MEASURED = ("lag", "consumed", "latency", "delay", "outage", "rate", "metric", "errors")
+_TRUTH_VALUES = ("all-partitions-led", "isr-full")
 
 SEEN_MAX = 5
 """The maximum number of distinct names reported for a value. Numbers are reported as a range."""
@@ -49,7 +50,9 @@ class SeenValues:
         """Record the current value of each term."""
         for place, term in enumerate(self._terms):
             value, numbers = term.read(scope), self._numbers[place]
-            if not isinstance(value, int | float):
+            if term.function in _TRUTH_VALUES and value is not None:
+                self._names[place]["true" if value else "false"] = None
+            elif not isinstance(value, int | float):
                 self._names[place][_named(value)] = None
             elif not numbers:
                 numbers += (value, value)

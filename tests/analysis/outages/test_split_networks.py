@@ -1,0 +1,115 @@
+"""Figures and causes go by a record's identity, and by what clients can reach, however the network is split."""
+
+import pytest
+from tests.analysis.outages.test_outages import SHOP, expecting, outage_of
+from tests.scenario.run.test_what_a_result_says import run
+
+from fencepost.analysis.report import harm
+from fencepost.scenario import make_plan, read_document, run_in_simulation
+
+pytestmark = pytest.mark.thorough
+
+PAIR = "cluster/topics/orders={replicas: [[b1, b2]], replication-factor: 2}"
+UNCLEAN = "cluster/topics/orders/config={unclean.leader.election.enable: true}"
+READER = "  r: {consume: orders, config: {auto.offset.reset: earliest}}\n"
+SPLIT_BRAIN = """steps:
+  - {id: away, at: 500ms, stop: b2, for: 1s}
+  - {id: split, at: 1200ms, partition: {island: [b1, shop, r], main: [rest]}, for: 7s}
+"""
+
+
+def outcomes(result, count):
+    return [check.outcome for check in result.checks[:count]]
+
+
+@pytest.mark.parametrize("acks", ["all", 1])
+@pytest.mark.parametrize(("pause", "expected"), [("3s", "violated"), ("100ms", "holds")])
+def test_reader_is_timed_after_it_has_read_a_replaced_log(acks, pause, expected):
+    steps = SPLIT_BRAIN + f"  - {{id: hang, at: 10s, pause: r, for: {pause}}}"
+    text = SHOP + READER + steps + expecting("delay(r) < 2500ms", "outage(r) < 2500ms")
+    result = run(text, PAIR, UNCLEAN, "duration=14s", f"clients/shop/acks={acks}")
+    assert result.lost
+    assert outcomes(result, 2) == [expected, expected]
+
+
+@pytest.mark.parametrize(
+    ("clients", "fault", "is_offline"),
+    [
+        (SHOP, "isolate: b1", True),
+        (SHOP, "partition: {island: [b1], main: [rest]}", True),
+        (SHOP, "partition: {island: [b1, b2], main: [rest]}", True),
+        (SHOP, "partition: {island: [b3, shop], main: [rest]}", True),
+        ("", "partition: {island: [b1, b2], main: [rest]}", True),
+        (SHOP, "partition: {island: [b1, b2, shop], main: [rest]}", False),
+        (SHOP, "partition: {island: [b1, b2], main: [b3, c1]}", False),
+        (SHOP + READER, "partition: {island: [b1, b2, r], main: [rest]}", False),
+        (SHOP, "isolate: shop", False),
+        (SHOP, "partition: {island: [shop], main: [rest]}", False),
+        ("", "partition: {island: [c1], main: [rest]}", False),
+    ],
+)
+def test_leader_is_offline_if_no_client_reaches_it(clients, fault, is_offline):
+    text = clients + f"steps: [{{id: cut, at: 1s, {fault}, for: 2s}}]"
+    result = run(text, PAIR, "cluster/config/broker.session.timeout.ms=9000", "duration=4s")
+    problems = [(outage.problem, round(outage.duration_s)) for outage in result.outages if outage.name == "orders-0"]
+    assert problems == ([("unreadable", 2)] if is_offline else [])
+
+
+def test_former_leader_still_serves_the_clients_on_its_side():
+    text = SHOP + "steps: [{id: cut, at: 1s, partition: {island: [b1, shop], main: [rest]}, for: 5s}]"
+    result = run(text, PAIR, "clients/shop/acks=1", "duration=7s")
+    assert result.lost
+    assert not [outage for outage in result.outages if outage.problem == "unreadable"]
+
+
+@pytest.mark.parametrize("back", ["", ", {id: back, at: 3s, start: b1}"])
+def test_headline_names_only_the_eligible_replica(back):
+    text = SHOP + f"overtime: false\nsteps: [{{id: a, at: 1s, stop: b1}}, {{id: b, at: 2s, stop: b2}}{back}]"
+    result = run(text, PAIR)
+    assert harm.harms(result)[0].endswith("were waiting for b2 in orders-0.")
+    assert any("it waits for b2" in event.text for event in outage_of(result, "orders-0").events)
+
+
+def test_headline_lists_a_coordinator_among_the_partitions():
+    text = """  r: {consume: orders, group: g, commit: after, starts: 4s}
+  q: {consume: orders, group: g}
+steps: [{id: a, at: 2s, stop: b1}, {id: b, at: 3s, stop: b2}, {id: c, at: 3500ms, start: b1}]
+overtime: false"""
+    settings = "cluster/brokers=2", PAIR, "cluster/config/offsets.topic.replication.factor=2", "duration=8s"
+    result = run(SHOP + text, *settings)
+    assert harm.harms(result)[0].endswith("waiting for b2 in __consumer_offsets-0 and orders-0.")
+
+
+def test_offsets_partition_without_a_group_is_no_downtime():
+    text = "clients: {r: {consume: orders, group: g}}\nsteps: [{id: a, at: 2s, pause: brokers, for: 2s}]"
+    result = run(text, "cluster/config/offsets.topic.num.partitions=3")
+    assert len({downtime.name for downtime in result.downtimes if downtime.is_internal}) == 1
+
+
+@pytest.mark.parametrize(
+    ("seed_settings", "anomaly"), [((1,), "nonmonotonic-send"), ((4, "step-jitter=900ms"), "lost-write")]
+)
+def test_cause_cites_the_leader_whose_log_survived(seed_settings, anomaly):
+    seed, *settings = seed_settings
+    text = """
+lab: v2
+name: late-requests
+duration: 25s
+cluster: {brokers: 5, topics: {trades: {replicas: [[b1, b2, b3]]}}}
+clients: {desk: {produce: trades, rate: 5/s, acks: 1, config: {request.timeout.ms: 2000}}}
+steps: [{id: split, at: 3s, partition: {island: [b1, b2], main: [rest]}, for: 18s}]
+"""
+    result = run_in_simulation(make_plan(read_document(text), None, settings), seed, "").result
+    assert next(found.event for found in result.anomalies if found.name == anomaly).startswith("b3 ")
+
+
+@pytest.mark.parametrize(("stopped", "is_noted"), [("b3", False), ('"b2,b3"', True)])
+def test_start_up_time_is_noted_if_a_restart_restored_the_minimum_isr(stopped, is_noted):
+    text = SHOP + f"steps: [{{id: a, at: 1s, stop: {stopped}, for: 2s}}]"
+    result = run(text, "cluster/topics/orders/config={min.insync.replicas: 2}")
+    assert any("below min.insync.replicas until a broker restarted" in note for note in result.warnings) == is_noted
+
+
+def test_false_condition_is_shown_as_false():
+    text = "steps: [{id: a, at: 1s, kill: brokers, for: 1s}]" + expecting("all-partitions-led", kind="always")
+    assert "all-partitions-led was false" in run(text, "duration=3s").checks[0].detail
