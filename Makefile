@@ -147,6 +147,7 @@ SEEDS ?= 10000
 explore: $(READY) ## Random settings, steps and faults, from where the last `make explore` stopped
 	$(BIN)/python -m tests.search --seeds $(SEEDS)
 	$(BIN)/python -m tests.search.orders --cases 100
+	first=$$(( $$(date +%s) / 60 * 200 )); $(BIN)/python -m tests.analysis.outages.test_recomputed $$first $$(( first + 200 ))
 
 RUNS ?= 2000
 oracle: $(READY) ## Compare verdicts, counts and causes with what generated applications really did

@@ -15,7 +15,9 @@ def counts(rows):
         "acked": sum(row["send"] == "acknowledged" for row in rows),
         "failed": sum(row["send"] == "failed" for row in rows),
         "unknown": sum(row["send"] == "unknown" for row in rows),
-        "lost": sum(row["send"] == "acknowledged" and row["copies"] == 0 for row in rows),
+        "lost": sum(
+            row["send"] == "acknowledged" and row["copies"] == 0 and row["outcome"] != "removed" for row in rows
+        ),
         "duplicates": sum(max(0, row["copies"] - 1) for row in rows),
     }
 
@@ -25,6 +27,23 @@ def waits(rows, end, exit_s):
     return [
         (row["sent_s"], row[end] or exit_s) for row in rows if row[end] or (row["copies"] and row["sent_s"] < exit_s)
     ]
+
+
+def longest_read_wait(rows, exit_s):
+    """Return the least and the greatest value of a reader's longest wait, if the log may have lost records."""
+    read = [row for row in rows if row["read_s"] and row["copies"]]
+    low = high = max((row["read_s"] - row["sent_s"] for row in read), default=0)
+    for row in rows:
+        if row["copies"] != 1 or not row["read_s"]:
+            later = (one for one in read if one["partition"] == row["partition"] and one["sent_s"] > row["ended_s"])
+            high = max(high, min((one["read_s"] for one in later), default=exit_s) - row["sent_s"])
+    return low, high
+
+
+def records_for_reader(rows):
+    """Return the least and the greatest number of records that a reader finished or still waits for."""
+    read = sum(bool(row["read_s"]) for row in rows)
+    return read, sum(max(row["copies"], row["outcome"] != "aborted" and row["send"] != "failed") for row in rows)
 
 
 def unsent(rows, rate, duration_s):
