@@ -40,7 +40,7 @@ def test_group_waits_for_its_offsets_partition_and_the_verdict_stays():
     first = broken.outages[0]
     assert (first.name, first.ended, first.waited_for[0]) == ("billing", "itself", "__consumer_offsets-0")
     assert first.duration_s == pytest.approx(60, abs=1)  # until its commit times out
-    assert first.records == pytest.approx(5 * (broken.healing_s - 2), abs=3)
+    assert first.records == pytest.approx(5 * (broken.overtime.from_s - 2), abs=3)
     assert "Records waited up to 120 s" in terminal_text(broken).splitlines()[1]
     assert "__consumer_offsets-0" in [lane.name for lane in broken.timeline.states]
     assert closing_line([broken]) == "PASS: 3 checks hold. None of them limits outages."

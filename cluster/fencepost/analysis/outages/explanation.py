@@ -396,7 +396,11 @@ class Explanation:
                 yield RelatedEvent(started_us, "client", f"a new member of {group} starts")
         progressed_elsewhere = any(period.contains_any(progress.times_us) for progress in reader.progress.values())
         # A wait's `clients` are its partition's owners. Only for built-in consumers are those known from assignments.
-        if reader.is_built_in and progressed_elsewhere and not any(wait.clients for wait in waits):
+        owned_us = (
+            reader.positions[wait.partition].first_assigned_us for wait in waits if wait.clients and wait.partition
+        )
+        was_unowned = all(time_us >= period.ended_us - OUTAGE_US for time_us in owned_us)
+        if reader.is_built_in and progressed_elsewhere and was_unowned:
             text = f"no member of {group} is assigned {_partitions_text(waits)}"
             yield RelatedEvent(period.began_us, "cluster", text, lasted_us=period.length_us)
 
