@@ -27,7 +27,8 @@ def waits_for_unwritten(
     reject too, for their content or by an ACL, are left out.
     """
     for producer in producers:
-        for outage in producer.without_rejections(now_us):
+        outages = list(producer.without_rejections(now_us))
+        for outage in outages:
             assert outage.partition is not None
             topic, number = outage.partition
             keys = [key for key in reader.positions if key.topic == topic and number in (ANY_PARTITION, key.partition)]
@@ -40,7 +41,10 @@ def waits_for_unwritten(
                     for failure in failures
                     if _was_awaited(failure.send, reader)
                 ]
-            for began_us, ended_us in _until_progress(sends, reader, keys, min(outage.ended_us, end_us)):
+            until_us = outage.ended_us
+            if number == ANY_PARTITION:  # the next send that has a partition continues this outage
+                until_us = max(later.ended_us for later in outages if later.began_us == outage.began_us)
+            for began_us, ended_us in _until_progress(sends, reader, keys, min(until_us, end_us)):
                 is_open = ended_us == end_us and outage.is_open
                 yield from (Period(began_us, ended_us, is_open=is_open, partition=key) for key in keys)
 
