@@ -84,7 +84,7 @@ def test_scenario_has_the_trace_of_the_interactive_run():
     saved = []
     run_in_simulation(make_plan(experiment.document(13 * SECOND)), 1, "", saved.append, on_message=saved.append)
     # The interactive run stops just before its last instant, at which other timers can precede the scenario's end.
-    end_us = next(one.time_us for one in saved if one.event == PhaseBegan("heal"))
+    end_us = next(one.time_us for one in saved if one.event.kind == "OvertimeBegan" or one.event == PhaseBegan("heal"))
 
     def comparable(trace):  # the sides of a network fault also list the parts that were never added
         return [(one.time_us, one.event.step) if isinstance(one.event, StepFired) else one for one in trace]

@@ -155,6 +155,7 @@ def test_limit_on_a_topic_does_not_pass_while_every_write_is_rejected(acks, faul
 
 
 REJECT = {"fail": "b1", "apis": ["Produce"], "error": "NOT_ENOUGH_REPLICAS", "for": "2500ms"}
+LIFT = {"at": "8500ms", "config": {"topic": "t", "set": {"max.message.bytes": 100_000}}}
 
 
 @pytest.mark.parametrize(
@@ -162,7 +163,7 @@ REJECT = {"fail": "b1", "apis": ["Produce"], "error": "NOT_ENOUGH_REPLICAS", "fo
     [
         ([{"id": "first", "at": "1s", **REJECT}, {"after": "first.end", **REJECT}], "unknown"),
         ([{"id": "first", "at": "1s", **REJECT}, {"after": "first.end + 2s", **REJECT}], "holds"),
-        ([{"at": "1s", "config": {"topic": "t", "set": {"max.message.bytes": 10}}}], "unknown"),
+        ([{"at": "1s", "config": {"topic": "t", "set": {"max.message.bytes": 10}}}, LIFT], "unknown"),
         ([{"at": "1s", "disk-slow": "b1", "operations": ["write"], "latency": "5s", "for": "4s"}], "unknown"),
     ],
 )

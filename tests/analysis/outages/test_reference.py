@@ -14,6 +14,7 @@ from unittest.mock import patch
 import pytest
 from tests.analysis.outages import reference
 
+from fencepost.analysis.clients.model import Send
 from fencepost.analysis.outages.producers import PartitionWrites
 from fencepost.analysis.outages.unsent import UnsentRecords
 from fencepost.analysis.outages.wait_times import WHOLE_RUN, WaitTimes, Window
@@ -140,6 +141,8 @@ def comparisons(seed):
     yield Comparison("unsent", figures["unsent"], unsent - 1, unsent + 1)
     throughput = reference.records_per_second(rows, case.window)
     yield Comparison("records_per_second", figures["records_per_second"], throughput, throughput)
+    with patch.object(Send, "is_probe", new=False):  # an outage lasts until a send succeeds, even if that is a probe
+        rows = list(records_of(run))
     exits_s = {one.node: (one.time_us - scope.began_us) / 1e6 for one in select(run.trace, WorkloadEnded)}
     in_window = Window(*(scope.began_us + round(time_s * 1e6) for time_s in case.window))
     for label, window, window_us in ("", reference.WHOLE_RUN, WHOLE_RUN), (" in window", case.window, in_window):

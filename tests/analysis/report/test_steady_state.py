@@ -194,7 +194,9 @@ def test_short_pause_is_measured_but_not_mentioned(length_ms):
 @pytest.mark.parametrize(("later_step", "unwritable_s"), [("", 0), ("{id: crash, at: 5s, kill: b2}", 2)])
 def test_partition_without_a_controller_is_writable_while_it_acknowledges(later_step, unwritable_s):
     steps = f"steps=[{{id: cut, at: 500ms, partition: {{one: [brokers], other: [c1]}}}}, {later_step}]"
-    _, figures = measured(*REPLICATED, "cluster/profile=fast", "duration=7s", "clients/app/rate=5/s", steps)
+    _, figures = measured(
+        *REPLICATED, "cluster/profile=fast", "duration=7s", "overtime=false", "clients/app/rate=5/s", steps
+    )
     assert figures["leaderless_s"] > 2.5
     assert figures["unwritable_s"] == pytest.approx(unwritable_s, abs=0.01)
 

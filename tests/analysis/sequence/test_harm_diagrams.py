@@ -34,7 +34,7 @@ def producer(settings=""):
         (
             CUT,
             producer(),
-            "after b2 and b3 have fetched beyond it",
+            "after b2 and b3 have left the ISR",
             "s: b1 waits for b2 and b3 to fetch",
         ),
         (
