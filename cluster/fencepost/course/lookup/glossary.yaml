@@ -585,6 +585,10 @@ Fencepost:
     text: >-
       A set of timeouts: `kafka` (the defaults), `fast` (about a tenth) or `steady` (like `fast`, but slower to give up
       on a node).
+  Overtime:
+    text: The part of a run after its `duration` in which the faults stay, so that the open waits end or time out.
+  Probe:
+    text: A record that a run sends after its `duration`, only to try the cluster. It is in no count.
   Read-back:
     text: 'The end of a run: after all faults are healed, every partition is read in full.'
   Report:
