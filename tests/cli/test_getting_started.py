@@ -14,7 +14,7 @@ from tests.doubles.manual import FIGURES, LANES, assert_shows, blocks, session
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
 ROOT = Path(__file__).resolve().parents[2]
-SETUP, TRACE, CLUSTER, SCENARIO, SERVICE, SWEEP = blocks("../README.md", "console")
+SETUP, TRACE, CLUSTER, SCENARIO, SERVICE, STORY, SWEEP = blocks("../README.md", "console")
 DEMO_LOSS = """4 of 300 acknowledged records were lost. Sends of p1 waited up to 1.6 s.
 ...
 1.926s  p1 receives the acknowledgement
@@ -62,6 +62,11 @@ def test_import_example_prints_the_documented_output(run, tmp_path):
 
 def test_trace_example_is_the_generated_one_of_the_manual():
     assert TRACE in (ROOT / "docs/replication.md").read_text()
+
+
+def test_story_example_prints_the_documented_output(run):
+    ((command, shown),) = session(STORY)
+    assert_shows(shown, run(command))
 
 
 def test_sweep_example_prints_the_documented_output(run):

@@ -579,16 +579,16 @@ Fencepost:
       A period in which a client, a partition or the controllers made no progress. The *total outage* adds up such
       periods. An offline partition is one cause, and too few in-sync replicas are another.
     also: [downtime]
+  Overtime:
+    text: The part of a run after its `duration` in which the faults stay, so that the open waits end or time out.
   Playground:
     text: A simulated cluster in the web UI that you break by hand.
+  Probe:
+    text: A record that a run sends after its `duration`, only to try the cluster. It is in no count.
   Profile:
     text: >-
       A set of timeouts: `kafka` (the defaults), `fast` (about a tenth) or `steady` (like `fast`, but slower to give up
       on a node).
-  Overtime:
-    text: The part of a run after its `duration` in which the faults stay, so that the open waits end or time out.
-  Probe:
-    text: A record that a run sends after its `duration`, only to try the cluster. It is in no count.
   Read-back:
     text: 'The end of a run: after all faults are healed, every partition is read in full.'
   Report:
