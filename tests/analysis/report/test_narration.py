@@ -99,6 +99,34 @@ def test_partitions_that_move_together_share_a_moment():
     assert told(*before, *after) == ["b2 becomes the leader of 5 partitions. In sync: b2."]
 
 
+def test_leader_that_is_replaced_at_once_is_not_told():
+    story = told((0, metadata(0, 3, (1, 2, 3))), (3, metadata(1, 1, (1, 2))), (3.001, metadata(2, 2, (2,))))
+    assert story == ["b2 becomes the leader of t-0. In sync: b2."]
+
+
+def test_successive_leaders_of_a_partition_have_a_moment_each():
+    story = told((0, metadata(0, 3, (1, 2, 3))), (3, metadata(1, 1, (1, 2))), (3.5, metadata(2, 2, (2,))))
+    assert story == ["b1 becomes the leader of t-0. In sync: b1, b2.", "b2 becomes the leader of t-0. In sync: b2."]
+
+
+def test_leader_that_is_elected_twice_is_told_once():
+    changes = (3, metadata(1, 2, (2,))), (3.1, metadata(2, NO_NODE, (2,))), (3.5, metadata(3, 2, (2,)))
+    assert told((0, metadata(0, 1, (1, 2))), *changes) == ["b2 becomes the leader of t-0. In sync: b2."]
+
+
+def test_election_does_not_list_a_replica_that_leaves_at_once():
+    before = 0, metadata(0, 3, (1, 2, 3), topic="payments")
+    elected, shrunk = metadata(1, 1, (1, 2), topic="payments"), metadata(2, 1, (1,), topic="payments")
+    assert told(before, (3, elected), (3.005, shrunk)) == ["b1 becomes the leader of payments-0."]
+    assert told(before, (3, elected), (4, shrunk))[0] == "b1 becomes the leader of payments-0. In sync: b1, b2."
+
+
+def test_new_leaders_are_named_in_the_order_of_their_partitions():
+    before = [(0, metadata(0, 3, (1, 2, 3), number)) for number in (0, 1)]
+    story = told(*before, (3, metadata(1, 1, (1, 2), 1)), (3, metadata(1, 2, (1, 2), 0)))
+    assert story == ["b2 and b1 become the leaders of t-0 and t-1. In sync: b1, b2."]
+
+
 def test_unclean_election_is_told_as_such():
     story = told((0, metadata(0, 1, (1,))), (3, metadata(1, 2, (2,))))
     assert story == ["b2, which was not in sync, becomes the leader of t-0."]

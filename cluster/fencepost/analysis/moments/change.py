@@ -4,9 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from enum import IntEnum
+from operator import attrgetter
 from typing import NamedTuple
 
 from fencepost.analysis.cluster.wording import count, listed
+
+MOMENT_S = 0.2
+"""Changes within this time happen together."""
 
 _NAMES_MAX = 4
 _PARTITIONS_MAX = 2
@@ -44,6 +48,11 @@ class Change(NamedTuple):
     outcome: str = ""
     """A further sentence, such as `In sync: b2, b3.`"""
 
+    @property
+    def is_election(self) -> bool:
+        """Whether `who` became the leader of `partition`."""
+        return bool(self.partition) and self.wording.role is Role.REACTION
+
 
 class Moment(NamedTuple):
     """The changes that happened together, with the role of the most important one."""
@@ -73,9 +82,12 @@ def partitions_text(names: Sequence[str]) -> str:
 
 def _sentence(changes: Sequence[Change]) -> str:
     first = changes[0]
-    names = list(dict.fromkeys(name for change in changes for name in change.who))
-    names = sorted(names) if first.partition else names
     partitions = sorted({change.partition for change in changes})
+    names = list(dict.fromkeys(name for change in changes for name in change.who))
+    if first.is_election and len(partitions) <= _PARTITIONS_MAX:  # the first name is read as the first one's leader
+        names = list(dict.fromkeys(change.who[0] for change in sorted(changes, key=attrgetter("partition"))))
+    elif first.partition:
+        names.sort()
     template = first.wording.plural if len(names or partitions) > 1 else first.wording.singular
     if len(names) > _NAMES_MAX:
         names[_NAMES_MAX - 1 :] = [f"{len(names) - _NAMES_MAX + 1} more"]

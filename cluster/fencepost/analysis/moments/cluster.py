@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from fencepost.analysis.cluster.event_text import phrase, step_text
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.cluster.wording import count, listed
-from fencepost.analysis.moments.change import Change, Role, Wording, partitions_text, stated
+from fencepost.analysis.moments.change import MOMENT_S, Change, Role, Wording, partitions_text, stated
 from fencepost.analysis.outages.outage import OFFSETS_TOPIC
 from fencepost.base.fault_catalogue import kind_of
 from fencepost.base.ids import NO_NODE, TRANSACTION_TOPIC, TopicPartition
@@ -235,6 +235,26 @@ def changes_between(
         for change in follower.apply(traced):
             if traced.time_us >= start_us and change.wording.role is not Role.NOTE:
                 yield change
+
+
+def settled(changes: Iterable[Change]) -> list[Change]:
+    """Return the changes without the leaders and ISRs that were replaced at once.
+
+    A controller fences dead brokers one by one, so one of them can be a leader or in sync for a millisecond.
+    """
+    kept: dict[int, Change] = {}
+    elections: dict[str, int] = {}
+    for index, change in enumerate(changes):
+        earlier = elections.get(change.partition)
+        if earlier is not None and change.at_s - kept[earlier].at_s <= MOMENT_S:
+            if change.wording == kept[earlier].wording:
+                del kept[earlier]
+            elif change.wording == _LEFT:
+                kept[earlier] = kept[earlier]._replace(outcome="")
+        kept[index] = change
+        if change.is_election:
+            elections[change.partition] = index
+    return list(kept.values())
 
 
 def _is_internal(key: TopicPartition) -> bool:

@@ -7,8 +7,8 @@ from itertools import groupby
 from operator import attrgetter
 
 from fencepost.analysis.cluster.wording import count, listed
-from fencepost.analysis.moments.change import Change, Moment, Role, described, stated
-from fencepost.analysis.moments.cluster import ClusterChanges, changes_between
+from fencepost.analysis.moments.change import MOMENT_S, Change, Moment, Role, described, stated
+from fencepost.analysis.moments.cluster import ClusterChanges, changes_between, settled
 from fencepost.analysis.outages.outage import OutageEvent
 from fencepost.analysis.report.layout import WIDTH, wrapped
 from fencepost.analysis.report.result import RunResult
@@ -26,7 +26,6 @@ _CLIENTS_MAX = 4
 _TEXT_LENGTH_MAX = 400
 _TIME_WIDTH = 11
 _NARRATED_PHASES = ("faults", "heal", "recover")
-_MOMENT_S = 0.2
 _ALIKE_S = 1.0
 """Partitions or clients that do the same within this time move together."""
 
@@ -77,7 +76,7 @@ def moments_of(
     trace: Sequence[Traced], names: Mapping[int, str], of_clients: Iterable[Change], start_us: int, end_us: int
 ) -> tuple[Moment, ...]:
     """Return the story of a finished run, from the start of its faults until the final healing at `end_us`."""
-    changes = [*changes_between(trace, names, start_us, end_us), *of_clients]
+    changes = [*settled(changes_between(trace, names, start_us, end_us)), *of_clients]
     for traced in select(trace, LoadStopped):
         stop_s = (traced.time_us - start_us) / US_PER_SECOND
         if any(change.at_s > stop_s + _ALIKE_S for change in changes):
@@ -97,13 +96,15 @@ def _simultaneous(changes: Iterable[Change]) -> list[list[Change]]:
 
 
 def _belongs_to(moment: Sequence[Change], change: Change) -> bool:
-    """A fault shares its moment only with other faults, and a reason has a line of its own."""
+    """A fault shares its moment only with other faults, and a reason or a further leader has a line of its own."""
     since_s, roles = change.at_s - moment[0].at_s, (moment[-1].wording.role, change.wording.role)
-    if Role.REASON in roles:
+    elections = (each for each in moment if each.partition == change.partition and each.is_election)
+    is_successor = change.is_election and any(each.who != change.who for each in elections)
+    if Role.REASON in roles or is_successor:
         return False
     if Role.FAULT in roles:
-        return since_s <= _MOMENT_S and change.wording == moment[-1].wording
-    return since_s <= (_ALIKE_S if change.wording == moment[-1].wording else _MOMENT_S)
+        return since_s <= MOMENT_S and change.wording == moment[-1].wording
+    return since_s <= (_ALIKE_S if change.wording == moment[-1].wording else MOMENT_S)
 
 
 def _moment(changes: Sequence[Change]) -> Moment:
