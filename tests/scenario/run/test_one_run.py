@@ -227,3 +227,11 @@ def test_load_stops_at_the_duration_if_it_could_break_a_limit():
 
 def test_final_isr_includes_the_coordinators_partitions():
     run(GROUP, "{at: 2s, pause: coordinator(group:g)}", {"finally: isr-full": "holds"}, duration_s=4)
+
+
+def test_backlog_that_is_skipped_later_is_not_subtracted_from_the_processed_records():
+    member = "{consume: orders, group: g, config: {session.timeout.ms: 20000}}"
+    result = run(f"{SHOP}, r1: {member}", "{at: 2s, kill: r1, for: 1s}", {}).result
+    (backlog,) = result.overtime.backlogs
+    assert result.groups[0].skipped == backlog.records
+    assert f"At 10 s, group g had a backlog of {backlog.records} records." in harm.summary(result)

@@ -207,7 +207,11 @@ def _overtime(result: RunResult, _figures: Figures) -> Iterator[str]:
         if backlog := max(overtime.backlogs, key=attrgetter("records"), default=None):
             total = next(own.records for own in result.delays if (own.kind, own.name) == (backlog.kind, backlog.name))
             reader, done = f"{backlog.kind} {shown(backlog.name)}", total - backlog.records
-            yield f"At {overtime.from_s:,.0f} s, {reader} had processed only {done:,} of {_counted(total)}."
+            # A record that is skipped or removed later is in the backlog, but not in the total.
+            has_gaps = done < 0 or has_loss(result) or any(topic.removed for topic in result.records)
+            progress = f"processed only {done:,} of {_counted(total)}"
+            state = f"a backlog of {_counted(backlog.records)}" if has_gaps else progress
+            yield f"At {overtime.from_s:,.0f} s, {reader} had {state}."
         yield f"After the load had stopped, the backlog took {wait_text(overtime.backlog_s)} to clear."
     if overtime.lost:
         yield f"{_counted(overtime.lost, 'acknowledged probe')} sent after the duration {_were(overtime.lost)} lost."
