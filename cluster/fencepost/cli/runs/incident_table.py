@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
+from fencepost.analysis.outages.delay import Delay
 from fencepost.analysis.report import RunResult
 from fencepost.analysis.report.figures.definitions import LOST, Figure
+from fencepost.analysis.report.figures.measurement import NOTABLE_WAIT_S
 from fencepost.analysis.report.figures.table import Table
 from fencepost.analysis.report.figures.text import TextRow, grid_lines, time_legend
 from fencepost.analysis.report.variants import compare
@@ -32,7 +34,21 @@ def incident_table(results: Sequence[RunResult]) -> str:
     for row, curve in zip(table.rows, curves, strict=True):
         cells = [row.verdict, curve.figure if curve else "not charted", *map(row.cell, table.columns)]
         rows.append(TextRow([shown(label) for label in row.labels], cells))
-    return "\n".join([*grid_lines(table.headings, titles, rows), *time_legend(table)])
+    return "\n".join([*grid_lines(table.headings, titles, rows), *time_legend(table), *_omissions(results, table)])
+
+
+def _omissions(results: Sequence[RunResult], table: Table) -> Iterator[str]:
+    """Say which times the figures leave out, because the lanes above them show those."""
+    if overtime := next((result.overtime for result in results if result.overtime), None):
+        yield f"The first figure ends with the duration, at {overtime.from_s:g} s. It omits overtime."
+    delays = (delay for result in results for delay in result.delays)
+    compared = (delay for delay in delays if Figure("wait", delay.name, delay.kind) in table.columns)
+    if any(map(_waited_longest_at_start_up, compared)):
+        yield "The longest wait omits the usual start-up, such as a group's first join."
+
+
+def _waited_longest_at_start_up(delay: Delay) -> bool:
+    return delay.after_startup_s is not None and delay.longest.value - delay.after_startup_s >= NOTABLE_WAIT_S
 
 
 def _other_figures(table: Table, *, leads_with_time: bool) -> list[Figure]:
