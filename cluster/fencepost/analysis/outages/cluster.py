@@ -250,7 +250,8 @@ class ClusterOutages:
             unchanged_since_us = max(self._refreshed_us, self._doubted_us.get(key, 0))
             may_have_been_replicated_before = traced.time_us - event.latency_us < unchanged_since_us
             is_deleted = self._state.metadata(key) is None
-            if not (may_have_been_replicated_before or is_deleted):
+            is_unanswered = self._network.answers_in_vain(traced.node, event.client)
+            if not (may_have_been_replicated_before or is_deleted or is_unanswered):
                 self._proven.add(key)
                 self._unwritable[key].end_at(unchanged_since_us)
                 self.unreadable[key].end_at(unchanged_since_us)

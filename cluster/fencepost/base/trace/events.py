@@ -520,6 +520,13 @@ class StepFired(TraceEvent, frozen=True):
 
     A step that only waits, and has no note, has its condition here.
     """
+    open_sides: tuple[int, ...] = ()
+    """The indexes of the sides with `rest` or `clients`, which also have every client that the fault does not name.
+
+    The targets of a fault without sides are side 0.
+    """
+    spared: tuple[str, ...] = ()
+    """The clients that `open_sides` leave out, as in `rest - p1`."""
 
 
 class StepEnded(TraceEvent, frozen=True):

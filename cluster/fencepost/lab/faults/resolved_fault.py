@@ -45,6 +45,16 @@ class ResolvedFault:
         return tuple(",".join(named(group)) for group in self.groups) if len(self.groups) > 1 else ()
 
     @property
+    def open_sides(self) -> tuple[int, ...]:
+        """The indexes of the groups that have ANY_CLIENT."""
+        return tuple(index for index, group in enumerate(self.groups) if ANY_CLIENT in group)
+
+    @property
+    def spared(self) -> tuple[str, ...]:
+        """The known clients that are in no group, although one has ANY_CLIENT."""
+        return named(name for name in self.clients if name not in self.targets) if self.open_sides else ()
+
+    @property
     def directory(self) -> str:
         """The absolute path of the log directory to which a disk fault is limited, or an empty string."""
         return absolute(self.settings["directory"]) if "directory" in self.settings else ""

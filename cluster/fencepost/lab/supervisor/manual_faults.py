@@ -110,7 +110,13 @@ class ManualFault:
         """The step's `StepFired` event."""
         order = self.fault.order
         return StepFired(
-            self.fault_id, self.request.verb, self.targets, sides=order.traced_sides, directory=order.directory
+            self.fault_id,
+            self.request.verb,
+            self.targets,
+            sides=order.traced_sides,
+            directory=order.directory,
+            open_sides=order.open_sides,
+            spared=order.spared,
         )
 
     @property

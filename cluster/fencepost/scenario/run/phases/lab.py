@@ -518,6 +518,8 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
             files,
             directory=order.directory,
             options=_options_text(order),
+            open_sides=order.open_sides,
+            spared=order.spared,
         )
         fault = await self.faults.break_(fault_id, order)
         self.idle_steps.record(step, fault)
@@ -540,12 +542,15 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         *,
         directory: str = "",
         options: str = "",
+        open_sides: tuple[int, ...] = (),
+        spared: tuple[str, ...] = (),
     ) -> None:
         self.fired[fault_id] = step
         action = step.verb or ("when" if step.when else "note")
         if step.when and not step.verb and not step.note:
             options = step.when.text
-        self._target.emit(LAB, StepFired(fault_id, action, targets, step.note, sides, files, directory, options))
+        fired = StepFired(fault_id, action, targets, step.note, sides, files, directory, options, open_sides, spared)
+        self._target.emit(LAB, fired)
 
     # --- helpers -----------------------------------------------------------------------------------
 
