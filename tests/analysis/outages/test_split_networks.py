@@ -4,7 +4,11 @@ import pytest
 from tests.analysis.outages.test_outages import SHOP, expecting, outage_of
 from tests.scenario.run.test_what_a_result_says import run
 
+from fencepost.analysis.cluster.cluster_view import ClusterView
+from fencepost.analysis.cluster.observed_clients import ObservedClient
+from fencepost.analysis.cluster.reachability import Reachability
 from fencepost.analysis.report import harm
+from fencepost.base.trace.events import StepFired
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 
 pytestmark = pytest.mark.thorough
@@ -40,6 +44,11 @@ def test_reader_is_timed_after_it_has_read_a_replaced_log(acks, pause, expected)
         (SHOP, "partition: {island: [b1, b2], main: [rest]}", True),
         (SHOP, "partition: {island: [b3, shop], main: [rest]}", True),
         ("", "partition: {island: [b1, b2], main: [rest]}", True),
+        ("", "partition: {island: [b1, b2, c1], main: [rest]}", True),
+        (SHOP, "partition: {island: [b1, b2], main: [rest]}, direction: forward", True),
+        ("", "partition: {island: [b3, c1], main: [rest]}", False),
+        ("", "partition: {island: [b1, b2], main: [b3, c1]}", False),
+        (SHOP, "partition: {island: [b1, b2], main: [rest - shop]}", False),
         (SHOP, "partition: {island: [b1, b2, shop], main: [rest]}", False),
         (SHOP, "partition: {island: [b1, b2], main: [b3, c1]}", False),
         (SHOP + READER, "partition: {island: [b1, b2, r], main: [rest]}", False),
@@ -53,6 +62,40 @@ def test_leader_is_offline_if_no_client_reaches_it(clients, fault, is_offline):
     result = run(text, PAIR, "cluster/config/broker.session.timeout.ms=9000", "duration=4s")
     problems = [(outage.problem, round(outage.duration_s)) for outage in result.outages if outage.name == "orders-0"]
     assert problems == ([("unreadable", 2)] if is_offline else [])
+
+
+@pytest.mark.parametrize(
+    ("fault", "without_clients"),
+    [
+        (StepFired("cut", "partition", (), sides=("b1", "b2,c1"), open_sides=(1,)), {"b1"}),
+        (StepFired("cut", "partition", (), sides=("b1", "b2,c1"), open_sides=(0,)), {"b2"}),
+        (StepFired("cut", "partition", (), sides=("b1,shop", "b2,c1"), open_sides=(1,)), set()),
+        (StepFired("cut", "partition", (), sides=("b1", "b2,c1"), open_sides=(1,), spared=("app",)), set()),
+        (StepFired("cut", "partition", (), sides=("b1", "b2,c1")), set()),
+        (StepFired("cut", "isolate", (), open_sides=(0,)), set()),
+    ],
+)
+def test_unnamed_client_is_on_the_side_that_has_the_rest(fault, without_clients):
+    view = ClusterView(brokers=("b1", "b2"), controllers=("c1",))
+    view.observed["app"] = ObservedClient("app", connections={("b2", 1): "127.0.0.1"})
+    view.active_steps["cut"] = fault
+    assert Reachability(view).without_clients == without_clients
+
+
+def test_election_that_moves_a_reader_back_does_not_end_its_outage():
+    steps = "steps: [{at: 1s, stop: b2, for: 3s}, {at: 1500ms, pause: r, for: 5s}, {at: 3800ms, stop: b1}]"
+    text = SHOP + READER + steps + expecting("outage(r) < 4500ms", "outage(r) < 5500ms")
+    result = run(text, PAIR, UNCLEAN, "duration=8s", "clients/shop/acks=1")
+    assert result.lost
+    assert outcomes(result, 2) == ["violated", "holds"]
+
+
+def test_lag_counts_records_that_a_later_election_drops():
+    steps = "steps: [{at: 1s, stop: b2, for: 4s}, {at: 1500ms, pause: r, for: 2s}, {at: 4800ms, stop: b1}]"
+    result = run(SHOP + READER + steps, PAIR, UNCLEAN, "duration=7s", "clients/shop/acks=1")
+    assert result.lost
+    assert outage_of(result, "r").records == 10
+    assert [client.peak for client in result.clients if client.name == "r"] == [10]
 
 
 def test_former_leader_still_serves_the_clients_on_its_side():

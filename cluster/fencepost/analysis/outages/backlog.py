@@ -9,7 +9,7 @@ from __future__ import annotations
 from array import array
 from bisect import bisect_left, bisect_right, insort
 from collections import defaultdict, deque
-from copy import deepcopy
+from copy import copy, deepcopy
 from itertools import chain
 from operator import itemgetter
 
@@ -39,6 +39,8 @@ class ReadyRecords:
         self.times_us = array("q")
         self._records_before = array("q", [0])
         """The number of records before each batch, and then the number in all."""
+        self._replaced: list[tuple[int, ReadyRecords]] = []
+        """The time of each election that removed batches, and the batches until then."""
 
     def add(self, end: int, count: int, now_us: int) -> None:
         """Add a batch of `count` records that ends before the offset `end`, and is ready for consumers from now on."""
@@ -55,10 +57,17 @@ class ReadyRecords:
             self.times_us.insert(index, self.times_us[index])
             self._records_before[index + 1 :] = array("q", [total + count for total in self._records_before[index:]])
 
-    def truncate(self, end: int) -> None:
-        """Remove the batches beyond an offset."""
+    def truncate(self, end: int, now_us: int) -> None:
+        """Remove the batches beyond an offset. They still count in the lag of earlier times."""
         index = bisect_right(self.ends, end)
-        del self.ends[index:], self.times_us[index:], self._records_before[index + 1 :]
+        if index < len(self.ends):
+            self._replaced.append((now_us, copy(self)))
+            self.ends, self.times_us = self.ends[:index], self.times_us[:index]
+            self._records_before = self._records_before[: index + 1]
+
+    def before(self, time_us: int) -> ReadyRecords:
+        """Return the batches of the log that was current just before a time."""
+        return next((records for replaced_us, records in self._replaced if time_us <= replaced_us), self)
 
     def since_us(self, position: int) -> int | None:
         """Return since when a record has waited for a consumer at a position, if any has."""
@@ -146,8 +155,8 @@ class PartitionBacklog:
         self.dropped += [(stop, event, self._sent_us(event)) for stop, event in self._below_high_watermark[first_lost:]]
         self.dropped.sort(key=itemgetter(0))
         del self._below_high_watermark[first_lost:]
-        self.all.truncate(end)
-        self.committed.truncate(end)
+        self.all.truncate(end, self.elected_us)
+        self.committed.truncate(end, self.elected_us)
         self.sent.truncate(end)
         self.above_high_watermark = deque(
             (event_end, event) for event_end, event in self.above_high_watermark if event_end <= end

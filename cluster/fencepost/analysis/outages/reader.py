@@ -247,14 +247,19 @@ class Reader:
     def truncate(self, key: TopicPartition, end: int, now_us: int) -> None:
         """Record that a new leader's log ends at an offset.
 
-        The lost records stop waiting, and a position beyond that offset moves back to it.
+        The lost records stop waiting, and a position beyond that offset moves back to it. That is no progress, so a
+        stall continues, and with it the `stay`.
         """
-        self.positions[key].delays.lose(end, self.records(key).end_at(now_us), now_us)
-        self.positions[key].delays.truncate(end)
-        if end < (offset := self.positions[key].offset):
-            if appender := self._backlog.replaced.former_appender(key, offset - 1):
-                self.positions[key].dropped_ends[appender] = self.positions[key].lost_end = offset
+        position = self.positions[key]
+        position.delays.lose(end, self.records(key).end_at(now_us), now_us)
+        position.delays.truncate(end)
+        if end < position.offset:
+            if appender := self._backlog.replaced.former_appender(key, position.offset - 1):
+                position.dropped_ends[appender] = position.lost_end = position.offset
+            stay = position.stay
             self._move(key, end, now_us)
+            position.stay = position.long_stays[now_us] = stay
+            position.waits.moved_back_us += (now_us,)
 
     def rewind(self, key: TopicPartition, offset: int, now_us: int) -> None:
         """Go back to an offset. A wait in progress keeps its start, and otherwise the records wait from now on."""
@@ -389,4 +394,4 @@ class Reader:
 
     def lag(self, key: TopicPartition, time_us: int, age_us: int = 0) -> int:
         """Return how many records of a partition had waited for at least `age_us`, just before a time."""
-        return self.records(key).waiting(self.positions[key].offset_at(time_us - 1), time_us - age_us)
+        return self.records(key).before(time_us).waiting(self.positions[key].offset_at(time_us - 1), time_us - age_us)

@@ -76,7 +76,7 @@ def _until_progress(
     """
     positions, ended_us = [reader.positions[key] for key in keys], -1
     # A reader on a former leader's side of the network gets the records that the log has lost.
-    moves_us = [times for position in positions for times in (position.waits.served_us, position.dropped_reads_us)]
+    moves_us = [times for position in positions for times in (position.waits.progress_us(), position.dropped_reads_us)]
     for called_us, awaited_us in sorted(sends):
         if awaited_us >= ended_us:  # or else the previous wait covers it
             next_us = (times[bisect_right(times, awaited_us)] for times in moves_us if times and times[-1] > awaited_us)

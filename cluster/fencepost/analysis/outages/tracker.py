@@ -361,7 +361,8 @@ class OutageTracker:
         for key in keys:
             lag += reader.lag(key, time_us)
             if key in probes:
-                first, end = reader.positions[key].offset_at(time_us - 1), reader.records(key).end_at(time_us)
+                first = reader.positions[key].offset_at(time_us - 1)
+                end = reader.records(key).before(time_us).end_at(time_us)
                 lag -= len(probes[key].within(first, end))
         return max(0, lag)
 

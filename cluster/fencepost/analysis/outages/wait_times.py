@@ -173,19 +173,28 @@ class WaitTimes:
 class PartitionWaits(WaitTimes):
     """A producer's or a reader's waits in one partition. It stalls while some record waits, and none is served."""
 
-    __slots__ = ("other_waits", "served_us")
+    __slots__ = ("moved_back_us", "other_waits", "served_us")
 
     def __init__(self) -> None:
         super().__init__()
         self.served_us = array("q")
         """In order: when a send was acknowledged, or the reader moved on."""
+        self.moved_back_us: tuple[int, ...] = ()
+        """Those of `served_us` at which an election moved the reader back, which ends no stall."""
         self.other_waits: list[Period] = []
         """The past waits that are not one record's, such as failures in a row."""
 
+    def progress_us(self) -> Sequence[int]:
+        """Return the times at which a stall would end, in order."""
+        if not self.moved_back_us:
+            return self.served_us
+        return [time_us for time_us in self.served_us if time_us not in self.moved_back_us]
+
     def stalls(self, key: TopicPartition, more_waits: Iterable[Period], shortest_us: int) -> Iterator[Period]:
         """Yield the stalls of at least `shortest_us`. `more_waits` are not in the table, such as those in progress."""
+        progress_us = self.progress_us()
         for wait in union([*self.other_waits, *more_waits, *(Period(*span) for span in self._long_spans)]):
-            yield from replace(wait, partition=key).split_at(self.served_us, shortest_us)
+            yield from replace(wait, partition=key).split_at(progress_us, shortest_us)
 
     def longest_stall_us(self) -> int:
         """Return the length of the longest finished stall, even if it is too short for an outage.
