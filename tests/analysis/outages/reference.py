@@ -29,6 +29,14 @@ def waits(rows, end, exit_s):
     ]
 
 
+def longest_wait_for_success(rows, exit_s):
+    """Return the longest time from the call of a send that was not acknowledged until the next acknowledgement."""
+    successes = [row["ended_s"] for row in rows if row["send"] == "acknowledged"]
+    failures = [row for row in rows if row["send"] != "acknowledged"]
+    waits_s = (min((s for s in successes if s > row["ended_s"]), default=exit_s) - row["sent_s"] for row in failures)
+    return max(waits_s, default=0)
+
+
 def longest_read_wait(rows, exit_s):
     """Return the least and the greatest value of a reader's longest wait, if the log may have lost records."""
     read = [row for row in rows if row["read_s"] and row["copies"]]

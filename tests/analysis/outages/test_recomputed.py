@@ -10,6 +10,9 @@ that they lack:
   is read. That is no later than the reader's next record.
 - Probes have no rows, but their waits are measured. They are sent after the duration.
 
+A producer's is a range if it was blocked in a send that failed. The records that were due meanwhile have no rows, and
+wait until its next success.
+
 A group's first join is part of its delays, so it needs no exception.
 """
 
@@ -33,9 +36,9 @@ from fencepost.scenario.run.output.records import records_of
 pytestmark = pytest.mark.thorough
 
 ROUNDING_S = 0.002
-FIXED_SEEDS = (*range(10), 14, 60, 110, 455)
+FIXED_SEEDS = (*range(10), 14, 60, 110, 455, 5199)
 """In seed 14 a late broker serves a deleted topic. In 60, a reader pauses after it has read a replaced log. In 110 and
-455, an election brings back dropped records."""
+455, an election brings back dropped records. In 5199, an unsent record has the longest wait."""
 
 
 def generate(seed):
@@ -99,6 +102,8 @@ def wrong_figures(document, run, rows):
         if delay.kind == "producer":
             exit_s, (fewest, most) = exits_s[producer], (len(rows), len(rows))
             low = high = max(ended - sent for sent, ended in reference.waits(rows, "ended_s", exit_s))
+            if delay.unsent:
+                high = max(high, reference.longest_wait_for_success(rows, exit_s))
         else:
             exit_s, (fewest, most) = exits_s[reader], reference.records_for_reader(rows)
             low, high = reference.longest_read_wait(rows, exit_s)
