@@ -4,6 +4,8 @@ import pytest
 from tests.pinned.agreement import assert_outputs_agree
 
 from fencepost.analysis.report import harm
+from fencepost.analysis.report.figures.definitions import Figure
+from fencepost.analysis.report.figures.measurement import figures_of
 from fencepost.base.trace.events import OvertimeBegan
 from fencepost.base.trace.selection import select
 from fencepost.scenario import make_plan, read_document, run_in_simulation
@@ -51,6 +53,13 @@ def test_counts_and_records_have_the_failures_that_the_check_saw():
     assert result.checks[0].detail == f"failed(shop) was {result.failed}"
     assert result.failed == sum(row["send"] == "failed" for row in rows) == result.outages[0].failed - result.unknown
     assert result.sent == len(rows) == result.delays[0].records == 20
+
+
+def test_figure_keeps_the_backlog_that_overtime_cleared():
+    result = run(GROUP, "{at: 2s, reconfigure: {client: r1, work: 400ms}}", {}).result
+    group = next(delay for delay in result.delays if delay.kind == "group")
+    assert group.pending == 0
+    assert figures_of(result).amount(Figure("pending", "g", "group")) == result.overtime.backlogs[0].records > 10
 
 
 def test_probe_of_a_late_fault_is_in_no_count():

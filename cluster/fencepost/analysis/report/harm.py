@@ -291,7 +291,7 @@ def _wait_sentence(wait: Figure, delay: Delay, figures: Figures) -> str:
     pending = wait._replace(kind="pending")
     if pending not in figures.harmful:
         return f"{start}."
-    backlog = figures.amount(pending)
+    backlog = delay.pending
     may_have_exited_early = delay.kind == "producer" and delay.lane.waited_s[-1] is None
     state = "had no outcome" if may_have_exited_early else f"{_were(backlog)} still waiting at the end"
     return f"{start}, and {backlog:,} {state}."

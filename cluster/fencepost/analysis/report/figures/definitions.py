@@ -80,7 +80,7 @@ _DEFINITIONS = (
     ),
     Definition(
         "pending", "records", "client", "backlog at the end", "backlog of {} at the end",
-        "Records that still waited at the end, including those in flight.",
+        "Records that still waited at the end, including those in flight. For a late reader, that is before overtime.",
         is_secondary=True,
     ),
     Definition(

@@ -298,6 +298,8 @@ def _of_groups(result: RunResult) -> Iterator[_Reading]:
 def _of_clients(result: RunResult) -> Iterator[_Reading]:
     slower = {(client.kind, client.name) for client in result.clients if client.is_degraded and client.unit == "ms"}
     stalls = client_outages(result)
+    # Overtime clears most backlogs, so only the one with which the duration ended shows what a setting does.
+    backlogs = {(own.kind, own.name): own.records for own in result.overtime.backlogs} if result.overtime else {}
     for delay in result.delays:
         client = delay.kind, delay.name
         if delay.longest_s is not None:
@@ -310,7 +312,7 @@ def _of_clients(result: RunResult) -> Iterator[_Reading]:
             adds_to_wait = delay.kind != "producer" and outage_s >= delay.unusual_s + NOTABLE_WAIT_S
             yield _Reading(Figure("stall", delay.name, delay.kind), outage_s or delay.stall_s, adds_to_wait)
             has_backlog = delay.pending > 0 and delay.is_overdue and delay.unusual_s > 0
-            yield _Reading(Figure("pending", delay.name, delay.kind), delay.pending, has_backlog)
+            yield _Reading(Figure("pending", delay.name, delay.kind), backlogs.get(client, delay.pending), has_backlog)
         if delay.kind == "producer":
             yield _harm(Figure("failed", delay.name), delay.certainly_failed)
             yield _harm(Figure("unknown", delay.name), delay.unknown)
