@@ -43,7 +43,7 @@ class ChartRecorder:
         """Record the chart's value, if a point is due."""
         at_s = (scope.now_us - scope.began_us) / US_PER_SECOND
         due_s = len(self._points) * self._duration_s / _POINTS_MAX
-        if self._expression is None or not due_s <= at_s <= self._duration_s:
+        if self._expression is None or not due_s <= at_s < self._duration_s:
             return
         value = self._expression.numbers[0](scope)
         if isinstance(value, int | float) and not self._expression.missing_nodes(scope):
