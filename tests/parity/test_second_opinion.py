@@ -259,14 +259,16 @@ def test_stall_agrees_although_kafkas_result_takes_it_for_the_wait_for_a_transac
     assert reproduce(plan, replace(omitted, waits={}), attempts=1).persistent != []
 
 
-def test_records_of_the_last_transaction_are_not_compared_if_the_consumer_exits_before_them():
+@pytest.mark.parametrize(("overtime", "expected"), [(["overtime=false"], UNACKNOWLEDGED), ([], MISSED)])
+def test_records_of_the_last_transaction_are_compared_only_if_the_consumer_waits_for_them(overtime, expected):
     plan, done = run(
+        *overtime,
         "cluster/topics/__transaction_state={replicas: [[b1, b2]]}",
         "clients/p1={produce: orders, rate: 4/s, transactional-id: t, transaction: 10s}",
     )
     unread = [one for one in done.trace if one.node != "r1"]
     outcomes = outcome_of(plan, unread)["groups"]["billing"]
-    assert (set(outcomes["prefill"]), set(outcomes["p1"])) == ({MISSED}, {UNACKNOWLEDGED})
+    assert (set(outcomes["prefill"]), set(outcomes["p1"])) == ({MISSED}, {expected})
 
 
 @pytest.mark.thorough
