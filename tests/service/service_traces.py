@@ -10,8 +10,8 @@ from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.live_activity import LiveActivity
 from fencepost.service.recording.records import ServiceRecord
 from fencepost.service.recording.tracker import ANYWHERE, InputTracker, TrackedInput
-from fencepost.service.verdict.loss_causes import explain_loss
-from fencepost.service.verdict.timeline import Timelines
+from fencepost.service.verdict.diagnosis.loss_causes import explain_loss
+from fencepost.service.verdict.evidence.timeline import Timelines
 
 FETCH = RecordsFetched("app", "in", 0, 0, 2, 3, 0, 3, 3)
 COMMIT = OffsetCommitted("g", 1, "in", 0, 3, 0, "app")

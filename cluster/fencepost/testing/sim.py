@@ -25,7 +25,7 @@ from fencepost.testing.goals.goal import Goal, read_goal
 from fencepost.testing.goals.in_simulation import simulated_result
 from fencepost.testing.pending_fault import PendingFault
 from fencepost.testing.processes.program import Program
-from fencepost.testing.processes.supervisor import Restart, Service, Supervisor
+from fencepost.testing.processes.supervisor import ClientSupervisor, Restart, Service
 from fencepost.testing.processing import processed_event, require_partition
 from fencepost.testing.unawaited import Unawaited, must_await
 from fencepost.testing.undecided_counts import UndecidedCounts
@@ -46,13 +46,13 @@ class Sim(FaultVerbs[PendingFault[Broken]]):
         lab: Lab,
         seed: int,
         wind_down: Callable[[GoalKeys | None, str], Awaitable[None]] | None = None,
-        supervisor: Supervisor | None = None,
+        supervisor: ClientSupervisor | None = None,
         feeds: Feeds | None = None,
         *,
         restore_brokers: Callable[[], Awaitable[None]] | None = None,
     ) -> None:
         self._restore_brokers = restore_brokers
-        self._supervisor = supervisor or Supervisor(lab)
+        self._supervisor = supervisor or ClientSupervisor(lab)
         self._wind_down = wind_down
         self._feeds = feeds
         self.seed = seed

@@ -40,7 +40,7 @@ from fencepost.testing.goals.in_simulation import commit_order_warnings
 from fencepost.testing.html_report import write_report
 from fencepost.testing.processes.held_records import HeldRecords
 from fencepost.testing.processes.localhost import route_localhost
-from fencepost.testing.processes.supervisor import Supervisor
+from fencepost.testing.processes.supervisor import ClientSupervisor
 from fencepost.testing.random_faults.argument import FaultChoice
 from fencepost.testing.random_faults.player import FaultPlayer
 from fencepost.testing.sim import APPLICATION, Sim
@@ -76,7 +76,7 @@ class SimulatedRun:
         self._run: Run | None = None
         self._count_warnings: list[str] = []
         self._held = HeldRecords()
-        self._supervisor: Supervisor | None = None
+        self._supervisor: ClientSupervisor | None = None
 
     def execute(self) -> BaseException | None:
         """Run the test and return the exception that fails it, or None if it passes."""
@@ -193,7 +193,7 @@ class SimulatedRun:
         lab.target.subscribe(timeline.on_event)
         self._lab, self._began_us = lab, lab.target.now_us()
         feeds = Feeds(lab, self._work, self._seed, has_faults=self.faults is not None)
-        self._supervisor = Supervisor(lab, self._held, self._test.__module__)
+        self._supervisor = ClientSupervisor(lab, self._held, self._test.__module__)
         if self.faults is not None:
             self.faults.start(lab, feeds, self._supervisor)
         self._work.start(lab)  # after the faults, which number a commit before a kill is aimed at it

@@ -14,7 +14,7 @@ from fencepost.scenario.language.programs.service_settings import FILE_NAME, GRO
 from fencepost.service.recording.records import RecordFormat, choose_first_id
 from fencepost.service.suite import schedules
 from fencepost.service.suite.settings_file import append_contract, read_settings
-from fencepost.service.verdict.input_checks import check_input
+from fencepost.service.verdict.checks.input_checks import check_input
 
 MINIMAL = "run: [app]\ninput: orders\noutput: invoices\n"
 

@@ -29,8 +29,8 @@ from fencepost.service.recording.recording import Ending, Recording
 from fencepost.service.recording.records import ServiceRecord
 from fencepost.service.recording.saved_activity import SavedActivity
 from fencepost.service.recording.sightings import SentBatch
-from fencepost.service.verdict.causes import ACKNOWLEDGE_LATER, explain_crash
-from fencepost.service.verdict.findings import Comparison
+from fencepost.service.verdict.comparison.findings import Comparison
+from fencepost.service.verdict.diagnosis.causes import ACKNOWLEDGE_LATER, explain_crash
 
 DOWN, HELD, UP = (ClientFaulted("db", state) for state in ("killed", "paused", "started"))
 CRASH = ProgramExited("service-1", 1, False)

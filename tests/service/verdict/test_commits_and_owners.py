@@ -12,10 +12,10 @@ from fencepost.base.trace.groups import GroupAssigned, GroupStateChanged, Offset
 from fencepost.base.trace.programs import ProgramStarted
 from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.result import ServiceFinding
-from fencepost.service.verdict.assessment import assess
-from fencepost.service.verdict.causes import UNKNOWN, explain_wrong_value
-from fencepost.service.verdict.commit_order import commit_order_findings
-from fencepost.service.verdict.group_change import group_change_findings
+from fencepost.service.verdict.checks.commit_order import commit_order_findings
+from fencepost.service.verdict.checks.group_change import group_change_findings
+from fencepost.service.verdict.comparison.assessment import assess
+from fencepost.service.verdict.diagnosis.causes import UNKNOWN, explain_wrong_value
 
 REJECTED = RequestFailed("app", "OffsetCommit", "COORDINATOR_LOAD_IN_PROGRESS")
 

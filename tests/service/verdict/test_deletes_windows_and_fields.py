@@ -14,8 +14,8 @@ from fencepost.service.recording.tracker import TrackedInput
 from fencepost.service.suite.options import make_service
 from fencepost.service.suite.program_keys import program_keys
 from fencepost.service.suite.settings_file import read_settings
+from fencepost.service.verdict.checks.input_checks import check_input
 from fencepost.service.verdict.evaluation import evaluate
-from fencepost.service.verdict.input_checks import check_input
 
 FIRST_ID, FIRST_TIME_MS, COUNT = choose_first_id(0), 1_800_000_000_000, 36
 

@@ -18,11 +18,11 @@ from fencepost.base.trace.programs import ProgramExited
 from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.records import ServiceRecord
 from fencepost.service.result import ServiceFinding
-from fencepost.service.verdict.causes import UNKNOWN
-from fencepost.service.verdict.first_start import skipped_at_first_start
+from fencepost.service.verdict.comparison.first_start import skipped_at_first_start
+from fencepost.service.verdict.diagnosis.causes import UNKNOWN
+from fencepost.service.verdict.diagnosis.stall_causes import explain_waiting
+from fencepost.service.verdict.evidence.timeline import Timelines
 from fencepost.service.verdict.observed import observed_facts
-from fencepost.service.verdict.stall_causes import explain_waiting
-from fencepost.service.verdict.timeline import Timelines
 
 
 def start_at(offset, group="g", committed=-1):

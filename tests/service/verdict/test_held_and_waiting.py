@@ -13,9 +13,9 @@ from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.recording import Silence
 from fencepost.service.recording.sightings import SentBatch
 from fencepost.service.result import ServiceFinding
-from fencepost.service.verdict.causes import UNKNOWN
-from fencepost.service.verdict.stall_causes import explain_waiting
-from fencepost.service.verdict.timeline import Timelines
+from fencepost.service.verdict.diagnosis.causes import UNKNOWN
+from fencepost.service.verdict.diagnosis.stall_causes import explain_waiting
+from fencepost.service.verdict.evidence.timeline import Timelines
 
 JOINED = [GroupStateChanged("g", "Stable", 1, ("m",), "m"), OffsetFetched("g", "in", 0, -1, 0, "app"), FETCH]
 EMPTIED = GroupStateChanged("g", "Empty", 2, (), "")

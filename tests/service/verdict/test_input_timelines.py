@@ -25,10 +25,10 @@ from fencepost.service.recording.sightings import LogLine, SentBatch, SinkReques
 from fencepost.service.recording.tracker import TrackedInput
 from fencepost.service.result import ServiceResult
 from fencepost.service.suite.report import ScheduleOutcome, SuiteReport
-from fencepost.service.verdict.assessment import assess
-from fencepost.service.verdict.expectation import apply_contract
-from fencepost.service.verdict.findings import Comparison
-from fencepost.service.verdict.missing_output import lost_or_late
+from fencepost.service.verdict.comparison.assessment import assess
+from fencepost.service.verdict.comparison.expectation import apply_contract
+from fencepost.service.verdict.comparison.findings import Comparison
+from fencepost.service.verdict.comparison.missing_output import lost_or_late
 
 VERIFY = Verify(input="in", output=["out"])
 ELECTION = PartitionRoleChanged("out", 0, "leader", 1, 2, 2)

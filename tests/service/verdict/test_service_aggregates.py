@@ -7,7 +7,7 @@ from fencepost.base.trace.groups import GroupAssigned, OffsetFetched
 from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.records import RecordFormat, ServiceRecord, choose_first_id
 from fencepost.service.result import Aggregates, Cause, Profile, ServiceFinding, ServiceResult
-from fencepost.service.verdict.like_baseline.final_values import final_values, has_updates, value_findings
+from fencepost.service.verdict.comparison.final_values import final_values, has_updates, value_findings
 from fencepost.service.verdict.like_baseline.repeats import unreliable_aggregates_reason
 
 RECORDS = RecordFormat(Verify(input="in", output=["out"]), choose_first_id(0))

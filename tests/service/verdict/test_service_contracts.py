@@ -19,9 +19,9 @@ from fencepost.service.recording.records import RecordFormat, ServiceRecord
 from fencepost.service.result import Cause, ServiceFinding
 from fencepost.service.running.check_command import check_lines, run_check
 from fencepost.service.suite.report import ScheduleOutcome, SuiteReport
-from fencepost.service.verdict.assessment import assess
+from fencepost.service.verdict.checks.input_checks import check_input
+from fencepost.service.verdict.comparison.assessment import assess
 from fencepost.service.verdict.evaluation import evaluate
-from fencepost.service.verdict.input_checks import check_input
 from fencepost.service.verdict.proposal import repeating_pattern
 
 

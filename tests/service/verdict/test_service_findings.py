@@ -41,11 +41,11 @@ from fencepost.lab.errors import LabError
 from fencepost.scenario.language.programs.program import Program, Verify
 from fencepost.service.recording.records import ServiceRecord
 from fencepost.service.running.startup import exit_error
-from fencepost.service.verdict import causes, loss_causes
-from fencepost.service.verdict.causes import explain_stall
-from fencepost.service.verdict.findings import Comparison
-from fencepost.service.verdict.missing_output import lost_or_late
-from fencepost.service.verdict.producer_findings import producer_findings
+from fencepost.service.verdict.checks.producer_findings import producer_findings
+from fencepost.service.verdict.comparison.findings import Comparison
+from fencepost.service.verdict.comparison.missing_output import lost_or_late
+from fencepost.service.verdict.diagnosis import causes, loss_causes
+from fencepost.service.verdict.diagnosis.causes import explain_stall
 
 ABORT = [appended(0, producer_id=7, transactional_id="t"), TransactionEnded("out", 0, 1, 7, 0, False, 2)]
 EXIT = ProgramExited("service-1", -9, True)

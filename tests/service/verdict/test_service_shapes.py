@@ -18,7 +18,7 @@ from fencepost.service.recording.output_numbers import as_number
 from fencepost.service.recording.records import RecordFormat, ServiceRecord
 from fencepost.service.running.check_command import CheckAnswer
 from fencepost.service.running.startup import address_hint
-from fencepost.service.verdict.assessment import assess
+from fencepost.service.verdict.comparison.assessment import assess
 
 CHECK = {"contract": {"check": ["check"]}, "answer": CheckAnswer()}
 KEYED_BY_CUSTOMER = 1  # with this seed, no input in the other partition can be the last of its key

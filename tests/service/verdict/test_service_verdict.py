@@ -17,7 +17,7 @@ from fencepost.base.trace.programs import BatchReceived
 from fencepost.base.trace.transactions import TransactionEnded
 from fencepost.service.recording.records import ServiceRecord
 from fencepost.service.recording.sightings import SentBatch
-from fencepost.service.verdict.missing_output import lost_or_late
+from fencepost.service.verdict.comparison.missing_output import lost_or_late
 
 IN_TRANSACTION = appended(0, producer_id=7, transactional_id="t")
 ENDED = TransactionEnded("out", 0, 1, 7, 0, True, 2)

@@ -1,4 +1,4 @@
-"""Find the fields of a record that hold IDs of inputs. `verdict/id_locations.py` decides which of them count.
+"""Find the fields of a record that hold IDs of inputs. The verdict's `id_locations` decides which of them count.
 
 A field is named as in a contract, such as `key`, `header:source`, `field:order.id` or `column:2`. The items of a list
 share one name, such as `field:orders.*`. A string that holds JSON has fields of its own.

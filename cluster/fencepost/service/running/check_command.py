@@ -17,7 +17,7 @@ from fencepost.service.recording.fields import field_text
 from fencepost.service.recording.recording import Recording
 from fencepost.service.recording.records import ServiceRecord, readable
 from fencepost.service.result import CheckAnswer
-from fencepost.service.verdict.assessment import Assessment, assess
+from fencepost.service.verdict.comparison.assessment import Assessment, assess
 
 _TIMEOUT_S = 60.0
 _REASON_MAX = 500

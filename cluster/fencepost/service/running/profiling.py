@@ -13,7 +13,7 @@ from fencepost.scenario.language.programs.program import Capability
 from fencepost.service.recording.live_activity import LiveActivity
 from fencepost.service.result import Profile
 from fencepost.service.running.deployment import Deployment
-from fencepost.service.verdict.assessment import Assessment
+from fencepost.service.verdict.comparison.assessment import Assessment
 from fencepost.service.verdict.proposal import unused_topics
 
 

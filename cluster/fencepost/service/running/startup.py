@@ -15,8 +15,8 @@ from fencepost.service.recording.tracker import TrackedInput
 from fencepost.service.running.deployment import Deployment
 from fencepost.service.running.surroundings import BOOTSTRAP_VARIABLES
 from fencepost.service.running.traffic import Traffic
-from fencepost.service.verdict.facts import describe_status
-from fencepost.service.verdict.like_baseline.final_values import ID_HINT, has_updates
+from fencepost.service.verdict.comparison.final_values import ID_HINT, has_updates
+from fencepost.service.verdict.evidence.facts import describe_status
 from fencepost.service.verdict.observed import observed_facts
 
 ADDRESS_HINT = "Read the address from BOOTSTRAP_SERVERS, pass {bootstrap} as an argument, or use --port 9092."

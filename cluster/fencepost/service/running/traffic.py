@@ -26,9 +26,9 @@ from fencepost.service.recording.tracker import InputTracker, TrackedInput
 from fencepost.service.running import topics
 from fencepost.service.running.deployment import Deployment
 from fencepost.service.running.pace import Pace, learned_pace, measure_pace
-from fencepost.service.verdict.assessment import Assessment
-from fencepost.service.verdict.expectation import apply_contract
-from fencepost.service.verdict.input_checks import check_input
+from fencepost.service.verdict.checks.input_checks import check_input
+from fencepost.service.verdict.comparison.assessment import Assessment
+from fencepost.service.verdict.comparison.expectation import apply_contract
 
 Submit = Callable[[TrackedInput], Awaitable[bool]]
 """Gives one input to the service directly, and returns whether the service acknowledged it. May raise LabError."""

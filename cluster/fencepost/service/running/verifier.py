@@ -28,15 +28,16 @@ from fencepost.service.running.probe import CommitProbe
 from fencepost.service.running.profiling import measure_profile, start_s
 from fencepost.service.running.steps import StepProgress
 from fencepost.service.running.traffic import Traffic
-from fencepost.service.verdict import causes, dead_letters
 from fencepost.service.verdict.backlog import uncommitted_topics
-from fencepost.service.verdict.expectation import apply_contract
-from fencepost.service.verdict.first_start import skipped_at_first_start
-from fencepost.service.verdict.like_baseline.final_values import has_updates
+from fencepost.service.verdict.checks import dead_letters
+from fencepost.service.verdict.checks.state_checks import check_state
+from fencepost.service.verdict.checks.windows import inputs_to_close_windows
+from fencepost.service.verdict.comparison.expectation import apply_contract
+from fencepost.service.verdict.comparison.final_values import has_updates
+from fencepost.service.verdict.comparison.first_start import skipped_at_first_start
+from fencepost.service.verdict.comparison.required_fields import wrong_fields
+from fencepost.service.verdict.diagnosis import causes
 from fencepost.service.verdict.proposal import propose
-from fencepost.service.verdict.required_fields import wrong_fields
-from fencepost.service.verdict.state_checks import check_state
-from fencepost.service.verdict.windows import inputs_to_close_windows
 
 TICK_S = 0.2
 

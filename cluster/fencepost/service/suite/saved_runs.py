@@ -26,8 +26,8 @@ from fencepost.service.suite.options import describe_problem
 from fencepost.service.suite.report import ScheduleOutcome, SuiteReport
 from fencepost.service.suite.scenario_checks import with_scenario_checks
 from fencepost.service.suite.schedules import AGAIN, BASELINE, CONTROL, SERVICE, learned_keys
+from fencepost.service.verdict.checks.input_checks import check_input
 from fencepost.service.verdict.evaluation import evaluate
-from fencepost.service.verdict.input_checks import check_input
 from fencepost.service.verdict.like_baseline.repeats import with_confirmed_aggregates
 
 _REMEDY = "Name the directory that has the report.html of a test."

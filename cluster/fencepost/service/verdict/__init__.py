@@ -1,5 +1,14 @@
 """Check a recording against a contract, for `fencepost test` and for `verify`. Nothing here runs a program.
 
+Each layer imports only those below it:
+
+    evaluation     runs the checks, and returns the verdict
+    like_baseline  compares values with those of the run without faults
+    checks         final values, dead letters and the other checks beyond counting
+    comparison     matches outputs to inputs, and counts them
+    diagnosis      the cause of a finding
+    evidence       facts and timelines
+
 A verdict takes four steps:
 
 1. Match each output to its input, by one location of the ID in each destination (`id_locations`).

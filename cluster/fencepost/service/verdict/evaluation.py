@@ -34,25 +34,27 @@ from fencepost.service.result import (
     Span,
     counted,
 )
-from fencepost.service.verdict import causes, dead_letters, id_findings, proposal
-from fencepost.service.verdict.aborted_input import excuse_aborted_input
-from fencepost.service.verdict.assessment import assess
-from fencepost.service.verdict.causes import explain_no_recovery
-from fencepost.service.verdict.commit_order import commit_order_findings
-from fencepost.service.verdict.expectation import apply_contract
-from fencepost.service.verdict.findings import crash_findings
-from fencepost.service.verdict.first_start import first_start_findings
-from fencepost.service.verdict.group_change import group_change_findings
-from fencepost.service.verdict.held_output import held_findings
+from fencepost.service.verdict import proposal
+from fencepost.service.verdict.checks import dead_letters, id_findings
+from fencepost.service.verdict.checks.aborted_input import excuse_aborted_input
+from fencepost.service.verdict.checks.commit_order import commit_order_findings
+from fencepost.service.verdict.checks.group_change import group_change_findings
+from fencepost.service.verdict.checks.held_output import held_findings
+from fencepost.service.verdict.checks.producer_findings import producer_findings
+from fencepost.service.verdict.checks.state_checks import check_state
+from fencepost.service.verdict.checks.unclear_losses import unclear_losses
+from fencepost.service.verdict.comparison.assessment import assess
+from fencepost.service.verdict.comparison.expectation import apply_contract
+from fencepost.service.verdict.comparison.final_values import value_findings
+from fencepost.service.verdict.comparison.findings import crash_findings
+from fencepost.service.verdict.comparison.first_start import first_start_findings
+from fencepost.service.verdict.comparison.missing_output import MissingOutput
+from fencepost.service.verdict.diagnosis import causes
+from fencepost.service.verdict.diagnosis.causes import explain_no_recovery
+from fencepost.service.verdict.diagnosis.stall_causes import explain_waiting
 from fencepost.service.verdict.like_baseline import comparison as like_baseline
 from fencepost.service.verdict.like_baseline.filled_fields import missing_field_findings
-from fencepost.service.verdict.like_baseline.final_values import value_findings
-from fencepost.service.verdict.missing_output import MissingOutput
 from fencepost.service.verdict.observed import observed_facts
-from fencepost.service.verdict.producer_findings import producer_findings
-from fencepost.service.verdict.stall_causes import explain_waiting
-from fencepost.service.verdict.state_checks import check_state
-from fencepost.service.verdict.unclear_losses import unclear_losses
 from fencepost.service.verdict.unreturned_errors import unreturned_errors
 
 

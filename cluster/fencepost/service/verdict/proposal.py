@@ -25,7 +25,7 @@ from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.fields import field_names, field_text
 from fencepost.service.recording.tracker import TrackedInput
 from fencepost.service.result import counted
-from fencepost.service.verdict.assessment import Assessment
+from fencepost.service.verdict.comparison.assessment import Assessment
 
 _REPETITIONS_MIN = 4
 """How often a pattern other than the input cycle must repeat before it counts as a filter."""

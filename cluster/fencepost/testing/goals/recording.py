@@ -17,7 +17,7 @@ from fencepost.service.recording.recording import Ending, Recording
 from fencepost.service.recording.records import ServiceRecord, readable_value
 from fencepost.service.recording.sightings import failed_sends, sent_batches
 from fencepost.service.recording.tracker import TrackedInput
-from fencepost.service.verdict.assessment import Assessment, assess
+from fencepost.service.verdict.comparison.assessment import Assessment, assess
 from fencepost.testing.goals.goal import Goal
 from fencepost.testing.goals.observation import Observation, TopicContents, Written
 

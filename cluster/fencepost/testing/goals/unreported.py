@@ -14,8 +14,8 @@ from fencepost.service.recording.records import ServiceRecord
 from fencepost.service.recording.saved_activity import SavedActivity, extract_activity
 from fencepost.service.recording.tracker import InputTracker, TrackedInput
 from fencepost.service.result import Cause, ServiceFinding, counted
-from fencepost.service.verdict.findings import Comparison
-from fencepost.service.verdict.stall_causes import explain_waiting
+from fencepost.service.verdict.comparison.findings import Comparison
+from fencepost.service.verdict.diagnosis.stall_causes import explain_waiting
 from fencepost.testing.goals.goal import Goal
 from fencepost.testing.goals.observation import Observation, Written
 from fencepost.testing.goals.recording import place

@@ -28,14 +28,14 @@ from fencepost.service.recording.tracker import TrackedInput
 from fencepost.service.result import Cause, ServiceFinding, ServiceResult
 from fencepost.service.running.pace import WORKING_RECORDS
 from fencepost.service.suite.wording import locations_sentence
-from fencepost.service.verdict.advice import reset_remedy
-from fencepost.service.verdict.assessment import Assessment
 from fencepost.service.verdict.backlog import uncommitted_topics
-from fencepost.service.verdict.causes import explain_stall
-from fencepost.service.verdict.commit_order import commit_order_findings
+from fencepost.service.verdict.checks.commit_order import commit_order_findings
+from fencepost.service.verdict.checks.state_checks import check_state
+from fencepost.service.verdict.comparison.assessment import Assessment
+from fencepost.service.verdict.comparison.first_start import first_positions
+from fencepost.service.verdict.diagnosis.advice import reset_remedy
+from fencepost.service.verdict.diagnosis.causes import explain_stall
 from fencepost.service.verdict.evaluation import evaluate
-from fencepost.service.verdict.first_start import first_positions
-from fencepost.service.verdict.state_checks import check_state
 from fencepost.testing.goals.goal import Goal
 from fencepost.testing.goals.observation import Observation, TopicContents
 from fencepost.testing.goals.recording import RepeatedInput, Unmatchable, place, record_test, with_sent_batches

@@ -48,7 +48,7 @@ class Service:
     state_at_first_record: ModuleState | None = None
 
 
-class Supervisor:
+class ClientSupervisor:
     """The processes of one run. Create it on the lab's machine. Without a `test_module`, module state is ignored."""
 
     def __init__(self, lab: Lab, held: HeldRecords | None = None, test_module: str = "") -> None:

@@ -27,7 +27,7 @@ from fencepost.testing.aiokafka_history import Method
 from fencepost.testing.expectations import GoalKeys, Inconclusive
 from fencepost.testing.feeding.feeds import Feeds
 from fencepost.testing.goals.goal import KEYS_WITHOUT_OUTPUT
-from fencepost.testing.processes.supervisor import Supervisor
+from fencepost.testing.processes.supervisor import ClientSupervisor
 from fencepost.testing.random_faults.aimed_kills import AimedKills, early_commit_text
 from fencepost.testing.random_faults.argument import FaultChoice, fault_text
 from fencepost.testing.random_faults.error_faults import ErrorFaults
@@ -224,7 +224,7 @@ class FaultPlayer:
 
         return call
 
-    def start(self, lab: Lab, feeds: Feeds, supervisor: Supervisor) -> None:
+    def start(self, lab: Lab, feeds: Feeds, supervisor: ClientSupervisor) -> None:
         """Begin to follow a run. Call it on the lab's machine, whose tasks outlive the application's."""
         self._lab, self._context, self._is_armed = lab, copy_context(), True
         loop = current_loop()

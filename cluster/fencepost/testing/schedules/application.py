@@ -24,7 +24,7 @@ from fencepost.testing.expectations import GoalKeys
 from fencepost.testing.feeding.feeds import Feeds
 from fencepost.testing.goals.goal import Goal, read_goal
 from fencepost.testing.processes.localhost import LOCAL_HOSTS
-from fencepost.testing.processes.supervisor import Supervisor
+from fencepost.testing.processes.supervisor import ClientSupervisor
 from fencepost.testing.sim import APPLICATION
 from fencepost.testing.work.process_work import Source
 from fencepost.testing.work.tracker import WorkTracker
@@ -41,7 +41,7 @@ class Application:
         self,
         lab: Lab,
         feeds: Feeds,
-        supervisor: Supervisor,
+        supervisor: ClientSupervisor,
         *,
         work: WorkTracker,
         machines: Mapping[str, Machine],

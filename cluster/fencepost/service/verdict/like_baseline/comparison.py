@@ -7,9 +7,9 @@ from dataclasses import replace
 from fencepost.scenario.language.programs.contract import BaselineCheck
 from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.result import Aggregates, Profile, ServiceFinding
-from fencepost.service.verdict.assessment import Assessment
+from fencepost.service.verdict.comparison.assessment import Assessment
+from fencepost.service.verdict.comparison.final_values import ID_HINT, final_values, has_updates
 from fencepost.service.verdict.like_baseline.filled_fields import learn_filled_fields
-from fencepost.service.verdict.like_baseline.final_values import ID_HINT, final_values, has_updates
 from fencepost.service.verdict.like_baseline.outputs import content_findings, learn_contents
 from fencepost.service.verdict.like_baseline.running_totals import total_findings
 from fencepost.service.verdict.like_baseline.total_learning import TotalLearner

@@ -19,8 +19,8 @@ from fencepost.service.recording.id_fields import is_index
 from fencepost.service.recording.records import ServiceRecord, readable_value
 from fencepost.service.recording.value_formats import json_field, row_columns
 from fencepost.service.result import Cause, ServiceFinding, counted
-from fencepost.service.verdict.assessment import Assessment
-from fencepost.service.verdict.id_findings import quoted
+from fencepost.service.verdict.checks.id_findings import quoted
+from fencepost.service.verdict.comparison.assessment import Assessment
 
 _DEPTH_MAX = 20
 _VALUE = "value"

@@ -27,7 +27,7 @@ from fencepost.service.recording.output_numbers import numbers_in, without_numbe
 from fencepost.service.recording.records import MASK, RecordFormat
 from fencepost.service.recording.tracker import InputTracker, TrackedInput
 from fencepost.service.result import COUNT_OR_VERSION, ServiceFinding, counted
-from fencepost.service.verdict.like_baseline.final_values import IDS_HINT, compare_values
+from fencepost.service.verdict.comparison.final_values import IDS_HINT, compare_values
 
 _LENGTH_MAX = 1_000
 _COUNT_HINT = "If that number is a count, state `totals`. If it is a row version, state only `expect`."

@@ -7,8 +7,8 @@ from dataclasses import replace
 
 from fencepost.scenario.language.programs.contract import Contract
 from fencepost.service.result import Aggregates, ServiceResult
+from fencepost.service.verdict.comparison.final_values import ID_HINT
 from fencepost.service.verdict.like_baseline.comparison import cannot_compare
-from fencepost.service.verdict.like_baseline.final_values import ID_HINT
 
 
 def unreliable_aggregates_reason(first: Aggregates, again: ServiceResult, control: ServiceResult | None = None) -> str:

@@ -22,8 +22,8 @@ from fencepost.service.recording.output_numbers import magnitudes, output_text
 from fencepost.service.recording.records import RecordFormat, ServiceRecord
 from fencepost.service.recording.tracker import InputTracker, TrackedInput
 from fencepost.service.result import ServiceFinding
-from fencepost.service.verdict.findings import wrong_values
-from fencepost.service.verdict.like_baseline.final_values import IDS_HINT
+from fencepost.service.verdict.comparison.final_values import IDS_HINT
+from fencepost.service.verdict.comparison.findings import wrong_values
 
 _QUOTED_MAX = 200
 _ROUNDING = 0.015

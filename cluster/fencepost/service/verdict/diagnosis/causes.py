@@ -20,8 +20,8 @@ from fencepost.base.trace.transactions import TransactionStateChanged
 from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.activity import Activity, LostWrite, Repeat
 from fencepost.service.result import Cause, counted
-from fencepost.service.verdict.advice import KAFKA_GO, setting, uses
-from fencepost.service.verdict.facts import (
+from fencepost.service.verdict.diagnosis.advice import KAFKA_GO, setting, uses
+from fencepost.service.verdict.evidence.facts import (
     ErrorReturned,
     Fetched,
     FetchedUncommitted,
@@ -32,7 +32,7 @@ from fencepost.service.verdict.facts import (
     WriteRejected,
     because,
 )
-from fencepost.service.verdict.run_facts import UNNAMED, RunFacts
+from fencepost.service.verdict.evidence.run_facts import UNNAMED, RunFacts
 
 UNKNOWN = Cause("unknown", "unknown. Nothing that the brokers saw explains it; see the service's log.")
 ALSO_WITHOUT_FAULTS = Cause(

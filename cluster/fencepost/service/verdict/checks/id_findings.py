@@ -22,8 +22,8 @@ from fencepost.service.recording.id_fields import IdField
 from fencepost.service.recording.records import ServiceRecord, readable_value
 from fencepost.service.recording.tracker import ANYWHERE, TrackedInput
 from fencepost.service.result import Cause, ServiceFinding, counted
-from fencepost.service.verdict.assessment import Assessment
-from fencepost.service.verdict.id_locations import SEVERAL_FIELDS, Location, Route
+from fencepost.service.verdict.comparison.assessment import Assessment
+from fencepost.service.verdict.comparison.id_locations import SEVERAL_FIELDS, Location, Route
 
 _QUOTED_MAX = 120
 

@@ -14,10 +14,10 @@ from operator import attrgetter
 from fencepost.base.units import US_PER_SECOND
 from fencepost.service.recording.tracker import ANYWHERE, TrackedInput
 from fencepost.service.result import Cause, ServiceFinding
-from fencepost.service.verdict import causes, facts
-from fencepost.service.verdict.facts import because
-from fencepost.service.verdict.findings import TIMELINES_MAX
-from fencepost.service.verdict.timeline import Timelines
+from fencepost.service.verdict.diagnosis import causes
+from fencepost.service.verdict.evidence import facts
+from fencepost.service.verdict.evidence.facts import because
+from fencepost.service.verdict.evidence.timeline import TIMELINES_MAX, Timelines
 
 _KEEP_CONSUMING = "keep consuming after an error, or exit with a failure, so that the service is restarted."
 _SEEK_BACK = (

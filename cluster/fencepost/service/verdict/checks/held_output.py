@@ -13,9 +13,9 @@ from fencepost.scenario.language.programs.contract import HeldRecords
 from fencepost.service.recording.recording import Ending, Silence
 from fencepost.service.recording.tracker import TrackedInput
 from fencepost.service.result import Cause, ServiceFinding, Severity, counted
-from fencepost.service.verdict import facts
-from fencepost.service.verdict.assessment import Assessment
-from fencepost.service.verdict.state_checks import check_state
+from fencepost.service.verdict.checks.state_checks import check_state
+from fencepost.service.verdict.comparison.assessment import Assessment
+from fencepost.service.verdict.evidence import facts
 
 _SEVERITIES: dict[HeldRecords, Severity] = {"warn": "warn", "allow": "allowed", "forbid": "fail"}
 _FIX = (

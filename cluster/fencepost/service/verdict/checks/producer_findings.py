@@ -23,10 +23,10 @@ from fencepost.service.recording.produced import (
 )
 from fencepost.service.recording.records import ServiceRecord
 from fencepost.service.result import Cause, ServiceFinding, Severity, counted
-from fencepost.service.verdict import causes
-from fencepost.service.verdict.facts import WriteRejected
-from fencepost.service.verdict.findings import duplicate_severity, loss_severity
-from fencepost.service.verdict.run_facts import RunFacts
+from fencepost.service.verdict.comparison.findings import duplicate_severity, loss_severity
+from fencepost.service.verdict.diagnosis import causes
+from fencepost.service.verdict.evidence.facts import WriteRejected
+from fencepost.service.verdict.evidence.run_facts import RunFacts
 
 _SERIAL = re.compile(r"[^0-9]*([0-9]{1,18})[^0-9]*")
 _HARMLESS_GAP_MAX = 1

@@ -25,11 +25,12 @@ from fencepost.client.errors import RETRIABLE
 from fencepost.service.recording.activity import NEVER_US
 from fencepost.service.recording.tracker import ANYWHERE, TrackedInput
 from fencepost.service.result import Cause, Kind
-from fencepost.service.verdict import causes, facts
-from fencepost.service.verdict.advice import reset_remedy, setting
-from fencepost.service.verdict.facts import because
-from fencepost.service.verdict.timeline import Stage, Timeline, Timelines
-from fencepost.service.verdict.write_facts import batch_key
+from fencepost.service.verdict.diagnosis import causes
+from fencepost.service.verdict.diagnosis.advice import reset_remedy, setting
+from fencepost.service.verdict.evidence import facts
+from fencepost.service.verdict.evidence.facts import because
+from fencepost.service.verdict.evidence.timeline import FactTimeline, Stage, Timelines
+from fencepost.service.verdict.evidence.write_facts import batch_key
 
 _TIMER_INTERVAL_US = 500_000
 """Input arrives several times a second, so a service that commits after each batch does so more often than this."""
@@ -52,7 +53,7 @@ def destination_to_explain(timelines: Timelines, entry: TrackedInput) -> str:
     return max(topics, key=evidence) if len(topics) > 1 else topics[0]
 
 
-def explain_loss(timelines: Timelines, timeline: Timeline) -> Cause:
+def explain_loss(timelines: Timelines, timeline: FactTimeline) -> Cause:
     """Explain why an input has no output, or too little, in the destination of its timeline.
 
     If the cause is unknown, `not-processed` or a dependency's error, and the service wrote the input's ID to a topic
@@ -74,7 +75,7 @@ def explain_loss(timelines: Timelines, timeline: Timeline) -> Cause:
     return cause
 
 
-def explain_lost_update(timelines: Timelines, entry: TrackedInput, topic: str) -> tuple[Timeline, Cause]:
+def explain_lost_update(timelines: Timelines, entry: TrackedInput, topic: str) -> tuple[FactTimeline, Cause]:
     """Explain an input that left its key's value unchanged, and return its timeline with the cause.
 
     The cause is sought among the faults in a period that begins when the input was sent. For other losses, that period
@@ -91,7 +92,7 @@ def explain_lost_update(timelines: Timelines, entry: TrackedInput, topic: str) -
     return timeline, _cause_for_any_group(timelines, timeline, "value")
 
 
-def _cause_for_any_group(timelines: Timelines, timeline: Timeline, kind: Kind) -> Cause:
+def _cause_for_any_group(timelines: Timelines, timeline: FactTimeline, kind: Kind) -> Cause:
     """Return the cause of a loss, unless the fastest and the slowest group's commits lead to different ones.
 
     Brokers cannot see which of several groups writes a destination. For each topic from which the input was read (a
@@ -108,7 +109,7 @@ def _cause_for_any_group(timelines: Timelines, timeline: Timeline, kind: Kind) -
     return by_fastest if by_slowest.code in (by_fastest.code, "unknown") else causes.SEVERAL_GROUPS
 
 
-def _unlisted_topic(timelines: Timelines, timeline: Timeline) -> str:
+def _unlisted_topic(timelines: Timelines, timeline: FactTimeline) -> str:
     """Return a topic that no client reads, and to which the service wrote the input."""
     read = {*timelines.verify.output, *timelines.verify.via, *timelines.fetched_topics}
     topics = (write.partition.topic for write in timeline.select(facts.WriteStored))
@@ -141,7 +142,7 @@ class _Loss:
         _last_fetch_us         the same for the last
     """
 
-    def __init__(self, timelines: Timelines, timeline: Timeline) -> None:
+    def __init__(self, timelines: Timelines, timeline: FactTimeline) -> None:
         """Collect the facts about the service's last attempt to process an input whose output is missing."""
         self._timelines = timelines
         self._activity = timelines.activity

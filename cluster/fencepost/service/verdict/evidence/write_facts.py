@@ -15,8 +15,14 @@ from fencepost.base.trace.events import PartitionRoleChanged
 from fencepost.base.trace.programs import BatchReceived
 from fencepost.service.recording.activity import Activity, Write
 from fencepost.service.recording.tracker import TrackedInput
-from fencepost.service.verdict.facts import WriteDropped, WriteFact, WriteRejected, WriteStored, WriteUnanswered
-from fencepost.service.verdict.run_facts import RunFacts
+from fencepost.service.verdict.evidence.facts import (
+    WriteDropped,
+    WriteFact,
+    WriteRejected,
+    WriteStored,
+    WriteUnanswered,
+)
+from fencepost.service.verdict.evidence.run_facts import RunFacts
 
 _Rejection = tuple[int, ProduceCompleted]
 """When a rejected batch arrived at the broker, and the broker's response."""

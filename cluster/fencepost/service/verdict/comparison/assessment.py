@@ -14,11 +14,11 @@ from fencepost.service.recording.recording import Recording
 from fencepost.service.recording.records import RecordFormat, ServiceRecord
 from fencepost.service.recording.saved_activity import SavedActivity
 from fencepost.service.recording.tracker import ANYWHERE, InputTracker, TrackedInput
-from fencepost.service.verdict.expectation import apply_contract, is_ignored
-from fencepost.service.verdict.findings import Comparison
-from fencepost.service.verdict.id_locations import OutputMatcher
-from fencepost.service.verdict.like_baseline.final_values import final_values
-from fencepost.service.verdict.missing_output import MissingOutput, lost_or_late
+from fencepost.service.verdict.comparison.expectation import apply_contract, is_ignored
+from fencepost.service.verdict.comparison.final_values import final_values
+from fencepost.service.verdict.comparison.findings import Comparison
+from fencepost.service.verdict.comparison.id_locations import OutputMatcher
+from fencepost.service.verdict.comparison.missing_output import MissingOutput, lost_or_late
 
 
 @dataclass(slots=True)

@@ -15,10 +15,10 @@ from collections.abc import Iterator, Sequence
 from fencepost.scenario.language.programs.contract import RESULTS
 from fencepost.service.recording.tracker import ANYWHERE, TrackedInput
 from fencepost.service.result import Cause, ServiceFinding, counted
-from fencepost.service.verdict.assessment import Assessment
-from fencepost.service.verdict.causes import explain_lost_dead_letter, explain_no_recovery
-from fencepost.service.verdict.facts import WriteRejected
-from fencepost.service.verdict.findings import loss_severity
+from fencepost.service.verdict.comparison.assessment import Assessment
+from fencepost.service.verdict.comparison.findings import loss_severity
+from fencepost.service.verdict.diagnosis.causes import explain_lost_dead_letter, explain_no_recovery
+from fencepost.service.verdict.evidence.facts import WriteRejected
 
 _PARTIAL = Cause(
     "partial-output",

@@ -15,7 +15,7 @@ from fencepost.service.recording.activity import Activity
 from fencepost.service.recording.output_numbers import numbers_in
 from fencepost.service.recording.records import RecordFormat, ServiceRecord, readable
 from fencepost.service.result import ServiceFinding
-from fencepost.service.verdict.findings import wrong_values
+from fencepost.service.verdict.comparison.findings import wrong_values
 
 _ROW = re.compile(r"(.*)[\s|,;:=](.+)")
 ID_HINT = (

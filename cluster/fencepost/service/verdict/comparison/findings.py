@@ -26,22 +26,28 @@ from fencepost.service.result import (
     Severity,
     counted,
 )
-from fencepost.service.verdict import causes
-from fencepost.service.verdict.duplicate_causes import explain_duplicate, explain_reordering, explain_second_outcome
-from fencepost.service.verdict.expectation import is_ignored
-from fencepost.service.verdict.facts import WriteDropped, describe_status
-from fencepost.service.verdict.first_start import skipped_at_first_start
-from fencepost.service.verdict.loss_causes import destination_to_explain, explain_loss
-from fencepost.service.verdict.required_fields import explain_wrong_field, why_fields_are_unchecked, wrong_fields
-from fencepost.service.verdict.timeline import Timeline, Timelines
+from fencepost.service.verdict.comparison.expectation import is_ignored
+from fencepost.service.verdict.comparison.first_start import skipped_at_first_start
+from fencepost.service.verdict.comparison.required_fields import (
+    explain_wrong_field,
+    why_fields_are_unchecked,
+    wrong_fields,
+)
+from fencepost.service.verdict.diagnosis import causes
+from fencepost.service.verdict.diagnosis.duplicate_causes import (
+    explain_duplicate,
+    explain_reordering,
+    explain_second_outcome,
+)
+from fencepost.service.verdict.diagnosis.loss_causes import destination_to_explain, explain_loss
+from fencepost.service.verdict.evidence.facts import WriteDropped, describe_status
+from fencepost.service.verdict.evidence.timeline import TIMELINES_MAX, FactTimeline, Timelines
 
 _CELLS, _CELLS_BEFORE = 24, 4
-TIMELINES_MAX = 50
-"""Per finding."""
 
 
 class _Explained(NamedTuple):
-    timeline: Timeline
+    timeline: FactTimeline
     cause: Cause
 
 
@@ -166,7 +172,7 @@ class Comparison:
         )
 
     def _by_cause(
-        self, places: Iterable[tuple[TrackedInput, str]], explain: Callable[[Timelines, Timeline], Cause]
+        self, places: Iterable[tuple[TrackedInput, str]], explain: Callable[[Timelines, FactTimeline], Cause]
     ) -> list[list[_Explained]]:
         """Explain each input in its destination, and group them by the code of their cause."""
         groups: dict[str, list[_Explained]] = defaultdict(list)
@@ -211,7 +217,7 @@ class Comparison:
             if write.partition.topic in (*self._verify.output, *self._verify.via)
         )
 
-    def _describe_missing_output(self, timeline: Timeline) -> str:
+    def _describe_missing_output(self, timeline: FactTimeline) -> str:
         """Say what an input lacks in the destination of its timeline, as the predicate of a sentence.
 
         `tracker.routes` are destinations of which an input needs only one. If it has reached none, all are named. The

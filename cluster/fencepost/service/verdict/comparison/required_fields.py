@@ -16,9 +16,9 @@ from fencepost.service.recording.fields import NULL_COLUMNS, field_text, field_t
 from fencepost.service.recording.records import ServiceRecord
 from fencepost.service.recording.tracker import InputTracker, TrackedInput
 from fencepost.service.result import Cause
-from fencepost.service.verdict.causes import ALSO_WITHOUT_FAULTS, UNKNOWN
-from fencepost.service.verdict.facts import DependencyFailed, because
-from fencepost.service.verdict.timeline import Timeline, Timelines
+from fencepost.service.verdict.diagnosis.causes import ALSO_WITHOUT_FAULTS, UNKNOWN
+from fencepost.service.verdict.evidence.facts import DependencyFailed, because
+from fencepost.service.verdict.evidence.timeline import FactTimeline, Timelines
 
 
 def wrong_fields(verify: Verify, tracker: InputTracker) -> dict[tuple[TrackedInput, str], str]:
@@ -44,7 +44,7 @@ def why_fields_are_unchecked(verify: Verify, tracker: InputTracker) -> str:
     return ""
 
 
-def explain_wrong_field(timelines: Timelines, timeline: Timeline) -> Cause:
+def explain_wrong_field(timelines: Timelines, timeline: FactTimeline) -> Cause:
     """Explain a wrong output by a dependency that was failing, if no output before that failure was wrong."""
     entry, verify, tracker = timeline.entry, timelines.verify, timelines.tracker
     # The run without faults had wrong values too, for no known cause.

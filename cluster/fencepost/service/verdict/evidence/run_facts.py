@@ -14,7 +14,7 @@ from fencepost.base.trace.programs import ProgramExited, ProgramStarted
 from fencepost.base.units import US_PER_SECOND
 from fencepost.scenario.language.programs.program import ERRORS, RESPONSES
 from fencepost.service.recording.activity import NEVER_US, Activity
-from fencepost.service.verdict.facts import DependencyFailed, GroupEmptied, ProcessEnded
+from fencepost.service.verdict.evidence.facts import DependencyFailed, GroupEmptied, ProcessEnded
 
 UNNAMED = "The service"
 

@@ -11,14 +11,15 @@ from fencepost.base.trace.groups import OffsetCommitted, TxnOffsetCommitted
 from fencepost.base.trace.transactions import TransactionStateChanged
 from fencepost.service.recording.activity import NEVER_US, Activity
 from fencepost.service.result import Cause
-from fencepost.service.verdict import causes, facts
-from fencepost.service.verdict.advice import setting
-from fencepost.service.verdict.facts import because
-from fencepost.service.verdict.timeline import Timeline, Timelines
-from fencepost.service.verdict.write_facts import batch_key
+from fencepost.service.verdict.diagnosis import causes
+from fencepost.service.verdict.diagnosis.advice import setting
+from fencepost.service.verdict.evidence import facts
+from fencepost.service.verdict.evidence.facts import because
+from fencepost.service.verdict.evidence.timeline import FactTimeline, Timelines
+from fencepost.service.verdict.evidence.write_facts import batch_key
 
 
-def explain_duplicate(timelines: Timelines, timeline: Timeline) -> Cause:
+def explain_duplicate(timelines: Timelines, timeline: FactTimeline) -> Cause:
     """Explain why an input has too many outputs in the destination of its timeline.
 
     Either the test sent the input twice on purpose, or a retry, reprocessing or a dependency's outage repeated its
@@ -44,7 +45,7 @@ def explain_duplicate(timelines: Timelines, timeline: Timeline) -> Cause:
 
 
 def _explain_by_retry_or_reprocessing(
-    timelines: Timelines, timeline: Timeline, copies: list[facts.WriteStored]
+    timelines: Timelines, timeline: FactTimeline, copies: list[facts.WriteStored]
 ) -> Cause | None:
     """Explain an input's repeated outputs by a producer's retry, a second fetch, or a restart. Otherwise return None.
 
@@ -143,7 +144,7 @@ def _is_of_other_producer(activity: Activity, original: facts.WriteStored, copy:
     return producer_id != original.write.event.producer_id and producer_id in earlier
 
 
-def _explain_by_dependency_outage(timeline: Timeline, copies: list[facts.WriteStored]) -> Cause | None:
+def _explain_by_dependency_outage(timeline: FactTimeline, copies: list[facts.WriteStored]) -> Cause | None:
     """Explain duplicates by a dependency that failed while the input was pending, so that the service tried again.
 
     `copies` are the writes to Kafka that stored the duplicates. There are none if they are rows or requests.
@@ -181,7 +182,7 @@ def _explain_reprocessing(activity: Activity, *, writes_to_kafka: bool) -> Cause
     return Cause("reprocessed", text, fix)
 
 
-def explain_second_outcome(timeline: Timeline) -> Cause:
+def explain_second_outcome(timeline: FactTimeline) -> Cause:
     """Explain an input with output in two destinations that the contract allows only as alternatives."""
     if not (again := [fetch for fetch in timeline.select(facts.Fetched) if fetch.is_again]):
         return causes.UNKNOWN
@@ -190,7 +191,7 @@ def explain_second_outcome(timeline: Timeline) -> Cause:
     return because("reprocessed", text, fix, again[0])
 
 
-def explain_reordering(timelines: Timelines, timeline: Timeline) -> Cause:
+def explain_reordering(timelines: Timelines, timeline: FactTimeline) -> Cause:
     """Explain an output that was stored after that of a later input.
 
     The only known cause is that a batch was rejected, and a producer without idempotence then retried it successfully.

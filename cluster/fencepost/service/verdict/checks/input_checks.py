@@ -12,8 +12,8 @@ from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.fields import field_text, field_texts, has_any_value
 from fencepost.service.recording.records import RecordFormat, ServiceRecord
 from fencepost.service.recording.tracker import TrackedInput
-from fencepost.service.verdict.expectation import is_ignored
-from fencepost.service.verdict.state_checks import amount_of, is_delete
+from fencepost.service.verdict.checks.state_checks import amount_of, is_delete
+from fencepost.service.verdict.comparison.expectation import is_ignored
 
 _ENTITY_HINT = "Put {entity} into that field of the input: three inputs in a row then share each value."
 _DELETE_HINT = "Use {entity} as the key, and two or four templates of which the last one deletes."

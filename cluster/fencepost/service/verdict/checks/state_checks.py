@@ -27,15 +27,15 @@ from fencepost.service.recording.output_numbers import as_number
 from fencepost.service.recording.records import ServiceRecord
 from fencepost.service.recording.tracker import TrackedInput
 from fencepost.service.result import Cause, ServiceFinding, Severity, counted
-from fencepost.service.verdict import causes
-from fencepost.service.verdict.assessment import Assessment
-from fencepost.service.verdict.expectation import is_ignored
-from fencepost.service.verdict.facts import Fetched
-from fencepost.service.verdict.findings import TIMELINES_MAX, wrong_values
-from fencepost.service.verdict.loss_causes import explain_lost_update
-from fencepost.service.verdict.run_facts import RunFacts
-from fencepost.service.verdict.timeline import Timeline
-from fencepost.service.verdict.windows import closes_at_ms, input_window, output_window
+from fencepost.service.verdict.checks.windows import closes_at_ms, input_window, output_window
+from fencepost.service.verdict.comparison.assessment import Assessment
+from fencepost.service.verdict.comparison.expectation import is_ignored
+from fencepost.service.verdict.comparison.findings import wrong_values
+from fencepost.service.verdict.diagnosis import causes
+from fencepost.service.verdict.diagnosis.loss_causes import explain_lost_update
+from fencepost.service.verdict.evidence.facts import Fetched
+from fencepost.service.verdict.evidence.run_facts import RunFacts
+from fencepost.service.verdict.evidence.timeline import TIMELINES_MAX, FactTimeline
 
 _Key = tuple[str | None, ...]
 _SUMS_MAX = 10_000
@@ -192,7 +192,7 @@ class _WrongValue(NamedTuple):
     evidence: str
     cause: Cause = causes.UNKNOWN
     is_lost_update: bool = False
-    timeline: Timeline | None = None
+    timeline: FactTimeline | None = None
 
 
 class _LatestChecker(_Checker):

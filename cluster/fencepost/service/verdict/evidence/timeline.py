@@ -31,11 +31,14 @@ from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.activity import NEVER_US, Activity, Commit
 from fencepost.service.recording.tracker import ANYWHERE, InputTracker, TrackedInput
 from fencepost.service.result import Cause, InputTimeline, TimelineLine
-from fencepost.service.verdict import facts
 from fencepost.service.verdict.backlog import unstarted_retry_topics
-from fencepost.service.verdict.client_calls import ClientCalls
-from fencepost.service.verdict.run_facts import RunFacts
-from fencepost.service.verdict.write_facts import WriteFacts
+from fencepost.service.verdict.evidence import facts
+from fencepost.service.verdict.evidence.client_calls import ClientCalls
+from fencepost.service.verdict.evidence.run_facts import RunFacts
+from fencepost.service.verdict.evidence.write_facts import WriteFacts
+
+TIMELINES_MAX = 50
+"""The most timelines that one finding shows."""
 
 _F = TypeVar("_F", bound=facts.InputFact)
 
@@ -57,7 +60,7 @@ class Stage:
 
 
 @dataclass(frozen=True, slots=True)
-class Timeline:
+class FactTimeline:
     """`topic` is the destination, and `passed_us` when it moved past the input. Stages and facts are oldest first."""
 
     entry: TrackedInput
@@ -100,7 +103,7 @@ class Timelines:
         self._interruptions = list(self._consumer_interruptions())
         """The rejoins, failed commits and aborts, after which a consumer may drop the records that it has fetched."""
 
-    def of(self, entry: TrackedInput, topic: str, passed_us: int | None = None) -> Timeline:
+    def of(self, entry: TrackedInput, topic: str, passed_us: int | None = None) -> FactTimeline:
         """Return what happened to an input on its way to the destination `topic`.
 
         A stage is one record that the service reads, with its fetches and commits. The first stage is the input's first
@@ -138,7 +141,7 @@ class Timelines:
             if fault.affects_traffic and fault.start_us <= end_us and start_us <= (fault.end_us or NEVER_US)
         ]
         calls = self._calls_while_pending(stages[-1], start_us, end_us) if stages else []
-        return Timeline(entry, topic, stages, sorted([*own, *calls, *faults], key=attrgetter("time_us")), passed_us)
+        return FactTimeline(entry, topic, stages, sorted([*own, *calls, *faults], key=attrgetter("time_us")), passed_us)
 
     def _calls_while_pending(self, stage: Stage, sent_us: int, end_us: int) -> list[facts.InputFact]:
         """Return the errors, seeks and closes since a record's first poll. Repeats of one are left out."""
@@ -166,13 +169,13 @@ class Timelines:
             return None
         return facts.LastFetched(self.run.of(fetches[-1]), partition, fetches[-1].event.last_offset)
 
-    def failed_requests(self, timeline: Timeline) -> list[facts.SinkCalled]:
+    def failed_requests(self, timeline: FactTimeline) -> list[facts.SinkCalled]:
         """Return an input's requests to the sink that got a status other than the sink's normal one."""
         topics, sinks = self.alternatives(timeline.topic), self.verify.sinks
         calls = (call for call in timeline.select(facts.SinkCalled) if call.request.sink in topics)
         return [call for call in calls if call.request.status != sinks[call.request.sink].status]
 
-    def shown(self, timeline: Timeline, cause: Cause) -> InputTimeline:
+    def shown(self, timeline: FactTimeline, cause: Cause) -> InputTimeline:
         """Return an input's timeline as a report shows it, with the positions of the lines that prove its cause.
 
         The service's log lines with the input's ID are added only here, so that no cause can depend on them. The last
@@ -366,7 +369,7 @@ class Timelines:
             if kind_of(step.event.action).ends_process == "gracefully" and not names.isdisjoint(step.event.targets):
                 yield facts.StopRequested(run.of(step))
 
-    def _final_read(self, timeline: Timeline, last_us: int) -> facts.FinalRead:
+    def _final_read(self, timeline: FactTimeline, last_us: int) -> facts.FinalRead:
         """Return a timeline's last line: how many outputs the input ends with, and how many later inputs have any."""
         entry, topics, ended_us = timeline.entry, self.alternatives(timeline.topic), self.activity.ended_us
         own_output_count = sum(output.topic in topics for output in entry.outputs)

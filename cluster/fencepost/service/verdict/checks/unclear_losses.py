@@ -9,9 +9,9 @@ from fencepost.service.recording.id_fields import DECODERS, FieldFinder, IdField
 from fencepost.service.recording.records import ServiceRecord
 from fencepost.service.recording.tracker import TrackedInput
 from fencepost.service.result import counted
-from fencepost.service.verdict.assessment import Assessment
-from fencepost.service.verdict.id_findings import quoted
-from fencepost.service.verdict.id_locations import SEVERAL_FIELDS, Route
+from fencepost.service.verdict.checks.id_findings import quoted
+from fencepost.service.verdict.comparison.assessment import Assessment
+from fencepost.service.verdict.comparison.id_locations import SEVERAL_FIELDS, Route
 
 
 def unclear_losses(assessment: Assessment, lost: Sequence[TrackedInput]) -> tuple[list[TrackedInput], str]:

@@ -15,7 +15,7 @@ from fencepost.base.trace.programs import ProgramStarted
 from fencepost.service.recording.activity import NEVER_US, Activity, Commit, Cursor
 from fencepost.service.recording.tracker import InputTracker, TrackedInput
 from fencepost.service.result import Cause, ServiceFinding, counted
-from fencepost.service.verdict.advice import reset_remedy
+from fencepost.service.verdict.diagnosis.advice import reset_remedy
 
 
 def first_positions(activity: Activity, topics: Iterable[str]) -> dict[TopicPartition, int]:

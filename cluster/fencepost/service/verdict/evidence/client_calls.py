@@ -15,8 +15,8 @@ from fencepost.base.trace import histories
 from fencepost.base.trace.event import Traced, TraceEvent
 from fencepost.service.recording.activity import NEVER_US, Activity
 from fencepost.service.recording.tracker import TrackedInput
-from fencepost.service.verdict import facts
-from fencepost.service.verdict.run_facts import RunFacts
+from fencepost.service.verdict.evidence import facts
+from fencepost.service.verdict.evidence.run_facts import RunFacts
 
 _E = TypeVar("_E", bound=TraceEvent)
 

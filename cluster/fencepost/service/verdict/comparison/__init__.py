@@ -1,0 +1,1 @@
+"""Match outputs to inputs, and count them against the contract. `assessment` is the entry point."""
