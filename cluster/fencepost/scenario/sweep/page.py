@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from jinja2 import Template
 
 _NAME_LENGTH_MAX = 80
+_BACKLOG = Figure("pending")
 
 
 def save_sweep(results: SweepResults, folder: Path) -> Path:
@@ -32,9 +33,7 @@ def save_sweep(results: SweepResults, folder: Path) -> Path:
     save_csv(results.rows(), folder / "sweep.csv")
     files: dict[Figure, str] = {}
     table = results.table()
-    # Scripts read these files by name, so each figure that differs has one, even if the page omits it.
-    figures = dict.fromkeys([*results.wide_table().columns, *table.columns, *table.others, *table.totals])
-    for figure in filter(table.differs, figures):
+    for figure in _figures_with_files(results):
         stem = "-".join(re.findall(r"[a-z0-9_]+", figure.name.lower()))[:_NAME_LENGTH_MAX]
         name = f"{stem}.{len(files)}.svg" if f"{stem}.svg" in files.values() else f"{stem}.svg"
         files[figure] = name
@@ -54,6 +53,19 @@ def save_sweep(results: SweepResults, folder: Path) -> Path:
         style=Markup(source("report.css")),
     ).dump(str(page), encoding="utf-8")
     return page
+
+
+def _figures_with_files(results: SweepResults) -> list[Figure]:
+    """Return each figure that differs, even if the page omits it, because scripts read these files by name.
+
+    They also rely on the files of the readers' backlogs, which are often 0 in every run.
+    """
+    table = results.table()
+    figures = [*results.wide_table().columns, *table.columns, *table.others, *table.totals]
+    backlogs = [figure for figure in figures if figure.kind == _BACKLOG.kind and figure.role != "producer"]
+    if backlogs:
+        backlogs.append(_BACKLOG)
+    return list(dict.fromkeys([*filter(table.differs, figures), *filter(table.values, backlogs)]))
 
 
 def plot_svg(plot: plots.Plot, *, is_in_page: bool = False) -> Markup:

@@ -94,7 +94,7 @@ def plots_of(results: SweepResults, table: Table | None = None) -> list[Plot]:
 
 
 def plot_of(results: SweepResults, table: Table, figure: Figure) -> Plot:
-    """Return the plot of a figure that differs."""
+    """Return the plot of a figure that was measured."""
     choices = [list(dict.fromkeys(labels)) for labels in zip(*(row.labels for row in table.rows), strict=True)]
     axis = choices.index(max(choices, key=lambda values: (len(values), bool(_numbers(values)))))
     places, note = _places(choices[axis])
@@ -137,8 +137,8 @@ def _height(value: float, ticks: Sequence[float]) -> float:
 
 
 def _round_values(values: Sequence[float], *, is_count: bool) -> list[float]:
-    """Return a few round values that span zero and `values`, which differ. A metric can be negative."""
-    low, high = min(0, *values), max(0, *values)
+    """Return a few round values that span zero and `values`. A metric can be negative."""
+    low, high = (min(0, *values), max(0, *values)) if any(values) else (0, 1)
     least_step = max((high - low) / _INTERVALS_MAX, 1 if is_count else 0)
     power = 10.0 ** floor(log10(least_step))
     step = next(factor * power for factor in (1, 2, 4, 5, 10) if factor * power >= least_step)
