@@ -6,7 +6,7 @@ from tests.pinned.agreement import assert_outputs_agree
 from fencepost.analysis.report import harm
 from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.analysis.report.figures.measurement import figures_of
-from fencepost.base.trace.events import OvertimeBegan
+from fencepost.base.trace.events import OvertimeBegan, RecordSent
 from fencepost.base.trace.selection import select
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 from fencepost.scenario.run.backends.launch import record_in_simulation
@@ -244,3 +244,20 @@ def test_backlog_that_is_skipped_later_is_not_subtracted_from_the_processed_reco
     (backlog,) = result.overtime.backlogs
     assert result.groups[0].skipped == backlog.records
     assert f"At 10 s, group g had a backlog of {backlog.records} records." in harm.summary(result)
+
+
+def test_rejected_probes_are_drawn_as_failures_and_not_counted():
+    shop = "shop: {produce: orders, rate: 1/s, config: {delivery.timeout.ms: 2000, request.timeout.ms: 1000}}"
+    result = run(
+        shop, "{at: 1500ms, fail: brokers, apis: [Produce], error: TOPIC_AUTHORIZATION_FAILED}", {}, duration_s=4
+    ).result
+    lane = result.delays[0].lane
+    assert result.failed == result.sent - result.acked == 2
+    in_overtime = list(zip(lane.waited_s, lane.failed, strict=True))[lane.overtime_cell :]
+    assert {failed > 0 for waited_s, failed in in_overtime if waited_s is not None} == {True}
+
+
+def test_producer_whose_records_are_too_large_sends_no_probe():
+    done = run("shop: {produce: orders, rate: 1/s, size: 2KB, config: {max.request.size: 1000}}", "", {}, duration_s=3)
+    assert done.result.failed == len(list(select(done.trace, RecordSent))) == 3
+    assert "Service did not recover by itself." in harm.summary(done.result)

@@ -39,6 +39,7 @@ class Clients:
         self.requests = Requests(self.on, view, self.workloads, writes, keeps_details=keeps_details)
         self.failures: list[Send] = []
         """The records that ended without an acknowledgement according to their producers, in that order."""
+        self._failed_probes: list[Send] = []
         self.handlers: list[Handlers] = [self.workloads.handlers, self.histories.handlers, self.requests.handlers]
         if keeps_details:
             self.on.opened.append(self.requests.on_opened)
@@ -58,11 +59,12 @@ class Clients:
             yield self.workloads.clients[name]
         yield from (client for client in self.histories.instances.values() if name in client.names)
 
-    def errors(self) -> Iterator[Send]:
+    def errors(self, *, of_probes: bool = False) -> Iterator[Send]:
         """Yield the sends that ended with an error, except those that the run's end or a deliberate abort ended."""
-        return (send for send in self.failures if not (send.is_cut_off or send.is_aborted_on_purpose))
+        failures = self._failed_probes if of_probes else self.failures
+        return (send for send in failures if not (send.is_cut_off or send.is_aborted_on_purpose))
 
     def _keep_failure(self, send: Send) -> None:
         """Keep a record that its own producer reports as not acknowledged. A call without a record has the count 0."""
-        if send.outcome != "acknowledged" and send.count and send.producer.source != "brokers" and not send.is_probe:
-            self.failures.append(send)
+        if send.outcome != "acknowledged" and send.count and send.producer.source != "brokers":
+            (self._failed_probes if send.is_probe else self.failures).append(send)

@@ -22,7 +22,7 @@ class Lane:
     waited_s: tuple[float | None, ...] = ()
     """The greatest age in each cell, or None if no record waited in it."""
     failed: tuple[int, ...] = ()
-    """The sends that certainly failed in each cell."""
+    """The sends that certainly failed in each cell, including probes."""
     unknown: tuple[int, ...] = ()
     """The sends that ended with an unknown outcome in each cell."""
     overtime_cell: int = 0

@@ -71,6 +71,8 @@ class _Measurement:
         waits = self._merged((producer.delays for producer in instances), waiting)
         failures = self._failures[name]
         probes = self._tracker.clients.workloads.probe_counts[name]
+        # These are in no count, but the lane would otherwise show them as sends that succeeded.
+        failed_probes = [send for send in self._tracker.clients.errors(of_probes=True) if send.producer.subject == name]
         failed, records = len(failures), sum(producer.records for producer in instances) - probes
         unknown = sum(map(_is_unknown, failures))
         # Without the producer's recorded calls, only requests are known, and a failed one may have been retried. So a
@@ -103,7 +105,7 @@ class _Measurement:
             longest_end_s=_seconds(max(0, waits.longest_end_us - self._origin_us)),
             last_end_s=_seconds(max(0, waits.last_end_us - self._origin_us)),
             unusual_s=_seconds(waits.longest_us) if is_unusual else 0.0,
-            lane=self._lane(waits, failures),
+            lane=self._lane(waits, failures + failed_probes),
             unknown=unknown,
             after_startup_s=None if is_unusual else self._longest_after_s(waits, self._warm_us),
             unsent=unsent.never_sent if source == "workload" else None,

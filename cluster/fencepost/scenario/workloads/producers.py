@@ -184,6 +184,9 @@ class ProducerWorkload(Workload):
             blocked_us = 0 if record else self.target.now_us() - called_us
             sent = (record or begin()).event
             self._complete(RecordFailed(sent.topic, sent.partition, sent.value, error_name(error), blocked_us), error)
+            is_too_large = self.library.code_of(error) == ErrorCode.MESSAGE_TOO_LARGE
+            if is_too_large and self.client.size:  # a probe has the same size, so it would not leave the client either
+                self._unserved.discard(sent.partition)
             return False
         future.add_done_callback(partial(self._on_response, record.event))
         return True
