@@ -15,7 +15,7 @@ from fencepost.scenario.language.keys.lesson import DETAILS, Detail, GuidedMomen
 from fencepost.scenario.language.planning.lesson_planner import PlannedMoment, lesson_problems, plan_moment
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import step_planner
-from fencepost.scenario.run.checks.observer import Moments
+from fencepost.scenario.run.checks.observer import StepTimes
 from fencepost.scenario.run.checks.watches import current_values
 
 _TICK_US = 50_000
@@ -53,7 +53,7 @@ class MomentLocator:
         self.located: list[LocatedMoment] = []
         self._plan = plan
         self._pending = _planned(plan, moments)
-        self._steps = Moments()
+        self._steps = StepTimes()
         self._is_running = False
         self._bindings: dict[str, tuple[str, ...]] = {}
         spec = plan.cluster

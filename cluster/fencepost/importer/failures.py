@@ -24,7 +24,7 @@ _TURN = {"down": f"{_RESTART_S}s", "up": "1s", "rejoin": "10m"}
 
 
 @dataclass(frozen=True)
-class Failure:
+class FailureSteps:
     """The steps of one failure, which last until `end_s` or longer."""
 
     kind: FailureKind
@@ -54,12 +54,12 @@ def named_nodes(inventory: Inventory) -> dict[str, ImportedNode]:
     return brokers | {f"c{index}": node for index, node in enumerate(dedicated, 1)}
 
 
-def node_failures(inventory: Inventory, at_s: int, outage_s: int, *, lags: bool) -> dict[str, Failure]:
+def node_failures(inventory: Inventory, at_s: int, outage_s: int, *, lags: bool) -> dict[str, FailureSteps]:
     """Return the failures by the names of their variants. With `lags`, replication stalls before each crash."""
     nodes, brokers = named_nodes(inventory), broker_names(list(inventory.brokers))
     ephemeral = [name for name, node in nodes.items() if node.is_ephemeral]
 
-    def loss(kind: FailureKind, selector: str, lost: Sequence[str]) -> Failure:
+    def loss(kind: FailureKind, selector: str, lost: Sequence[str]) -> FailureSteps:
         erased = [name for name in lost if name in ephemeral]
         kept = [name for name in lost if name not in erased]
         steps: list[dict[str, Any]] = [dict(_LAG, at=f"{at_s - _LAG_S}s", apis=["Fetch"])] if lags else []
@@ -67,7 +67,7 @@ def node_failures(inventory: Inventory, at_s: int, outage_s: int, *, lags: bool)
             steps.append({**_fault(at_s), "id": "erase" if kept else "fault", "wipe": erased, "for": f"{outage_s}s"})
         if kept:
             steps.append({**_fault(at_s), "kill": kept if erased else selector, "for": f"{outage_s}s"})
-        return Failure(kind, {name: "wipe" if name in erased else "kill" for name in lost}, steps, at_s + outage_s)
+        return FailureSteps(kind, {name: "wipe" if name in erased else "kill" for name in lost}, steps, at_s + outage_s)
 
     has_spare_voter = sum(node.is_controller for node in nodes.values()) >= 3
     failures = {
@@ -86,11 +86,13 @@ def node_failures(inventory: Inventory, at_s: int, outage_s: int, *, lags: bool)
     power_off = {**_fault(at_s), "power-off": "nodes", "for": f"{_RESTART_S}s"}
     return failures | {
         "rolling-restart": _roll(brokers, [name for name in brokers if name in ephemeral], at_s),
-        "power-loss": Failure("power", dict.fromkeys(nodes, "power-off"), [power_off], at_s + _RESTART_S + outage_s),
+        "power-loss": FailureSteps(
+            "power", dict.fromkeys(nodes, "power-off"), [power_off], at_s + _RESTART_S + outage_s
+        ),
     }
 
 
-def disk_failure(inventory: Inventory, directories: LogDirs, at_s: int, outage_s: int, lag_ms: int) -> Failure:
+def disk_failure(inventory: Inventory, directories: LogDirs, at_s: int, outage_s: int, lag_ms: int) -> FailureSteps:
     """Fail a disk of the fullest broker: one that gets a replica, and if possible not the one with the metadata."""
     load = Counter(
         name for topic in inventory.user_topics.values() for replicas in topic.placement for name in replicas
@@ -101,14 +103,14 @@ def disk_failure(inventory: Inventory, directories: LogDirs, at_s: int, outage_s
     step = {**_fault(at_s), "disk-error": broker, "directory": directory}  # offline until the final restart
     # A follower on that disk leaves the ISR at once. But its broker is not fenced, so the high watermark waits for it
     # until replica.lag.time.max.ms has passed (Kafka: `Partition.maybeIncrementLeaderHW`).
-    return Failure("disk", {broker: "disk-error"}, [step], at_s + lag_ms // 1000 + outage_s)
+    return FailureSteps("disk", {broker: "disk-error"}, [step], at_s + lag_ms // 1000 + outage_s)
 
 
 def _fault(at_s: int) -> dict[str, str]:
     return {"id": "fault", "at": f"{at_s}s"}
 
 
-def _roll(brokers: Sequence[str], erased: Sequence[str], at_s: int) -> Failure:
+def _roll(brokers: Sequence[str], erased: Sequence[str], at_s: int) -> FailureSteps:
     steps: list[dict[str, Any]] = []
     if erased:
         trigger = {"at": f"{at_s}s"}
@@ -122,4 +124,4 @@ def _roll(brokers: Sequence[str], erased: Sequence[str], at_s: int) -> Failure:
     else:
         steps.append({**_fault(at_s), "rolling-restart": "brokers", **_TURN})
     hits = {name: "wipe" if name in erased else "rolling-restart" for name in brokers}
-    return Failure("restart", hits, steps, at_s + (_RESTART_S + 1) * len(brokers))
+    return FailureSteps("restart", hits, steps, at_s + (_RESTART_S + 1) * len(brokers))

@@ -6,14 +6,14 @@ from collections.abc import Hashable, Mapping
 from typing import Any
 
 from fencepost.base.config.configs import Configs
-from fencepost.importer.failures import Failure
+from fencepost.importer.failures import FailureSteps
 from fencepost.importer.inventory import Inventory
 from fencepost.importer.survival.classes import INTERNAL_TOPICS
 from fencepost.importer.survival.fix_planner import FixPlanner, weakness_of
 
 
 def fix_variants(
-    inventory: Inventory, defaults: Configs, clients: Mapping[str, Any], failures: Mapping[str, Failure]
+    inventory: Inventory, defaults: Configs, clients: Mapping[str, Any], failures: Mapping[str, FailureSteps]
 ) -> dict[str, Any]:
     """Return few variants that together show each kind of fix at work. Each has all the fixes."""
     losses = {name: failure.hits for name, failure in failures.items() if failure.kind in ("broker", "rack")}

@@ -16,7 +16,7 @@ from fencepost.base.log_dirs import LogDirs
 from fencepost.client.producer.partitioner import key_hash
 from fencepost.importer import completion
 from fencepost.importer.configs import client_settings, server_configs
-from fencepost.importer.failures import SETTLE_S, Failure, disk_failure, fault_time_s, node_failures
+from fencepost.importer.failures import SETTLE_S, FailureSteps, disk_failure, fault_time_s, node_failures
 from fencepost.importer.fixes import fix_variants
 from fencepost.importer.grace_periods import cluster_grace
 from fencepost.importer.inventory import (
@@ -138,7 +138,7 @@ def _complete(inventory: Inventory, racks: Mapping[int, str], topics: re.Pattern
 
 def _imported(
     inventory: Inventory,
-    failures: Mapping[str, Failure],
+    failures: Mapping[str, FailureSteps],
     fixes: list[str],
     stand_ins: StandIns,
     real: Mapping[str, ImportedTopic],

@@ -35,7 +35,7 @@ from fencepost.analysis.causes.facts import (
 from fencepost.analysis.causes.safeguards import ignored_replica
 from fencepost.analysis.clients.ledger import LedgerBatch
 from fencepost.analysis.cluster.setting import ClientSetting, Setting, TopicSetting
-from fencepost.analysis.logs.timeline import Deletion, DiskEvent, DiskFault, Leadership, PartitionLog, Timeline
+from fencepost.analysis.logs.timeline import Deletion, DiskEvent, DiskFault, Leadership, LogTimeline, PartitionLog
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import (
     LogStartMoved,
@@ -64,7 +64,7 @@ def first_permission(candidates: Iterable[PermittedAnomaly | None]) -> Permitted
 class LossCauses:
     """Explains losses from the timeline of one run. Events are dated in seconds since `start_us`."""
 
-    def __init__(self, timeline: Timeline, setting: Setting, start_us: int) -> None:
+    def __init__(self, timeline: LogTimeline, setting: Setting, start_us: int) -> None:
         self._timeline = timeline
         self._setting = setting
         self._start_us = start_us

@@ -13,7 +13,7 @@ from fencepost.analysis.causes.consumer_causes import ConsumerCauses
 from fencepost.analysis.causes.contract import PermittedAnomaly
 from fencepost.analysis.clients.cursor import LedgerCommit, PositionChange, ReadCursor
 from fencepost.analysis.clients.recorded.cursors import RecordedCursor, repeating_change
-from fencepost.analysis.clients.recorded.polls import PolledOffset, Step, Steps, Work
+from fencepost.analysis.clients.recorded.polls import NumberedEvent, PolledOffset, Steps, Work
 from fencepost.analysis.cluster.ranges import END_OF_LOG
 from fencepost.analysis.outcomes.findings import Finding
 from fencepost.base.ids import TopicPartition
@@ -158,7 +158,7 @@ class RecordedCauses(ConsumerCauses):
         commits = (call for call in calls if isinstance(call, CommitEnded | OffsetsSent))
         return any((str(partition), offset) in zip(call.partitions, call.offsets, strict=True) for call in commits)
 
-    def _refer(self, step: Step) -> facts.Reference:
+    def _refer(self, step: NumberedEvent) -> facts.Reference:
         return self._losses.at(step.time_us, type(step.event), node=step.node)
 
     def _polled(self, cursor: ReadCursor, work: Work) -> facts.Polled:

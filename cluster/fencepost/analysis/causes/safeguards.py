@@ -12,12 +12,12 @@ from itertools import pairwise
 
 from fencepost.analysis.cluster.epoch_runs import EpochRuns
 from fencepost.analysis.cluster.ranges import Ranges
-from fencepost.analysis.logs.timeline import FollowerLog, Leadership, MetadataVersion, PartitionLog, Timeline
+from fencepost.analysis.logs.timeline import FollowerLog, Leadership, LogTimeline, MetadataVersion, PartitionLog
 
 _SESSIONS_TO_WAIT = 2
 
 
-def broken_promises(timeline: Timeline, log: PartitionLog) -> Iterator[tuple[Leadership, int, str]]:
+def broken_promises(timeline: LogTimeline, log: PartitionLog) -> Iterator[tuple[Leadership, int, str]]:
     """Yield each leader that lacked a promised record, the first such offset, and a replica that had it."""
     reported: set[Leadership] = set()
     for appender in dict.fromkeys(appender for appender, _ in log.dropped_commits()):
@@ -32,7 +32,7 @@ def broken_promises(timeline: Timeline, log: PartitionLog) -> Iterator[tuple[Lea
 
 
 def ignored_replica(
-    timeline: Timeline, log: PartitionLog, appender: Leadership, successor: Leadership, offset: int
+    timeline: LogTimeline, log: PartitionLog, appender: Leadership, successor: Leadership, offset: int
 ) -> str | None:
     """Return a replica whose copy of a record the election of `successor` had to keep, or None if there is none."""
     if not timeline.setting.has_safeguards or not _was_committed_before(log, appender, successor, offset):
@@ -88,7 +88,7 @@ def _election_of(log: PartitionLog, successor: Leadership) -> tuple[MetadataVers
     return next(elections, None)
 
 
-def _does_promise_apply(timeline: Timeline, log: PartitionLog, appended_us: int, elected: MetadataVersion) -> bool:
+def _does_promise_apply(timeline: LogTimeline, log: PartitionLog, appended_us: int, elected: MetadataVersion) -> bool:
     at_us = elected.time_us
     topics = timeline.configs.during(log.key.topic, elected.node, at_us, at_us)
     allows_unclean = any(topic.unclean_leader_election for topic in topics)
@@ -126,7 +126,7 @@ def _wait_began_us(log: PartitionLog, before: MetadataVersion) -> int | None:
 
 
 def _was_in_time(
-    timeline: Timeline, broker: int, follower: FollowerLog, elected: MetadataVersion, wait_began_us: int | None
+    timeline: LogTimeline, broker: int, follower: FollowerLog, elected: MetadataVersion, wait_began_us: int | None
 ) -> bool:
     """Whether a follower's process was unfenced at the election, or registered while the election had to wait."""
     states = [change for change in timeline.broker_states.get(broker, ()) if change.time_us >= follower.started_us]

@@ -18,7 +18,7 @@ from fencepost.analysis.clients.members import Members
 from fencepost.analysis.clients.position_changes import explain_offset
 from fencepost.analysis.cluster.deleted_names import DeletedNames, drop_keys
 from fencepost.analysis.logs.connections import Connections
-from fencepost.analysis.logs.timeline import PartitionLog, Timeline
+from fencepost.analysis.logs.timeline import LogTimeline, PartitionLog
 from fencepost.base.ids import TopicPartition, partition_key
 from fencepost.base.key_hash import key_hash
 from fencepost.base.trace.events import CoordinatorLoaded, Traced
@@ -35,7 +35,7 @@ from fencepost.base.trace.transactions import TransactionStateChanged
 class GroupCursors:
     """The cursor of each group in each partition."""
 
-    def __init__(self, timeline: Timeline, connections: Connections, *, keeps_details: bool) -> None:
+    def __init__(self, timeline: LogTimeline, connections: Connections, *, keeps_details: bool) -> None:
         self._keeps_details = keeps_details
         self._timeline = timeline
         self.cursors: defaultdict[TopicPartition, dict[str, ReadCursor]] = defaultdict(dict)

@@ -33,7 +33,7 @@ from fencepost.analysis.cluster.ranges import Ranges
 from fencepost.analysis.logs.acknowledgements import Acknowledgements
 from fencepost.analysis.logs.batch import LedgerBatch
 from fencepost.analysis.logs.connections import Connections
-from fencepost.analysis.logs.timeline import Leadership, Timeline
+from fencepost.analysis.logs.timeline import Leadership, LogTimeline
 from fencepost.analysis.logs.transactions import LedgerTransactions
 from fencepost.analysis.logs.writes import Writes
 from fencepost.base.ids import TopicPartition
@@ -48,7 +48,7 @@ class Ledger:
     outcomes of groups, but not for those of logs or for causes.
     """
 
-    def __init__(self, timeline: Timeline, *, keeps_details: bool = True) -> None:
+    def __init__(self, timeline: LogTimeline, *, keeps_details: bool = True) -> None:
         """Create the parts that index what clients wrote and read, and list their event handlers in order."""
         self.timeline = timeline
         self.connections = Connections()

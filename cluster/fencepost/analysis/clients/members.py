@@ -10,7 +10,7 @@ from fencepost.analysis.clients.cursor import Owner, ReadCursor
 from fencepost.analysis.cluster.deleted_names import DeletedNames, drop_keys
 from fencepost.analysis.cluster.entities import parse_partitions
 from fencepost.analysis.logs.connections import Connections
-from fencepost.analysis.logs.timeline import Timeline
+from fencepost.analysis.logs.timeline import LogTimeline
 from fencepost.base.trace.clients import ClientDisconnected
 from fencepost.base.trace.event import Traced
 from fencepost.base.trace.faults import ClientFaulted
@@ -42,7 +42,7 @@ class Members:
     """Updates the cursors from assignments, disconnections and faults."""
 
     def __init__(
-        self, timeline: Timeline, connections: Connections, cursor: Callable[[str, str, int], ReadCursor]
+        self, timeline: LogTimeline, connections: Connections, cursor: Callable[[str, str, int], ReadCursor]
     ) -> None:
         self._timeline = timeline
         self._connections = connections

@@ -21,7 +21,7 @@ from msgspec import Struct, field
 from fencepost.analysis.clients.cursor import Report, TimedOffset
 from fencepost.analysis.cluster.deleted_names import DeletedNames, drop_keys
 from fencepost.analysis.cluster.ranges import Ranges
-from fencepost.analysis.logs.timeline import Leadership, PartitionLog, Timeline
+from fencepost.analysis.logs.timeline import Leadership, LogTimeline, PartitionLog
 from fencepost.base.ids import partition_key
 from fencepost.base.trace.clients import RecordProcessed, ShareRecordsFetched
 from fencepost.base.trace.events import PhaseBegan, Traced
@@ -113,7 +113,7 @@ class ShareCursor(Struct, eq=False):
 class LedgerShares:
     """The cursors of all share groups."""
 
-    def __init__(self, timeline: Timeline, *, keeps_details: bool) -> None:
+    def __init__(self, timeline: LogTimeline, *, keeps_details: bool) -> None:
         self._timeline = timeline
         self._keeps_details = keeps_details
         self.cursors: dict[tuple[str, PartitionLog], ShareCursor] = {}

@@ -21,7 +21,7 @@ from fencepost.analysis.cluster.deleted_names import DEAD, DeletedNames, Deletio
 from fencepost.analysis.cluster.handlers import Handler, Handlers, LeaderOnly
 from fencepost.analysis.cluster.incarnations import IDENTIFYING_KINDS, Incarnation
 from fencepost.analysis.cluster.state import ClusterState
-from fencepost.analysis.logs.timeline import Timeline
+from fencepost.analysis.logs.timeline import LogTimeline
 from fencepost.base.trace.event import Traced, event_class
 from fencepost.base.trace.events import BatchAppended, HighWatermarkAdvanced
 from fencepost.base.units import US_PER_SECOND
@@ -38,7 +38,7 @@ class TraceModel:
 
     def __init__(self, state: ClusterState, *, keeps_details: bool = True, follows_reads: bool = True) -> None:
         self.state = state
-        self.ledger = Ledger(Timeline(state.setting, state), keeps_details=keeps_details)
+        self.ledger = Ledger(LogTimeline(state.setting, state), keeps_details=keeps_details)
         self._handlers: defaultdict[str, tuple[Handler, ...]] = defaultdict(tuple)
         """By the kind of event, in the order of calling: the state's, the ledger's, and then those of subscribers."""
         self._follower_handlers: defaultdict[str, tuple[Handler, ...]] = defaultdict(tuple)

@@ -20,7 +20,7 @@ from fencepost.analysis.cluster.epoch_runs import EpochRuns
 from fencepost.analysis.cluster.ranges import Ranges
 from fencepost.analysis.logs.attempts import counted_elsewhere
 from fencepost.analysis.logs.batch import LedgerBatch
-from fencepost.analysis.logs.timeline import Leadership, PartitionLog, Timeline
+from fencepost.analysis.logs.timeline import Leadership, LogTimeline, PartitionLog
 from fencepost.analysis.logs.transactions import LedgerTransactions
 from fencepost.analysis.logs.writes import Writes
 from fencepost.base.ids import TopicPartition, partition_key
@@ -63,7 +63,7 @@ class _AcknowledgedOffsets(Struct):
 class Acknowledgements:
     """Built-in workloads report their own acknowledgements, and brokers report those of all other clients."""
 
-    def __init__(self, timeline: Timeline, writes: Writes, transactions: LedgerTransactions) -> None:
+    def __init__(self, timeline: LogTimeline, writes: Writes, transactions: LedgerTransactions) -> None:
         self._timeline = timeline
         self._writes = writes
         self._transactions = transactions

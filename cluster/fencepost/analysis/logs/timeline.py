@@ -298,7 +298,7 @@ class _ElrChange(NamedTuple):
     is_enabled: bool
 
 
-class Timeline:
+class LogTimeline:
     """Built while a trace is read: call `handlers[kind]` after `model` has applied the event."""
 
     def __init__(self, setting: Setting, model: ClusterState) -> None:

@@ -16,7 +16,7 @@ from msgspec import Struct
 from fencepost.analysis.cluster.deleted_names import DeletedNames, drop_keys
 from fencepost.analysis.cluster.ranges import Ranges
 from fencepost.analysis.logs.batch import LedgerBatch
-from fencepost.analysis.logs.timeline import Leadership, PartitionLog, Timeline
+from fencepost.analysis.logs.timeline import Leadership, LogTimeline, PartitionLog
 from fencepost.base.ids import TRANSACTION_TOPIC, partition_key
 from fencepost.base.trace.events import Traced
 from fencepost.base.trace.transactions import TransactionAcknowledged, TransactionEnded, TransactionStateChanged
@@ -38,7 +38,7 @@ class Marker(Struct, frozen=True, eq=False):
 class LedgerTransactions:
     """The transactions of each producer ID, which are numbered from 0."""
 
-    def __init__(self, timeline: Timeline) -> None:
+    def __init__(self, timeline: LogTimeline) -> None:
         self._timeline = timeline
         self._markers: defaultdict[tuple[PartitionLog, int], list[Marker]] = defaultdict(list)
         """By log and producer ID: the commit and abort markers that any leader wrote, in order of time."""

@@ -19,7 +19,7 @@ from fencepost.analysis.cluster.retries import RETRYABLE_BATCHES_MAX
 from fencepost.analysis.logs.attempts import Attempts, attempts_without_response, is_superseded
 from fencepost.analysis.logs.batch import Attempt, LedgerBatch, Rejection
 from fencepost.analysis.logs.connections import Connections
-from fencepost.analysis.logs.timeline import Leadership, PartitionLog, Timeline
+from fencepost.analysis.logs.timeline import Leadership, LogTimeline, PartitionLog
 from fencepost.analysis.logs.transactions import LedgerTransactions
 from fencepost.base.ids import TopicPartition
 from fencepost.base.own_clients import PROBE
@@ -39,7 +39,7 @@ class Writes:
     """Every attempt to write, indexed by leader and offset."""
 
     def __init__(
-        self, timeline: Timeline, connections: Connections, transactions: LedgerTransactions, *, keeps_details: bool
+        self, timeline: LogTimeline, connections: Connections, transactions: LedgerTransactions, *, keeps_details: bool
     ) -> None:
         self._keeps_details = keeps_details
         self._timeline = timeline

@@ -35,7 +35,7 @@ _LASTING_OPERATIONS = (
 """Steps that take an instant, and whose change stays."""
 
 
-class Step(NamedTuple):
+class StepPeriod(NamedTuple):
     """One execution of a step. An instantaneous one ends when it fires. One that is still active has no end."""
 
     name: str
@@ -65,7 +65,7 @@ class Step(NamedTuple):
         return self.ended_us is None or self.ended_us >= period.began_us
 
 
-def steps_of(trace: Sequence[Traced]) -> list[Step]:
+def steps_of(trace: Sequence[Traced]) -> list[StepPeriod]:
     """Return the steps that act on the cluster or on a client, in the order in which they fired.
 
     A step is an action of the scenario, such as a fault. One without a duration ends when it fires. `link_ends` has the
@@ -83,7 +83,9 @@ def steps_of(trace: Sequence[Traced]) -> list[Step]:
             ended_us = execution.ended_us if _has_duration(execution) else execution.fired_us
             link_ends = () if event.action == "partition" else sides_of(event)
             fired_us = execution.fired_us
-            steps.append(Step(name, event.action, event.targets, text, fired_us, ended_us, is_rejected, link_ends))
+            steps.append(
+                StepPeriod(name, event.action, event.targets, text, fired_us, ended_us, is_rejected, link_ends)
+            )
     return steps
 
 
@@ -93,7 +95,7 @@ def _has_duration(execution: StepExecution) -> bool:
     return is_temporary_change or kind_of(execution.event.action).is_lasting
 
 
-def last_to_end(steps: Sequence[Step], period: Period, absent_brokers: Collection[str]) -> Step | None:
+def last_to_end(steps: Sequence[StepPeriod], period: Period, absent_brokers: Collection[str]) -> StepPeriod | None:
     """Return the scenario's last step whose end may have ended an outage, or None.
 
     The step must have ended during the outage, or at most `HANDOVER_US` after it. An end in the first half second does
@@ -107,7 +109,7 @@ def last_to_end(steps: Sequence[Step], period: Period, absent_brokers: Collectio
     def are_all_absent(names: Sequence[str]) -> bool:
         return bool(names) and all(name in absent_brokers for name in names)
 
-    def may_have_ended_outage(step: Step) -> bool:
+    def may_have_ended_outage(step: StepPeriod) -> bool:
         has_ended_inside = step.ended_us is not None and first_us < step.ended_us <= last_us
         is_on_absent_brokers = are_all_absent(step.targets) or any(map(are_all_absent, step.link_ends))
         return has_ended_inside and not (is_on_absent_brokers or step.is_rejected or step.action == "rolling-restart")

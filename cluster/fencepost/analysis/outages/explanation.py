@@ -12,7 +12,7 @@ from dataclasses import replace
 from functools import cached_property
 
 from fencepost.analysis.cluster.wording import listed
-from fencepost.analysis.outages.active_steps import Step, last_to_end, steps_of
+from fencepost.analysis.outages.active_steps import StepPeriod, last_to_end, steps_of
 from fencepost.analysis.outages.deletions import until_deletion
 from fencepost.analysis.outages.elections import Elections, elections_of
 from fencepost.analysis.outages.obstacles import obstacle_of, obstacles
@@ -122,7 +122,7 @@ class Explanation:
         """Return a time of the trace in seconds since the faults began."""
         return round((time_us - self.tracker.phases["faults"]) / US_PER_SECOND, 3)
 
-    def active_steps(self, period: Period) -> list[Step]:
+    def active_steps(self, period: Period) -> list[StepPeriod]:
         """Return the steps that were active at any time in a period."""
         return [step for step in self.steps if step.is_active_during(period)]
 

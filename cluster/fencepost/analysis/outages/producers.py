@@ -37,7 +37,7 @@ from fencepost.base.trace.waits import WorkloadStarted
 _ended_us = attrgetter("ended_us")
 
 
-class Failure(Struct, frozen=True):
+class UnsuccessfulSend(Struct, frozen=True):
     """A send that waited in vain."""
 
     called_us: int
@@ -52,9 +52,9 @@ class PartitionWrites(PartitionWaits):
     def __init__(self) -> None:
         super().__init__()
         self.acked_calls_us = array("q")
-        self.failures: list[Failure] = []
+        self.failures: list[UnsuccessfulSend] = []
 
-    def failures_in(self, period: Period) -> list[Failure]:
+    def failures_in(self, period: Period) -> list[UnsuccessfulSend]:
         """Return the failures in a period. The last one may be its end."""
         first = bisect_left(self.failures, period.began_us, key=_ended_us)
         return self.failures[first : bisect_right(self.failures, period.ended_us, key=_ended_us)]
@@ -195,7 +195,7 @@ class ProducerWaits:
         # A call of `send` that never returned is taken to have waited for the topic's metadata, not for a partition.
         has_never_returned = send.stage == "blocked"
         key = partition_key(send.partition.topic, ANY_PARTITION) if has_never_returned else send.partition
-        self._add_failure(key, Failure(send.waiting_us, now_us, send, send.is_rejected))
+        self._add_failure(key, UnsuccessfulSend(send.waiting_us, now_us, send, send.is_rejected))
 
     def withdrawn(self, send: Send) -> None:
         """Forget a failure that turned out to be back pressure, after which the application repeated the call.
@@ -237,7 +237,7 @@ class ProducerWaits:
                 self._ended_record_count += send.count
                 self._end_without_outcome(send, max(now_us, send.called_us))
             if interruption.cause == "closed" and send.count and send.waiting_us is not None:
-                self._add_failure(send.partition, Failure(send.waiting_us, max(now_us, send.waiting_us), send))
+                self._add_failure(send.partition, UnsuccessfulSend(send.waiting_us, max(now_us, send.waiting_us), send))
         if interruption.cause == "closed":  # the application runs on, so its outage lasts until a successor succeeds
             return
         # A built-in producer may exit during a blocking call (`sends`), and yet report no problem (`finished`). That
@@ -371,7 +371,7 @@ class ProducerWaits:
         calls_us = (send.waiting_us for send in sends if send.waiting_us is not None)
         return sorted(called_us for called_us in calls_us if outage.began_us <= called_us < outage.ended_us)
 
-    def _add_failure(self, key: TopicPartition, failure: Failure) -> None:
+    def _add_failure(self, key: TopicPartition, failure: UnsuccessfulSend) -> None:
         self._extend_failure_run(key, failure.called_us, failure.ended_us)
         if not failure.send.is_cut_off:
             insort(self.partitions[key].failures, failure, key=_ended_us)

@@ -11,7 +11,7 @@ from typing import NamedTuple
 from fencepost.analysis.cluster.cluster_view import ClusterView
 from fencepost.analysis.cluster.event_text import is_routine_error, phrase
 from fencepost.analysis.cluster.wording import listed
-from fencepost.analysis.outages.active_steps import Step
+from fencepost.analysis.outages.active_steps import StepPeriod
 from fencepost.analysis.outages.obstacles import REASON_LENGTH_MAX, obstacle_of
 from fencepost.analysis.outages.thresholds import HANDOVER_US
 from fencepost.base.plain_text import shown
@@ -48,7 +48,7 @@ class RelatedEvent(NamedTuple):
     """The name and the new state of a process that a step has changed."""
 
 
-def step_event(step: Step) -> RelatedEvent:
+def step_event(step: StepPeriod) -> RelatedEvent:
     """Return the event of a step's execution."""
     return RelatedEvent(step.fired_us, "fault", f"step {step.name}: {step.text}")
 
@@ -56,7 +56,7 @@ def step_event(step: Step) -> RelatedEvent:
 class EventIndex:
     """The related events of one trace. Each list is in the order of time."""
 
-    def __init__(self, trace: Sequence[Traced], state: ClusterView, steps: Sequence[Step]) -> None:
+    def __init__(self, trace: Sequence[Traced], state: ClusterView, steps: Sequence[StepPeriod]) -> None:
         """Index the events that an outage may list, so that they can be found by subject and time."""
         self._state, self._steps = state, steps
         self._processes: defaultdict[str, list[RelatedEvent]] = defaultdict(list)

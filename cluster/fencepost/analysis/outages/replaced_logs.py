@@ -12,7 +12,7 @@ from collections import defaultdict
 from collections.abc import Collection, Sequence
 
 from fencepost.analysis.clients.model import Delivery
-from fencepost.analysis.logs.timeline import Leadership, PartitionLog, Timeline
+from fencepost.analysis.logs.timeline import Leadership, LogTimeline, PartitionLog
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.clients import RecordsFetched
 
@@ -20,7 +20,7 @@ from fencepost.base.trace.clients import RecordsFetched
 class ReplacedLogs:
     """Needs the brokers' own trace. Polling does not show exactly where a leader's log began."""
 
-    def __init__(self, timeline: Timeline) -> None:
+    def __init__(self, timeline: LogTimeline) -> None:
         self._timeline = timeline
         self.keys: set[TopicPartition] = set()
         """The partitions that have had several leaders. No other can have a replaced log."""

@@ -12,7 +12,7 @@ from fencepost.analysis.clients.overtaken import Overtaken
 from fencepost.analysis.clients.recorded.sends import SentRecords
 from fencepost.analysis.cluster.setting import Setting
 from fencepost.analysis.cluster.state import ClusterState
-from fencepost.analysis.logs.timeline import Timeline
+from fencepost.analysis.logs.timeline import LogTimeline
 from fencepost.analysis.outcomes.counts import GroupRecords, LogOutcome, TopicRecords
 from fencepost.analysis.outcomes.findings import Findings
 from fencepost.analysis.outcomes.scope import CheckScope
@@ -114,7 +114,7 @@ class Evidence:
     trace: Sequence[Traced] = ()
     setting: Setting = field(default_factory=Setting)
     findings: Findings = field(default_factory=Findings)
-    ledger: Ledger = field(default_factory=lambda: Ledger(Timeline(Setting(), ClusterState())))
+    ledger: Ledger = field(default_factory=lambda: Ledger(LogTimeline(Setting(), ClusterState())))
     observed: Sequence[LedgerBatch] = ()
     """The batches of clients that only the brokers report."""
 

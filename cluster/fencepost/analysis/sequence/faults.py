@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Set
 from typing import Any
 
-from fencepost.analysis.outages.active_steps import Step, steps_of
+from fencepost.analysis.outages.active_steps import StepPeriod, steps_of
 from fencepost.analysis.outages.periods import Period
 from fencepost.analysis.sequence.conversation import Conversation
 from fencepost.analysis.sequence.episodes.episode import FAULT_EVENTS, Events
@@ -45,14 +45,14 @@ def _is_marker(traced: Traced[Any]) -> bool:
     return isinstance(traced.event, StepFired) and traced.event.action in ("when", "note")
 
 
-def _affects(step: Step, parties: Set[str]) -> bool:
+def _affects(step: StepPeriod, parties: Set[str]) -> bool:
     """Whether a step is on a party or on a link between two. An operation, such as a quota, can affect any."""
     if step.link_ends:
         return all(not parties.isdisjoint(end) for end in step.link_ends)
     return not step.targets or not parties.isdisjoint(step.targets)
 
 
-def _is_of(traced: Traced[Any], step: Step) -> bool:
+def _is_of(traced: Traced[Any], step: StepPeriod) -> bool:
     match event := traced.event:
         case StepFired() | StepEnded():
             return base_step(event.step) == step.name

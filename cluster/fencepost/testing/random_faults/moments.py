@@ -20,7 +20,7 @@ from fencepost.scenario.explore.application_faults import Machine
 from fencepost.testing.sim import APPLICATION
 
 
-class Moments:
+class MomentCounter:
     """Calls `on_moment` with a machine, a kind of moment, and its number among those of that kind, from 1."""
 
     def __init__(self, on_moment: Callable[[Machine, str, int], None]) -> None:

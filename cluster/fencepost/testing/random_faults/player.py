@@ -32,7 +32,7 @@ from fencepost.testing.random_faults.aimed_kills import AimedKills, early_commit
 from fencepost.testing.random_faults.argument import FaultChoice, fault_text
 from fencepost.testing.random_faults.error_faults import ErrorFaults
 from fencepost.testing.random_faults.exercised import Exercised
-from fencepost.testing.random_faults.moments import Moments, is_selectable
+from fencepost.testing.random_faults.moments import MomentCounter, is_selectable
 from fencepost.testing.schedules.application import Application
 from fencepost.testing.schedules.coverage import Coverage
 from fencepost.testing.schedules.playback import Playback
@@ -87,7 +87,7 @@ class FaultPlayer:
         self.injections: dict[str, Injection] = {}
         self._choice = choice
         self._seed = seed
-        self._moments = Moments(self._on_moment)
+        self._moments = MomentCounter(self._on_moment)
         self._drawn_numbers: dict[tuple[str, str], int | None] = {}
         self._startup_moments: Counter[tuple[str, str]] = Counter()
         """How many moments passed without a draw, because the group was new."""

@@ -23,7 +23,7 @@ _STEP_DETAILS = ("as", "note", "optional", "timeout", "direction", "apis")
 
 
 @dataclass(frozen=True, slots=True)
-class Setting:
+class FormRow:
     """One row. It has no `values` while it is at its default. The search finds those that are not shown."""
 
     path: str
@@ -41,7 +41,7 @@ class SettingGroup:
 
     path: str
     title: str
-    settings: list[Setting] = field(default_factory=list)
+    settings: list[FormRow] = field(default_factory=list)
 
 
 def valid_plan(draft: ExperimentDraft) -> Plan | None:
@@ -98,7 +98,7 @@ def setting_groups(draft: ExperimentDraft) -> list[SettingGroup]:
         values = varied.get(path, (one_value(written[path]),) if path in written else ())
         default = "" if path in written else defaults.get(path, "")
         placeholder = without_duration if label == "for" else default or "default"
-        setting = Setting(path, label, values, default, placeholder, help_for(path), path in shown)
+        setting = FormRow(path, label, values, default, placeholder, help_for(path), path in shown)
         groups[owner].settings.append(setting)
     return list(groups.values())
 

@@ -41,7 +41,7 @@ from fencepost.analysis.clients.shares import LedgerShares
 from fencepost.analysis.cluster.built_in import is_built_in
 from fencepost.analysis.cluster.deleted_names import DeletedNames, drop_keys
 from fencepost.analysis.logs.connections import Connections, ObservedConnection
-from fencepost.analysis.logs.timeline import PartitionLog, Timeline
+from fencepost.analysis.logs.timeline import LogTimeline, PartitionLog
 from fencepost.base.ids import TopicPartition, partition_key
 from fencepost.base.own_clients import OWN_CLIENTS
 from fencepost.base.trace.clients import OffsetListed, RecordProcessed, RecordsFetched, RequestFailed
@@ -76,7 +76,7 @@ class LedgerReads(GroupCursors):
     """The cursors of all groups, and of the clients that read without one."""
 
     def __init__(
-        self, timeline: Timeline, connections: Connections, shares: LedgerShares, *, keeps_details: bool
+        self, timeline: LogTimeline, connections: Connections, shares: LedgerShares, *, keeps_details: bool
     ) -> None:
         super().__init__(timeline, connections, keeps_details=keeps_details)
         self._shares = shares

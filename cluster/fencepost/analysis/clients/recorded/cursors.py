@@ -16,9 +16,9 @@ from fencepost.analysis.clients.inconclusive import InconclusiveReason
 from fencepost.analysis.clients.model import Client
 from fencepost.analysis.clients.recorded.completeness import has_every_poll
 from fencepost.analysis.clients.recorded.polls import (
+    NumberedEvent,
     PolledOffset,
     PolledRecords,
-    Step,
     Steps,
     Work,
     reported_delivery,
@@ -107,7 +107,9 @@ class RecordedCursors:
         cursor.polls, cursor.abandoned = replay.polls, self._offsets_left_behind(replay.polls)
         return cursor
 
-    def _replay(self, observed: ReadCursor, members: Mapping[str, Client], steps: Sequence[Step]) -> _Replay | None:
+    def _replay(
+        self, observed: ReadCursor, members: Mapping[str, Client], steps: Sequence[NumberedEvent]
+    ) -> _Replay | None:
         """Return what a group's members did in a partition, or None if a report fits no polled record.
 
         This goes through the recorded calls and the brokers' events in order. The result has the polls by offset, the
@@ -165,7 +167,7 @@ class RecordedCursors:
         }
 
     def _without_monitors(
-        self, observed: ReadCursor, members: Mapping[str, Client], steps: Sequence[Step]
+        self, observed: ReadCursor, members: Mapping[str, Client], steps: Sequence[NumberedEvent]
     ) -> dict[str, Client]:
         """Return the members without the monitors, which are consumers that only seek, as one does to measure the lag.
 
@@ -190,7 +192,7 @@ class RecordedCursors:
                 monitors -= owners
         return {name: member for name, member in members.items() if name not in monitors}
 
-    def _only_peeks(self, consumer: Client, observed: ReadCursor, steps: Sequence[Step]) -> bool:
+    def _only_peeks(self, consumer: Client, observed: ReadCursor, steps: Sequence[NumberedEvent]) -> bool:
         """Whether a consumer read ahead of its group without joining it, and without committing or reporting that.
 
         Such a consumer only looks at records, so its polls are not the group's progress.
@@ -215,7 +217,9 @@ class RecordedCursors:
         # It read ahead if nothing that the group processed or committed reaches the first record that it polled.
         return group_progress <= first_polled
 
-    def _are_all_recorded(self, observed: ReadCursor, members: Mapping[str, Client], steps: Sequence[Step]) -> bool:
+    def _are_all_recorded(
+        self, observed: ReadCursor, members: Mapping[str, Client], steps: Sequence[NumberedEvent]
+    ) -> bool:
         """Whether every assignment of the partition in this group may have gone to a member with a history."""
         owners = (assignment.connection for assignment in _assignments(observed, steps))
         is_known = bool(members) and observed.key in self._ledger.timeline.logs
@@ -380,13 +384,13 @@ def _paired_with_polls_in_order(reports: Sequence[Work]) -> list[Work]:
     return [work._replace(delivery=by_consumer[work.delivery.consumer].pop()) for work in reports]
 
 
-def _assignments(cursor: ReadCursor, steps: Sequence[Step]) -> list[Step]:
+def _assignments(cursor: ReadCursor, steps: Sequence[NumberedEvent]) -> list[NumberedEvent]:
     """Return the steps in which a coordinator assigned the partition to a member of a cursor's group."""
     assignments = (step for step in steps if isinstance(step.event, GroupAssigned | ConsumerAssigned))
     return [step for step in assignments if step.event.group == cursor.group]
 
 
-def _is_report_of(cursor: ReadCursor, step: Step) -> bool:
+def _is_report_of(cursor: ReadCursor, step: NumberedEvent) -> bool:
     """Whether a step reports that a cursor's group has processed a record.
 
     A report that names no group counts if the ledger gave it to this cursor, either as a processed offset or as the

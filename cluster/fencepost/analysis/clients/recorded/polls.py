@@ -45,7 +45,7 @@ _OF_AN_INSTANCE = (
 )
 
 
-class Step(NamedTuple):
+class NumberedEvent(NamedTuple):
     """An event and its position in the trace, because many share a time. `connection` is that of a broker's event."""
 
     number: int
@@ -64,10 +64,10 @@ class Steps:
         A step is an event with its number in the trace. Many events have the same time, so the numbers give their
         order.
         """
-        self.by_partition: defaultdict[TopicPartition, list[Step]] = defaultdict(list)
-        self.by_instance: defaultdict[str, list[Step]] = defaultdict(list)
+        self.by_partition: defaultdict[TopicPartition, list[NumberedEvent]] = defaultdict(list)
+        self.by_instance: defaultdict[str, list[NumberedEvent]] = defaultdict(list)
         """By producer or consumer object: its calls to send, to commit offsets, or to begin or end a transaction."""
-        self.errors: defaultdict[str, list[Step]] = defaultdict(list)
+        self.errors: defaultdict[str, list[NumberedEvent]] = defaultdict(list)
         """The failed requests, by API."""
         self.polls: defaultdict[str, list[int]] = defaultdict(list)
         """The numbers of the polls that took a consumer further than it had been, by instance."""
@@ -85,9 +85,9 @@ class Steps:
             if isinstance(event, clients.ClientConnected):
                 hosts[node, event.connection] = event.host
             elif traced.time_us >= since_us and client not in OWN_CLIENTS:
-                self._add(Step(number, traced.time_us, node, event, ObservedConnection(node, client, host)))
+                self._add(NumberedEvent(number, traced.time_us, node, event, ObservedConnection(node, client, host)))
 
-    def _add(self, step: Step) -> None:
+    def _add(self, step: NumberedEvent) -> None:
         """Index a step by its partitions or, if it has none, by the producer or consumer object that made the call.
 
         Three kinds of step are also listed separately: a failed request, a poll that returns a higher offset than its
@@ -119,7 +119,7 @@ class PolledOffset(Struct, eq=False):
     """A poll returned a record. `change` is the jump from which its consumer had been reading."""
 
     consumer: Client
-    poll: Step
+    poll: NumberedEvent
     offset: int
     timestamp: int
     checksum: int
@@ -135,7 +135,7 @@ class Work(NamedTuple):
     """A report of processing, and the delivery that it is for."""
 
     delivery: PolledOffset
-    report: Step
+    report: NumberedEvent
     has_active_neighbor: bool = False
     """Whether another consumer on the same host has taken the partition over, or may have made the report."""
     neighbor_may_commit: bool = False
@@ -145,14 +145,14 @@ class Work(NamedTuple):
 class PolledRecords:
     """Identifies the records that consumers polled from one partition."""
 
-    def __init__(self, run: RecordedRun, key: TopicPartition, steps: Sequence[Step]) -> None:
+    def __init__(self, run: RecordedRun, key: TopicPartition, steps: Sequence[NumberedEvent]) -> None:
         self._run = run
         self._key = key
         self._logs = [log for log in run.ledger.timeline.logs.get(key, ()) if log.leaders]
         self._fetches = [step for step in steps if isinstance(step.event, clients.RecordsFetched)]
         self._read_uncommitted: dict[Client, Ranges] = {}
 
-    def deliveries(self, consumer: Client, poll: Step) -> Iterator[PolledOffset]:
+    def deliveries(self, consumer: Client, poll: NumberedEvent) -> Iterator[PolledOffset]:
         """Yield the records of a poll. One that no log of this cluster ever had is left out."""
         event: histories.RecordsPolled = poll.event
         for offset, timestamp, checksum in zip(event.offsets, event.timestamps, event.checksums, strict=True):
@@ -184,7 +184,7 @@ class PolledRecords:
             self._read_uncommitted[consumer] = Ranges(*offsets)
         return self._read_uncommitted[consumer]
 
-    def _serving_fetch(self, consumer: Client, poll: Step, offset: int) -> Step | None:
+    def _serving_fetch(self, consumer: Client, poll: NumberedEvent, offset: int) -> NumberedEvent | None:
         """Return the last response before a poll that gave its client an offset."""
         for index in reversed(range(bisect_right(self._fetches, poll.number, key=lambda step: step.number))):
             fetch = self._fetches[index]
@@ -193,7 +193,12 @@ class PolledRecords:
         return None
 
     def _match_strength(
-        self, holder: tuple[PartitionLog, Leadership], offset: int, timestamp: int, checksum: int, fetch: Step | None
+        self,
+        holder: tuple[PartitionLog, Leadership],
+        offset: int,
+        timestamp: int,
+        checksum: int,
+        fetch: NumberedEvent | None,
     ) -> tuple[bool, ...]:
         """Return a sort key for how well a leader's record at `offset` matches the record that a poll returned.
 
@@ -219,7 +224,7 @@ class PolledRecords:
 
 
 def work_on(
-    delivery: PolledOffset, deliveries: Sequence[PolledOffset], latest: Iterable[PolledOffset], report: Step
+    delivery: PolledOffset, deliveries: Sequence[PolledOffset], latest: Iterable[PolledOffset], report: NumberedEvent
 ) -> Work:
     """Pair an application's report that it processed a record with the `delivery`, or poll, that it is for.
 
@@ -251,7 +256,7 @@ def work_on(
     )
 
 
-def reported_delivery(deliveries: Sequence[PolledOffset], report: Step) -> PolledOffset | None:
+def reported_delivery(deliveries: Sequence[PolledOffset], report: NumberedEvent) -> PolledOffset | None:
     """Return the poll that a report of processing is for, among those of its offset, or None if the record is unclear.
 
     It prefers polls with the report's checksum, then its timestamp, then its host, then a consumer that had not exited,

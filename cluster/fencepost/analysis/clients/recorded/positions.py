@@ -21,7 +21,7 @@ from fencepost.analysis.clients.cursor import ChangeCause, PositionChange, ReadC
 from fencepost.analysis.clients.ledger import Ledger
 from fencepost.analysis.clients.model import Client
 from fencepost.analysis.clients.position_changes import diverges_at
-from fencepost.analysis.clients.recorded.polls import PolledOffset, Step
+from fencepost.analysis.clients.recorded.polls import NumberedEvent, PolledOffset
 from fencepost.analysis.logs.connections import ObservedConnection
 from fencepost.base.trace.clients import OffsetListed, RequestFailed
 from fencepost.base.trace.groups import ConsumerAssigned, GroupAssigned, OffsetFetched
@@ -73,7 +73,7 @@ class Positions:
         """The consumers that have to ask for the start or the end of the log, each with the reason."""
         self._without_position = set(members.values() if observed.ownership.owner is None else ())
         """The consumers that have been given the partition, and have no position yet."""
-        self._latest_listings: dict[int, Step] = {}
+        self._latest_listings: dict[int, NumberedEvent] = {}
         """The latest ListOffsets response for each requested timestamp."""
         self._owner = ""
         """The ID of the member that the partition was last assigned to, or empty before the first assignment."""
@@ -114,7 +114,7 @@ class Positions:
         passed_offsets = range(change.previous, change.offset)
         return not any(offset in self._polled_us and self._polled_us[offset] >= since_us for offset in passed_offsets)
 
-    def follow(self, step: Step) -> None:
+    def follow(self, step: NumberedEvent) -> None:
         """Apply an event other than a poll that may move a member's position, or make it look up a new one.
 
         Only a simulated consumer's calls are complete and in order with the brokers' events. `_senders` returns the
@@ -227,7 +227,7 @@ class Positions:
         self._jumps.append(_Jump(poll.number, change, (), is_expected=True))
         return self._jumps[-1]
 
-    def _senders(self, step: Step) -> list[Client]:
+    def _senders(self, step: NumberedEvent) -> list[Client]:
         """Return the members that a request can have come from.
 
         On real brokers, a history may begin after its client's first requests. So a request from before every history
@@ -247,7 +247,7 @@ class Positions:
             client.is_simulated and client.name in self._members for client in consumers if client.may_own(connection)
         )
 
-    def _is_outside_log(self, step: Step) -> bool:
+    def _is_outside_log(self, step: NumberedEvent) -> bool:
         """Whether the group's position was below the log's start or beyond its end at the time of a step."""
         log = self._ledger.timeline.logs[self._observed.key][-1]
         leaders = [leader for leader in log.leaders if leader.began_us <= step.time_us]
@@ -256,7 +256,9 @@ class Positions:
         start = max((deletion.below for deletion in log.deletions if deletion.time_us <= step.time_us), default=0)
         return not start <= self._position <= leaders[-1].end_before(step.time_us)
 
-    def _add_jump(self, step: Step, change: PositionChange, consumers: Sequence[Client], *, is_expected: bool) -> _Jump:
+    def _add_jump(
+        self, step: NumberedEvent, change: PositionChange, consumers: Sequence[Client], *, is_expected: bool
+    ) -> _Jump:
         """Add a jump that one of some consumers may have made. Only an expected one moves the group's position.
 
         `is_expected`: the application called seek, or the library had to make this jump.
@@ -270,7 +272,7 @@ class Positions:
             self._without_position.difference_update(consumers)
         return self._jumps[-1]
 
-    def _on_seek(self, step: Step, consumer: Client, offset: int) -> None:
+    def _on_seek(self, step: NumberedEvent, consumer: Client, offset: int) -> None:
         """Add the jump of a seek, or wait for the ListOffsets response that tells where the seek leads.
 
         A seek to the start or the end of the log has a negative `offset`, which is the timestamp that ListOffsets takes
@@ -291,7 +293,7 @@ class Positions:
             change = replace(change, offset=self._latest_listings[offset].event.offset, lookup=offset)
             self._add_jump(step, change, [consumer], is_expected=False)
 
-    def _on_offset_fetched(self, step: Step, event: OffsetFetched) -> None:
+    def _on_offset_fetched(self, step: NumberedEvent, event: OffsetFetched) -> None:
         """Add a jump to the committed offset, or note that a reset must follow if there is none.
 
         A consumer that has no position yet must act on the response, so its jump or reset is certain. A consumer that
@@ -323,7 +325,7 @@ class Positions:
             ends = _ENDS_BY_RESET_POLICY.get(consumer.reset_policy, (EARLIEST, LATEST))
             self._pending_resets[consumer] = _PendingReset(cause, cause_us, ends, is_certain)
 
-    def _on_listed(self, step: Step, event: OffsetListed) -> None:
+    def _on_listed(self, step: NumberedEvent, event: OffsetListed) -> None:
         """Add the jump that a ListOffsets response leads to, if a consumer had to look up that end of the log.
 
         A consumer has a pending reset if it lacks a valid position, or has sought to the start or the end of the log.

@@ -16,7 +16,7 @@ from msgspec import Struct, field
 
 from fencepost.analysis.clients.cursor import ReadCursor
 from fencepost.analysis.clients.model import Client, Send
-from fencepost.analysis.clients.recorded.polls import Step, Steps, Work
+from fencepost.analysis.clients.recorded.polls import NumberedEvent, Steps, Work
 from fencepost.analysis.clients.recorded.run import RecordedRun
 from fencepost.analysis.cluster.ranges import END_OF_LOG
 from fencepost.base.trace.groups import TxnOffsetCommitted
@@ -28,7 +28,7 @@ class Transaction(Struct, eq=False):
     """One transaction of a recorded producer. `outcome` is committed, aborted or unknown."""
 
     producer: Client
-    began: Step
+    began: NumberedEvent
     end: int = END_OF_LOG
     """The number of the step that ended it."""
     outcome: str = "unknown"
@@ -92,7 +92,7 @@ class Transactions:
             for content in dict.fromkeys(transaction.output):
                 self._committed[content].append(transaction)
 
-    def _read(self, producer: Client, steps: Sequence[Step]) -> list[Transaction]:
+    def _read(self, producer: Client, steps: Sequence[NumberedEvent]) -> list[Transaction]:
         """Return the transactions in a producer's history, each with its sends, offsets and reported outcome."""
         transactions: list[Transaction] = []
         sends = self._run.ledger.histories.sends

@@ -53,7 +53,7 @@ from fencepost.scenario.run.checks.doubts import CAPACITY_LIFTED, CLIENTS_RECOVE
 from fencepost.scenario.run.checks.guarantees import cluster_setting
 from fencepost.scenario.run.checks.kafka_notes import kafka_notes
 from fencepost.scenario.run.checks.lower_bounds import LongerWaits
-from fencepost.scenario.run.checks.observer import Moments, Observer
+from fencepost.scenario.run.checks.observer import Observer, StepTimes
 from fencepost.scenario.run.checks.recovery_watch import watch_for
 from fencepost.scenario.run.checks.releases import release_warnings, traced_versions
 from fencepost.scenario.run.checks.run_end import RunEnd
@@ -431,7 +431,7 @@ def evaluate_now(statement: str, expression: Expression, scope: Scope) -> CheckR
     result = CheckResult(statement, "finally", statement, "holds" if holds else "violated", "holds")
     result = replace(result, omits_unknown_sends=holds and expression.omits_unknown_sends(scope))
     waits = [*unfinished_waits(scope.outages, now_us), *growing_lags(scope.outages, now_us)]
-    evaluator = CheckEvaluator(Moments(), scope.began_us, now_us, Evidence(now_us, is_running=True))
+    evaluator = CheckEvaluator(StepTimes(), scope.began_us, now_us, Evidence(now_us, is_running=True))
     return settle(Found(result, check, None, evaluator, RunFacts(LongerWaits(waits, scope))))
 
 

@@ -33,7 +33,7 @@ _BATCH_SIZE = 10_000
 _SCHEDULE_KINDS = (StepFired.kind, HealingBegan.kind, StepEnded.kind, PhaseBegan.kind)
 
 
-class Moments(Steps):
+class StepTimes(Steps):
     """The steps of a run, which also resolve the times that a scenario states relative to them."""
 
     origin_us: int | None = None
@@ -60,7 +60,7 @@ class Observer:
         self.model = panel.model
         self.view = panel.model.state
         self.scope = scope
-        self.moments = Moments()
+        self.moments = StepTimes()
         self.trace = panel.trace
         self.phase = ""
         self.phases: dict[str, int] = {}

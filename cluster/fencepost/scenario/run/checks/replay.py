@@ -19,7 +19,7 @@ from fencepost.scenario.run.checks.evaluation import SAMPLE_US, Evaluation
 _Action = tuple[int, Callable[[], None]]
 
 
-class Replay:
+class Reevaluation:
     """Repeats the evaluation that was made `live`. Pass each event to `on_event` during the run."""
 
     def __init__(self, live: Evaluation) -> None:

@@ -20,7 +20,7 @@ from fencepost.lab.quantities import seconds_text
 from fencepost.scenario.language.conditions.comparisons import Value
 from fencepost.scenario.language.conditions.expressions import RATE_WINDOW_US, Expression, Scope
 from fencepost.scenario.language.planning.plan import PlannedCheck, PlannedStep, StepTime
-from fencepost.scenario.run.checks.observer import Moments
+from fencepost.scenario.run.checks.observer import StepTimes
 from fencepost.scenario.run.checks.recovery_watch import RecoveryWatch
 from fencepost.scenario.run.checks.watches import MomentTimes, Watch, current_values, scope_of
 
@@ -418,7 +418,7 @@ def _result(
     )
 
 
-def unfired_steps(steps: Sequence[PlannedStep], moments: Moments) -> tuple[str, ...]:
+def unfired_steps(steps: Sequence[PlannedStep], moments: StepTimes) -> tuple[str, ...]:
     """Describe each step that did not fire, or whose request the cluster rejected.
 
     A Python script's steps are not planned in advance, so those that it never reached are not listed.
@@ -430,7 +430,7 @@ def unfired_steps(steps: Sequence[PlannedStep], moments: Moments) -> tuple[str, 
     )
 
 
-def missed_steps(steps: Sequence[PlannedStep], moments: Moments) -> tuple[str, ...]:
+def missed_steps(steps: Sequence[PlannedStep], moments: StepTimes) -> tuple[str, ...]:
     """Return the required steps with an action that did not fire or were rejected. They make a run inconclusive."""
     planned = {step.id for step in steps}
     return (
@@ -439,11 +439,11 @@ def missed_steps(steps: Sequence[PlannedStep], moments: Moments) -> tuple[str, .
     )
 
 
-def _is_missed(step: PlannedStep, moments: Moments) -> bool:
+def _is_missed(step: PlannedStep, moments: StepTimes) -> bool:
     return moments.time_us(StepTime(step.id)) is None or step.id in moments.refused
 
 
-def _reason(step: PlannedStep, moments: Moments) -> str:
+def _reason(step: PlannedStep, moments: StepTimes) -> str:
     if step.id not in moments.timed_out:
         return "its trigger never occurred"
     waited = f"in {seconds_text(step.timeout_us)}"

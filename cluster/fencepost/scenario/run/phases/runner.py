@@ -44,7 +44,7 @@ from fencepost.scenario.run.checks.checked_figures import with_figures
 from fencepost.scenario.run.checks.doubts import Found, Limits
 from fencepost.scenario.run.checks.evaluation import SAMPLE_US, Evaluation
 from fencepost.scenario.run.checks.guarantees import setting_of
-from fencepost.scenario.run.checks.replay import Replay, feed_trace
+from fencepost.scenario.run.checks.replay import Reevaluation, feed_trace
 from fencepost.scenario.run.checks.runner_stalls import RunnerStall, RunnerStalls, recording_stalls
 from fencepost.scenario.run.checks.start_up import with_start_up_advice
 from fencepost.scenario.run.checks.trace_limits import gap_warning, seen_from_outside, with_gaps
@@ -299,7 +299,7 @@ class _Runner:
 
         If the recording has gaps, a second evaluation uses only what is visible from outside, and the two are combined.
         """
-        replay = Replay(self._evaluation)
+        replay = Reevaluation(self._evaluation)
         self._target.subscribe(replay.on_event)
         is_read, failure = await self._run_phases()
         recording = await recorder()
