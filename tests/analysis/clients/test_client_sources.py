@@ -7,9 +7,9 @@ import pytest
 from fencepost.analysis.clients import client_values
 from fencepost.analysis.clients.trace_model import TraceModel
 from fencepost.analysis.cluster.state import ClusterState
-from fencepost.analysis.outages.delays import delays_of
-from fencepost.analysis.outages.limits import longest_delay, longest_outage
-from fencepost.analysis.outages.tracker import OutageTracker
+from fencepost.analysis.outages.queries.delays import delays_of
+from fencepost.analysis.outages.queries.limits import longest_delay, longest_outage
+from fencepost.analysis.outages.tracking.tracker import OutageTracker
 from fencepost.base.trace import histories
 from fencepost.base.trace.clients import ProduceCompleted
 from fencepost.base.trace.events import PhaseBegan, RecordAcknowledged, RecordSent, RecordUnknown, Traced

@@ -15,8 +15,8 @@ import pytest
 from tests.analysis.outages import reference
 
 from fencepost.analysis.clients.model import Send
-from fencepost.analysis.outages.producers import PartitionWrites
-from fencepost.analysis.outages.unsent import UnsentRecords
+from fencepost.analysis.outages.tracking.producers import PartitionWrites
+from fencepost.analysis.outages.tracking.unsent import UnsentRecords
 from fencepost.analysis.outages.wait_times import WHOLE_RUN, WaitTimes, Window
 from fencepost.analysis.report.figures.measurement import figures_of
 from fencepost.base.trace.selection import select

@@ -6,7 +6,7 @@ import pytest
 
 from fencepost.analysis.clients.trace_model import TraceModel
 from fencepost.analysis.cluster.state import ClusterState
-from fencepost.analysis.outages.tracker import OutageTracker
+from fencepost.analysis.outages.tracking.tracker import OutageTracker
 from fencepost.analysis.outages.write_waits import NO_WAITS, WriteWaits
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import PhaseBegan

@@ -1,5 +1,8 @@
 """Who waited, and for how long. This package measures, and names no cause.
 
+`tracking/` records waits while a trace is read, and `queries/` computes results from them. The modules beside those
+two packages hold the types and rules that they share.
+
 `tracker` follows a trace. It measures periods without service in `cluster`, `producers` and `consumers`, and `limits`
 answers conditions from those. A client has a table of waits for each partition (`wait_times`), which gives its stalls.
 At the end of a run, `delays` and `explanation` turn them into the values of the result, by these rules:

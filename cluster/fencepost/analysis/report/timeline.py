@@ -14,7 +14,7 @@ from fencepost.analysis.outages.outage import CLIENT_KINDS, COORDINATOR_TOPICS, 
 
 if TYPE_CHECKING:
     from fencepost.analysis.outages.delay import Delay
-    from fencepost.analysis.outages.explanation import Explanation
+    from fencepost.analysis.outages.queries.explanation import Explanation
 
 _SHORTEST_AXIS_S = 0.001
 

@@ -8,7 +8,7 @@ from typing import Any
 
 from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.logs.record_paths import RecordPath
-from fencepost.analysis.outages.saturation import saturated_resources
+from fencepost.analysis.outages.queries.saturation import saturated_resources
 from fencepost.analysis.sequence.conversation import Conversation
 from fencepost.analysis.sequence.episodes.episode import Events, partition_of
 from fencepost.base.ids import NO_NODE

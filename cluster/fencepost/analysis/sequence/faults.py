@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Set
 from typing import Any
 
-from fencepost.analysis.outages.active_steps import StepPeriod, steps_of
+from fencepost.analysis.outages.queries.active_steps import StepPeriod, steps_of
 from fencepost.analysis.outages.periods import Period
 from fencepost.analysis.sequence.conversation import Conversation
 from fencepost.analysis.sequence.episodes.episode import FAULT_EVENTS, Events

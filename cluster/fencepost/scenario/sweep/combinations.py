@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from itertools import chain, combinations, product
 from math import prod
 
-from fencepost.analysis.outages.tracker import is_fault
+from fencepost.analysis.outages.tracking.tracker import is_fault
 from fencepost.analysis.report.figures.definitions import TOTALS, Figure
 from fencepost.lab.selectors import did_you_mean
 from fencepost.scenario.errors import ScenarioError

@@ -21,9 +21,9 @@ from fencepost.analysis.cluster.metrics.definition import Counter, Gauge, Latenc
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.cluster.unnoticed import as_owner
 from fencepost.analysis.logs.acknowledgements import Acknowledgements
-from fencepost.analysis.outages.limits import Longest, latency_ms, longest_delay, longest_outage
+from fencepost.analysis.outages.queries.limits import Longest, latency_ms, longest_delay, longest_outage
 from fencepost.analysis.outages.thresholds import OUTAGE_US
-from fencepost.analysis.outages.tracker import OutageTracker
+from fencepost.analysis.outages.tracking.tracker import OutageTracker
 from fencepost.analysis.outages.wait_times import WHOLE_RUN, Window
 from fencepost.base.log_dirs import LogDirs
 from fencepost.base.units import US_PER_SECOND

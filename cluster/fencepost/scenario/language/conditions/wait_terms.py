@@ -7,7 +7,7 @@ from typing import Literal, NamedTuple
 
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.outages.outage import CLIENT_KINDS, COORDINATOR_TOPICS, OFFSETS_TOPIC
-from fencepost.analysis.outages.unfinished import UnfinishedWait
+from fencepost.analysis.outages.queries.unfinished import UnfinishedWait
 from fencepost.base.key_hash import key_hash
 from fencepost.scenario.language.conditions.values import Argument
 

@@ -11,8 +11,8 @@ from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
 from fencepost.analysis.invariants.registry import INVARIANTS
-from fencepost.analysis.outages.limits import latency_caveat
-from fencepost.analysis.outages.unfinished import UnfinishedWait
+from fencepost.analysis.outages.queries.limits import latency_caveat
+from fencepost.analysis.outages.queries.unfinished import UnfinishedWait
 from fencepost.analysis.report import CheckResult, Outcome
 from fencepost.analysis.report.remarks import UNCOUNTED_SENDS
 from fencepost.scenario.language.conditions.expressions import Expression, Scope

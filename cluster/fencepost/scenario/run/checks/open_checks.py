@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 
-from fencepost.analysis.outages.growing_lags import growing_lags
+from fencepost.analysis.outages.queries.growing_lags import growing_lags
 from fencepost.analysis.outages.thresholds import OUTAGE_US
-from fencepost.analysis.outages.unfinished import (
+from fencepost.analysis.outages.queries.unfinished import (
     UnfinishedWait,
     awaits_arrival,
     untried_clients,

@@ -15,9 +15,9 @@ from itertools import islice
 from math import inf
 
 from fencepost.analysis.cluster.steps import StepExecution
-from fencepost.analysis.outages.growing_lags import growing_lags
+from fencepost.analysis.outages.queries.growing_lags import growing_lags
 from fencepost.analysis.outages.thresholds import OUTAGE_US
-from fencepost.analysis.outages.unfinished import unfinished_waits
+from fencepost.analysis.outages.queries.unfinished import unfinished_waits
 from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.scenario.language.conditions.expressions import RATE_WINDOW_US, Scope
 from fencepost.scenario.language.planning.plan import PlannedCheck

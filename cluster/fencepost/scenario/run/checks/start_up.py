@@ -11,7 +11,7 @@ from math import ceil, inf
 from typing import NamedTuple, Protocol
 
 from fencepost.analysis.outages.thresholds import OUTAGE_US
-from fencepost.analysis.outages.tracker import OutageTracker
+from fencepost.analysis.outages.tracking.tracker import OutageTracker
 from fencepost.analysis.outages.wait_times import WaitTimes, Window
 from fencepost.analysis.report import RunResult
 from fencepost.base.plain_text import shown

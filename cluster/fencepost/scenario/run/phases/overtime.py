@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Collection, Iterable, Sequence
 
-from fencepost.analysis.outages.unfinished import UnfinishedWait, awaits_arrival, unfinished_waits, waiting_now
+from fencepost.analysis.outages.queries.unfinished import UnfinishedWait, awaits_arrival, unfinished_waits, waiting_now
 from fencepost.base.config.configs import Configs
 from fencepost.base.trace.events import LoadStopped, OvertimeBegan
 from fencepost.base.units import US_PER_SECOND

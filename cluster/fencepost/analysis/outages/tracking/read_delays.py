@@ -11,8 +11,8 @@ from bisect import bisect_right
 from collections.abc import Iterable
 
 from fencepost.analysis.cluster.ranges import Ranges
-from fencepost.analysis.outages.backlog import PartitionBacklog
-from fencepost.analysis.outages.send_times import NO_RECORD
+from fencepost.analysis.outages.tracking.backlog import PartitionBacklog
+from fencepost.analysis.outages.tracking.send_times import NO_RECORD
 from fencepost.analysis.outages.wait_times import WaitTimes
 
 

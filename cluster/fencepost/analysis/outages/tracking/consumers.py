@@ -16,8 +16,8 @@ from fencepost.analysis.clients.model import Client, Delivery, DeliveryStage, In
 from fencepost.analysis.cluster.cluster_view import ClusterView
 from fencepost.analysis.cluster.entities import parse_partitions
 from fencepost.analysis.cluster.handlers import Handlers
-from fencepost.analysis.outages.backlog import Backlog
-from fencepost.analysis.outages.reader import Reader
+from fencepost.analysis.outages.tracking.backlog import Backlog
+from fencepost.analysis.outages.tracking.reader import Reader
 from fencepost.base.ids import TopicPartition, partition_key
 from fencepost.base.own_clients import OWN_CLIENTS
 from fencepost.base.trace import events, groups, histories, shares, waits

@@ -26,7 +26,7 @@ from fencepost.analysis.cluster.cluster_view import ClusterView
 from fencepost.analysis.cluster.handlers import Handlers
 from fencepost.analysis.outages.periods import Period
 from fencepost.analysis.outages.thresholds import OUTAGE_US, TRANSACTION_US_MAX
-from fencepost.analysis.outages.unsent import UnsentRecords
+from fencepost.analysis.outages.tracking.unsent import UnsentRecords
 from fencepost.analysis.outages.wait_rules import is_same_wait, shortest_outage_us, waiting_since_us
 from fencepost.analysis.outages.wait_times import PartitionWaits, Waiting, WaitTimes, Window
 from fencepost.base.ids import TopicPartition, partition_key

@@ -11,8 +11,8 @@ from typing import NamedTuple
 from fencepost.analysis.cluster.cluster_view import ClusterView
 from fencepost.analysis.cluster.event_text import is_routine_error, phrase
 from fencepost.analysis.cluster.wording import listed
-from fencepost.analysis.outages.active_steps import StepPeriod
-from fencepost.analysis.outages.obstacles import REASON_LENGTH_MAX, obstacle_of
+from fencepost.analysis.outages.queries.active_steps import StepPeriod
+from fencepost.analysis.outages.queries.obstacles import REASON_LENGTH_MAX, obstacle_of
 from fencepost.analysis.outages.thresholds import HANDOVER_US
 from fencepost.base.plain_text import shown
 from fencepost.base.trace import clients, events, groups, histories, restarts, shares, waits

@@ -9,8 +9,8 @@ from typing import NamedTuple
 from fencepost.analysis.cluster.cluster_view import ClusterView
 from fencepost.analysis.outages.outage import duration_text
 from fencepost.analysis.outages.periods import Period
-from fencepost.analysis.outages.related_events import RelatedEvent
-from fencepost.analysis.outages.saturation import busy_percent, capacity_waits
+from fencepost.analysis.outages.queries.related_events import RelatedEvent
+from fencepost.analysis.outages.queries.saturation import busy_percent, capacity_waits
 from fencepost.analysis.outages.thresholds import DEGRADED_LATENCY_US, OUTAGE_US
 from fencepost.base.plain_text import shown
 from fencepost.base.trace.capacity import HANDLERS, LoadMeasured, fetcher_name

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Sequence
 
-from fencepost.analysis.outages.saturation import saturations
+from fencepost.analysis.outages.queries.saturation import saturations
 from fencepost.base.own_clients import OWN_CLIENTS
 from fencepost.base.plain_text import shown
 from fencepost.base.trace.clients import HandshakeFailed, LoginFailed, RequestFailed

@@ -8,10 +8,10 @@ from typing import NamedTuple
 
 from fencepost.analysis.outages.outage import duration_text
 from fencepost.analysis.outages.periods import Period
-from fencepost.analysis.outages.producers import ProducerWaits
-from fencepost.analysis.outages.reader import Reader
+from fencepost.analysis.outages.tracking.producers import ProducerWaits
+from fencepost.analysis.outages.tracking.reader import Reader
 from fencepost.analysis.outages.thresholds import OUTAGE_US
-from fencepost.analysis.outages.tracker import OutageTracker
+from fencepost.analysis.outages.tracking.tracker import OutageTracker
 from fencepost.analysis.outages.wait_times import WHOLE_RUN, Waiting, Window
 from fencepost.base.ids import TopicPartition
 from fencepost.base.plain_text import shown

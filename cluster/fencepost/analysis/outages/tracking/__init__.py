@@ -1,0 +1,1 @@
+"""Follows a trace, and records each period without service and each wait. `tracker` is the entry point."""
