@@ -14,8 +14,8 @@ from tests.scenario.run.test_what_a_result_says import run
 from tests.testing.test_goals import outcome
 
 from fencepost import PartialPass, simulated
-from fencepost.analysis.outages.tracking.backlog import PartitionBacklog
 from fencepost.analysis.outages.delay import Lane
+from fencepost.analysis.outages.tracking.backlog import PartitionBacklog
 from fencepost.analysis.outages.tracking.read_delays import ReadDelays
 from fencepost.analysis.outages.wait_times import CELLS_MAX, WaitTimes, step_for
 from fencepost.scenario import ScenarioError

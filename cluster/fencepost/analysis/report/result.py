@@ -9,8 +9,8 @@ from fencepost.analysis.logs.single_copies import SingleCopy
 from fencepost.analysis.moments.change import Moment
 from fencepost.analysis.outages.amount import Amount
 from fencepost.analysis.outages.delay import Delay, SendErrors
-from fencepost.analysis.outages.queries.elections import Elections
 from fencepost.analysis.outages.outage import ClientService, Outage, OutageEvent, SubjectDowntime
+from fencepost.analysis.outages.queries.elections import Elections
 from fencepost.analysis.outcomes.counts import GroupRecords, ShareGroupRecords, TopicRecords
 from fencepost.analysis.report.fault_duration import FaultDuration
 from fencepost.analysis.report.figures.definitions import Figure

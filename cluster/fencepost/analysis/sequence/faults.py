@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Set
 from typing import Any
 
-from fencepost.analysis.outages.queries.active_steps import StepPeriod, steps_of
 from fencepost.analysis.outages.periods import Period
+from fencepost.analysis.outages.queries.active_steps import StepPeriod, steps_of
 from fencepost.analysis.sequence.conversation import Conversation
 from fencepost.analysis.sequence.episodes.episode import FAULT_EVENTS, Events
 from fencepost.base.fault_catalogue import kind_of

@@ -11,8 +11,8 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Literal, NamedTuple
 
-from fencepost.analysis.outages.tracking.reader import Reader
 from fencepost.analysis.outages.thresholds import OUTAGE_US
+from fencepost.analysis.outages.tracking.reader import Reader
 from fencepost.analysis.outages.tracking.tracker import OutageTracker
 from fencepost.base.ids import TopicPartition
 

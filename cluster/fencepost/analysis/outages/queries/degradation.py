@@ -7,12 +7,12 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from fencepost.analysis.outages.delay import Delay
-from fencepost.analysis.outages.queries.explanation import Explanation
 from fencepost.analysis.outages.outage import ClientService, Outage
 from fencepost.analysis.outages.periods import Period
+from fencepost.analysis.outages.queries.explanation import Explanation
+from fencepost.analysis.outages.thresholds import DEGRADED_FACTOR, DEGRADED_LATENCY_US, OUTAGE_US, STARTUP_US
 from fencepost.analysis.outages.tracking.producers import ProducerWaits
 from fencepost.analysis.outages.tracking.reader import Reader
-from fencepost.analysis.outages.thresholds import DEGRADED_FACTOR, DEGRADED_LATENCY_US, OUTAGE_US, STARTUP_US
 from fencepost.analysis.outages.tracking.tracker import OutageTracker
 from fencepost.analysis.outages.wait_times import Window
 

@@ -10,11 +10,11 @@ from dataclasses import replace
 from fencepost.analysis.clients.model import Send, Source
 from fencepost.analysis.outages.delay import Delay, Lane, SendErrors
 from fencepost.analysis.outages.periods import Period
+from fencepost.analysis.outages.queries.unfinished import UnfinishedWait
+from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.analysis.outages.tracking.producers import ProducerWaits
 from fencepost.analysis.outages.tracking.reader import Reader
-from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.analysis.outages.tracking.tracker import OutageTracker
-from fencepost.analysis.outages.queries.unfinished import UnfinishedWait
 from fencepost.analysis.outages.wait_times import Waiting, WaitTimes, step_for
 from fencepost.base.units import US_PER_SECOND
 

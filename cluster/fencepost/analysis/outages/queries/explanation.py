@@ -12,10 +12,6 @@ from dataclasses import replace
 from functools import cached_property
 
 from fencepost.analysis.cluster.wording import listed
-from fencepost.analysis.outages.queries.active_steps import StepPeriod, last_to_end, steps_of
-from fencepost.analysis.outages.queries.deletions import until_deletion
-from fencepost.analysis.outages.queries.elections import Elections, elections_of
-from fencepost.analysis.outages.queries.obstacles import obstacle_of, obstacles
 from fencepost.analysis.outages.outage import (
     CLIENT_KINDS,
     CLUSTER_HARMS,
@@ -29,12 +25,16 @@ from fencepost.analysis.outages.outage import (
     SubjectKind,
     duration_text,
 )
-from fencepost.analysis.outages.queries.overload import Overloads
 from fencepost.analysis.outages.periods import Period, simultaneous
-from fencepost.analysis.outages.tracking.producers import ProducerWaits
-from fencepost.analysis.outages.tracking.reader import Reader
+from fencepost.analysis.outages.queries.active_steps import StepPeriod, last_to_end, steps_of
+from fencepost.analysis.outages.queries.deletions import until_deletion
+from fencepost.analysis.outages.queries.elections import Elections, elections_of
+from fencepost.analysis.outages.queries.obstacles import obstacle_of, obstacles
+from fencepost.analysis.outages.queries.overload import Overloads
 from fencepost.analysis.outages.queries.related_events import EventIndex, RelatedEvent, collapsed, step_event
 from fencepost.analysis.outages.thresholds import HANDOVER_US, OUTAGE_US
+from fencepost.analysis.outages.tracking.producers import ProducerWaits
+from fencepost.analysis.outages.tracking.reader import Reader
 from fencepost.analysis.outages.tracking.tracker import OutageTracker
 from fencepost.base.ids import TRANSACTION_TOPIC, TopicPartition
 from fencepost.base.key_hash import key_hash

@@ -6,9 +6,9 @@ from collections.abc import Iterator
 
 from fencepost.analysis.cluster import unnoticed
 from fencepost.analysis.outages.periods import Period
+from fencepost.analysis.outages.queries.unfinished import UnfinishedWait
 from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.analysis.outages.tracking.tracker import OutageTracker
-from fencepost.analysis.outages.queries.unfinished import UnfinishedWait
 from fencepost.base.units import US_PER_SECOND
 
 _COMMIT_INTERVAL_US = 5 * US_PER_SECOND

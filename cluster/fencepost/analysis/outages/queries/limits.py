@@ -8,9 +8,9 @@ from typing import NamedTuple
 
 from fencepost.analysis.outages.outage import duration_text
 from fencepost.analysis.outages.periods import Period
+from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.analysis.outages.tracking.producers import ProducerWaits
 from fencepost.analysis.outages.tracking.reader import Reader
-from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.analysis.outages.tracking.tracker import OutageTracker
 from fencepost.analysis.outages.wait_times import WHOLE_RUN, Waiting, Window
 from fencepost.base.ids import TopicPartition

@@ -7,9 +7,9 @@ from functools import partial
 
 from fencepost.analysis.outages.outage import duration_text
 from fencepost.analysis.outages.periods import Period
+from fencepost.analysis.outages.queries.unfinished import UnfinishedWait
 from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.analysis.outages.tracking.tracker import OutageTracker
-from fencepost.analysis.outages.queries.unfinished import UnfinishedWait
 from fencepost.base.trace.capacity import HANDLERS, INBOUND, OUTBOUND, CapacityAwaited, LoadMeasured
 from fencepost.base.trace.event import Traced
 from fencepost.base.trace.selection import select

@@ -6,10 +6,10 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
-from fencepost.analysis.outages.queries.deletions import until_deletion
-from fencepost.analysis.outages.queries.explanation import Explanation
 from fencepost.analysis.outages.outage import COORDINATOR_TOPICS
 from fencepost.analysis.outages.periods import Period, union
+from fencepost.analysis.outages.queries.deletions import until_deletion
+from fencepost.analysis.outages.queries.explanation import Explanation
 from fencepost.analysis.outages.thresholds import HANDOVER_US
 from fencepost.base.ids import TopicPartition
 

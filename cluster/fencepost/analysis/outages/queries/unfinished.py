@@ -9,12 +9,12 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
-from fencepost.analysis.outages.queries.deletions import until_deletion
 from fencepost.analysis.outages.outage import CLIENT_KINDS, COORDINATOR_TOPICS, SubjectKind
 from fencepost.analysis.outages.periods import Period, union
+from fencepost.analysis.outages.queries.deletions import until_deletion
+from fencepost.analysis.outages.thresholds import HANDOVER_US, OUTAGE_US, TRANSACTION_US_MAX
 from fencepost.analysis.outages.tracking.producers import ProducerWaits
 from fencepost.analysis.outages.tracking.reader import Reader
-from fencepost.analysis.outages.thresholds import HANDOVER_US, OUTAGE_US, TRANSACTION_US_MAX
 from fencepost.analysis.outages.tracking.tracker import OutageTracker
 from fencepost.analysis.outages.wait_times import Waiting, WaitTimes
 from fencepost.base.plain_text import shown

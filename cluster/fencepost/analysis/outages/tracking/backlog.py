@@ -17,9 +17,9 @@ from fencepost.analysis.clients.ledger import Ledger
 from fencepost.analysis.clients.model import Send
 from fencepost.analysis.cluster.cluster_view import ClusterView
 from fencepost.analysis.cluster.handlers import Handlers, LeaderOnly
-from fencepost.analysis.outages.tracking.cluster import Track
 from fencepost.analysis.outages.outage import COORDINATOR_TOPICS
 from fencepost.analysis.outages.periods import Reason
+from fencepost.analysis.outages.tracking.cluster import Track
 from fencepost.analysis.outages.tracking.replaced_logs import ReplacedLogs
 from fencepost.analysis.outages.tracking.send_times import NO_RECORD, SendTimes
 from fencepost.base.ids import TopicPartition, partition_key

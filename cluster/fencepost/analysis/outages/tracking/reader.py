@@ -19,11 +19,11 @@ from msgspec.structs import replace
 
 from fencepost.analysis.clients.model import DeliveryStage
 from fencepost.analysis.logs.timeline import Leadership
-from fencepost.analysis.outages.tracking.backlog import Backlog, ReadyRecords
 from fencepost.analysis.outages.periods import Period
+from fencepost.analysis.outages.thresholds import OUTAGE_US
+from fencepost.analysis.outages.tracking.backlog import Backlog, ReadyRecords
 from fencepost.analysis.outages.tracking.read_delays import ReadDelays
 from fencepost.analysis.outages.tracking.send_times import NO_RECORD
-from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.analysis.outages.wait_times import PartitionWaits, WaitTimes
 from fencepost.base.ids import TopicPartition
 

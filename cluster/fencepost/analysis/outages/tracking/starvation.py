@@ -10,11 +10,11 @@ from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Sequence
 
 from fencepost.analysis.clients.model import ANY_PARTITION, Send
-from fencepost.analysis.outages.tracking.backlog import Backlog
 from fencepost.analysis.outages.periods import Period
+from fencepost.analysis.outages.thresholds import OUTAGE_US
+from fencepost.analysis.outages.tracking.backlog import Backlog
 from fencepost.analysis.outages.tracking.producers import ProducerWaits
 from fencepost.analysis.outages.tracking.reader import Reader
-from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.base.ids import TopicPartition
 
 

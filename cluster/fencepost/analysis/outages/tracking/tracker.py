@@ -9,15 +9,15 @@ from itertools import chain
 from msgspec.structs import replace
 
 from fencepost.analysis.clients.trace_model import TraceModel
+from fencepost.analysis.outages.periods import Period
+from fencepost.analysis.outages.thresholds import OUTAGE_US, STARTUP_US, TRANSACTION_US_MAX
 from fencepost.analysis.outages.tracking.backlog import Backlog
 from fencepost.analysis.outages.tracking.cluster import ClusterOutages
 from fencepost.analysis.outages.tracking.consumers import ConsumerOutages
-from fencepost.analysis.outages.periods import Period
 from fencepost.analysis.outages.tracking.producers import ProducerOutages, ProducerWaits
 from fencepost.analysis.outages.tracking.reader import Reader
 from fencepost.analysis.outages.tracking.send_times import NO_RECORD
 from fencepost.analysis.outages.tracking.starvation import waits_for_lost, waits_for_unwritten
-from fencepost.analysis.outages.thresholds import OUTAGE_US, STARTUP_US, TRANSACTION_US_MAX
 from fencepost.analysis.outages.wait_times import Waiting
 from fencepost.base.fault_catalogue import BY_VERB, kind_of
 from fencepost.base.ids import TopicPartition

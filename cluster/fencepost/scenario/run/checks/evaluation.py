@@ -16,14 +16,14 @@ from fencepost.analysis.invariants.invariant_set import InvariantSet
 from fencepost.analysis.invariants.registry import INVARIANTS, white_box_of
 from fencepost.analysis.moments.clients import client_changes
 from fencepost.analysis.moments.near_miss import near_miss
+from fencepost.analysis.outages.outage import CLIENT_KINDS
 from fencepost.analysis.outages.queries.degradation import client_services
 from fencepost.analysis.outages.queries.delays import delays_of
 from fencepost.analysis.outages.queries.explanation import Explanation
 from fencepost.analysis.outages.queries.growing_lags import growing_lags
-from fencepost.analysis.outages.outage import CLIENT_KINDS
 from fencepost.analysis.outages.queries.saturation import overloads_at
-from fencepost.analysis.outages.tracking.tracker import OutageTracker
 from fencepost.analysis.outages.queries.unfinished import UnfinishedWait, unfinished_waits
+from fencepost.analysis.outages.tracking.tracker import OutageTracker
 from fencepost.analysis.outcomes.checker import HistoryOperation
 from fencepost.analysis.outcomes.evidence import Evidence, ReplicaLog
 from fencepost.analysis.report import CheckResult, RunResult, given_up, verdict_of

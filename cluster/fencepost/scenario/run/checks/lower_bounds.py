@@ -10,9 +10,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from math import inf
 
+from fencepost.analysis.outages.queries.unfinished import UnfinishedWait
 from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.analysis.outages.tracking.tracker import OutageTracker
-from fencepost.analysis.outages.queries.unfinished import UnfinishedWait
 from fencepost.base.plain_text import shown
 from fencepost.scenario.language.conditions.comparisons import Value
 from fencepost.scenario.language.conditions.expressions import Expression, Scope, Sensitivity

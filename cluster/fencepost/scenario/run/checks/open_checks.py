@@ -6,13 +6,13 @@ from collections.abc import Collection, Sequence
 from dataclasses import replace
 
 from fencepost.analysis.outages.queries.growing_lags import growing_lags
-from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.analysis.outages.queries.unfinished import (
     UnfinishedWait,
     awaits_arrival,
     untried_clients,
     untried_records,
 )
+from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.scenario.language.conditions.values import TOTALS
 from fencepost.scenario.language.planning.plan import PlannedCheck

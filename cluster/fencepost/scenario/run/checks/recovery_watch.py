@@ -16,8 +16,8 @@ from math import inf
 
 from fencepost.analysis.cluster.steps import StepExecution
 from fencepost.analysis.outages.queries.growing_lags import growing_lags
-from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.analysis.outages.queries.unfinished import unfinished_waits
+from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.scenario.language.conditions.expressions import RATE_WINDOW_US, Scope
 from fencepost.scenario.language.planning.plan import PlannedCheck

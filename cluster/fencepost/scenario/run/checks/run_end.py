@@ -11,9 +11,9 @@ from dataclasses import dataclass, field, replace
 
 from fencepost.analysis.outages.queries.catching_up import Limit, is_too_slow, records_left
 from fencepost.analysis.outages.queries.growing_lags import growing_lags
+from fencepost.analysis.outages.queries.unfinished import UnfinishedWait, unfinished_waits
 from fencepost.analysis.outages.tracking.reader import Reader
 from fencepost.analysis.outages.tracking.tracker import OutageTracker
-from fencepost.analysis.outages.queries.unfinished import UnfinishedWait, unfinished_waits
 from fencepost.base.trace.events import LoadStopped, OvertimeBegan, PhaseBegan, Traced, base_step
 from fencepost.lab.operations.models import Quota
 from fencepost.scenario.language.conditions.comparisons import Value

@@ -6,12 +6,12 @@ from collections import Counter
 from collections.abc import Sequence
 
 from fencepost.analysis.invariants.invariant import Invariant
-from fencepost.analysis.outages.queries.catching_up import records_left
 from fencepost.analysis.outages.delay import Delay
+from fencepost.analysis.outages.queries.catching_up import records_left
 from fencepost.analysis.outages.queries.explanation import Explanation
 from fencepost.analysis.outages.queries.topics import downtimes
-from fencepost.analysis.outages.tracking.tracker import OutageTracker
 from fencepost.analysis.outages.queries.unfinished import UnfinishedWait
+from fencepost.analysis.outages.tracking.tracker import OutageTracker
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.analysis.report import TopicResult
 from fencepost.analysis.report.harm import LOSSES

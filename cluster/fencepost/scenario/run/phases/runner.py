@@ -17,8 +17,8 @@ from typing import TYPE_CHECKING, Any
 
 from fencepost.analysis.clients.trace_model import TraceModel
 from fencepost.analysis.cluster.state import ClusterState
-from fencepost.analysis.outages.queries.catching_up import awaits_records, behind_readers
 from fencepost.analysis.outages.periods import Period
+from fencepost.analysis.outages.queries.catching_up import awaits_records, behind_readers
 from fencepost.analysis.outcomes.checker import HistoryOperation
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.analysis.report import RunResult
