@@ -172,6 +172,7 @@ bench: $(READY) ## Measure speed and memory. BASELINE=/path/to/another/fencepost
 	$(BIN)/python -m tests.bench.seeds
 	$(BIN)/python -m tests.bench.overtime_cost
 	$(BIN)/python -m tests.bench.search_cost
+	$(BIN)/python -m tests.bench.why
 	$(BIN)/python -m tests.bench.sweeps
 	$(BIN)/python -m tests.bench.sequence_diagrams
 	$(BIN)/python -m tests.bench.lesson_cost
@@ -183,6 +184,7 @@ bench: $(READY) ## Measure speed and memory. BASELINE=/path/to/another/fencepost
 	$(BIN)/python -m tests.bench.incident_picture
 	$(BIN)/python tests/mutants/explore_benchmark.py
 	$(BIN)/python -m tests.bench.top_once
+	FENCEPOST_JAVA_TESTS=1 $(BIN)/python -m tests.bench.containers start
 
 ##@ Maintain the checkout
 
@@ -201,17 +203,25 @@ docs: $(READY) ## Build the manual in build/site; fails on a broken link
 pictures: $(READY) ## Regenerate docs/pictures from a running cluster and the web UI; needs Chromium
 	$(BIN)/python -m tests.pictures
 
-lock: ## Update the lock file after a change to pyproject.toml; UPGRADE=--upgrade takes the newest versions
+lock: | $(BIN)/uv ## Update the lock file after a change to pyproject.toml; UPGRADE=--upgrade takes the newest versions
 	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --no-header --no-annotate $(UPGRADE) \
 		--group dev --output-file $(LOCK) pyproject.toml
+
+define install_uv
+$(PYTHON) -m venv $(VENV)
+$(BIN)/python -m pip install --quiet --disable-pip-version-check uv --constraint $(LOCK)
+endef
+
+# `lock` needs only uv. The other packages may not install while the lock file is out of date.
+$(BIN)/uv:
+	$(install_uv)
 
 # uv is several times as fast as pip, but it ignores pip's index settings.
 PIP := "pip>=25.1"
 PACKAGES := --editable . --group dev --constraint $(LOCK)
 $(READY): pyproject.toml $(LOCK)
 	@echo "Installing Fencepost and its test dependencies into $(VENV) (first time only)."
-	$(PYTHON) -m venv $(VENV)
-	$(BIN)/python -m pip install --quiet --disable-pip-version-check uv --constraint $(LOCK)
+	$(install_uv)
 	$(BIN)/uv pip install --quiet --python $(BIN)/python $(PIP) $(PACKAGES) \
 		|| { $(BIN)/python -m pip install -qq $(PIP) && $(BIN)/python -m pip install -qq $(PACKAGES); }
 	touch $(READY)
