@@ -1,4 +1,4 @@
-"""What counts as an outage, and as degradation. docs/reference/results.md states the same values."""
+"""What counts as an outage, and as degradation. docs/reference/waits.md states the same values."""
 
 from __future__ import annotations
 

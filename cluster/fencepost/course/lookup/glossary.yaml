@@ -530,6 +530,8 @@ Fencepost:
     text: The records that are still waiting for an acknowledgement, or for a reader. CSV and JSON call it `pending`.
   Baseline:
     text: The run without faults with which `fencepost test` starts.
+  Caveat:
+    text: A remark on a check that holds, but shows less than it may seem to.
   Check:
     text: A condition or invariant that a scenario or test expects to hold.
   Condition:
@@ -538,6 +540,8 @@ Fencepost:
     text: >-
       A statement of which outputs are correct for a service's inputs. `fencepost test` checks it. The built-in check
       `contract` is unrelated.
+  Copier:
+    text: A built-in client that copies one topic to another in transactions, as an exactly-once application does.
   Delay:
     text: The time from the call that sends a record to its acknowledgement, or to its processing by a group.
   Dependency:
@@ -550,6 +554,8 @@ Fencepost:
     text: A [measurement](figures.md) of a run, such as its lost records.
   Goal:
     text: What a consumer must do with its input, [stated in a test](python.md#goals).
+  Harm:
+    text: A figure that a healthy run would not have, such as lost records or a long wait. `--why` looks for its cause.
   History:
     text: >-
       A client's own record of its calls, such as sends, polls and commits. `fencepost check` reads one from a file. In
@@ -560,8 +566,14 @@ Fencepost:
     text: Neither passed nor failed, because evidence is missing. Such a check has *no verdict*.
   Invariant:
     text: A named rule about a whole run, such as `no-lost-acks`.
+  Lane:
+    text: A [row on a result's time axis](output.md#lanes), for a step, a partition, a node or a client.
   Link:
     text: The traffic from one node or client to another, written `b1 -> b2`.
+  Lower bound:
+    text: >-
+      The length of a wait that had not ended when the faults were healed, so that it could have been longer. Results
+      show it with `≥` or "at least".
   Mark:
     text: The time from which checks examine a running cluster. `mark()` sets one at the start of a test.
   Mission:
@@ -570,8 +582,12 @@ Fencepost:
     text: A point at which a lesson's run stops and shows a text.
   Mutant:
     text: A [deliberate bug](mutants.md) in the brokers, which the checks must catch.
+  Near miss:
+    text: A run that lost nothing, although acknowledged records were [on only one replica](output.md#near-misses) for a while.
   Node:
     text: A broker or a controller.
+  Obstacle:
+    text: A failure that blocked a client or a broker, such as a failed login or a full disk.
   Operator step:
     text: An administrative action, such as a reassignment or a config change.
   Outage:
@@ -580,7 +596,9 @@ Fencepost:
       periods. An offline partition is one cause, and too few in-sync replicas are another.
     also: [downtime]
   Overtime:
-    text: The part of a run after its `duration` in which the faults stay, so that the open waits end or time out.
+    text: >-
+      The [part of a run](results.md#how-waits-end) after its `duration` in which the load stops and the faults stay, so
+      that the open waits end or time out.
   Playground:
     text: A simulated cluster in the web UI that you break by hand.
   Probe:
@@ -591,6 +609,8 @@ Fencepost:
       on a node).
   Read-back:
     text: 'The end of a run: after all faults are healed, every partition is read in full.'
+  Remark:
+    text: A [note in a result](output.md#remarks) on what the run did not cover, or did otherwise than stated.
   Report:
     text: The HTML page of a result.
   Safeguards:
@@ -599,6 +619,10 @@ Fencepost:
     text: A YAML file with a cluster, clients, steps and checks.
   Schedule:
     text: The faults of a run and their timing.
+  Screened:
+    text: >-
+      Tried by `--why` in [cheaper runs](why.md#screening), which are shorter or have less load. A change that is *only
+      screened* did not help there, and has no figures.
   Seed:
     text: The number that determines every random choice in a simulated run.
   Selector:
@@ -611,6 +635,8 @@ Fencepost:
     text: An HTTP API that `fencepost test` serves. Your service's requests to it count as outputs.
   Step:
     text: An entry in a scenario that says when to act, and usually names a fault.
+  Story:
+    text: The [lines of a result](output.md#the-story) that tell the faults, the cluster's reaction and the clients' recovery.
   Supervisor:
     text: The process that `fencepost up` leaves running to manage the nodes.
   Sweep:
@@ -621,7 +647,7 @@ Fencepost:
     text: A named set of changes to a scenario.
   Verdict:
     text: >-
-      The outcome of a check or a run: pass, fail or inconclusive. [Exit codes](results.md#exit-codes) lists each
+      The outcome of a check or a run: pass, fail or inconclusive. [Results](results.md#verdicts) lists each
       command's words for them.
   Wait:
     text: The time from the send of one record until its producer had the outcome, or its reader finished it.
