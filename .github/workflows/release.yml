@@ -1,4 +1,4 @@
-# A tag such as v0.10.0 tests and publishes a release.
+# A tag such as v0.11.0 tests and publishes a release.
 #
 # The repository's owner does these steps once:
 #
