@@ -27,7 +27,7 @@ CauseCode = Literal[
     "no-state", "not-recovered", "not-resent", "offset-reset", "one-bootstrap-server", "partial-output", "reprocessed",
     "resend", "rows-disappeared", "skipped-on-commit-error", "skipped-on-redelivery", "state-lost", "unhandled-error",
     "consumer-closed", "held-for-input", "not-processed", "paused", "still-working", "stopped-polling",
-    "commits-out-of-order", "group-changed", "unread-partition",
+    "commits-out-of-order", "group-changed", "unread-partition", "replication-factor",
     # Moves of a consumer, which are explained further before they are reported
     "lookup-failed", "refetch",
 ]  # fmt: skip
@@ -59,6 +59,7 @@ LOOK_FOR: dict[CauseCode, str] = {
     "stopped-polling": "a poll loop that has ended, or that waits for something without a timeout.",
     "not-processed": "an error that is only logged, a batch that is dropped or never flushed, or a handler that hangs.",
     "held-for-input": "a batch whose size or deadline is checked only when a record arrives.",
+    "replication-factor": "the code or the setting that creates the topic.",
     "paused": "a path from pause() that does not reach resume().",
     "seek": "the offset that is passed to seek(), and when that offset is stored.",
 }

@@ -230,6 +230,7 @@ class ServiceResult:
     log_tail: tuple[str, ...] = ()
     profile: Profile = Profile()
     was_killed: bool = False
+    removed_members: int = 0
     dead_lettered: int = 0
     is_error: bool = False
     destinations: tuple[DestinationOutcomes, ...] = ()

@@ -14,7 +14,7 @@ from fencepost.service.suite.dependency_schedules import dependency_schedules
 from fencepost.service.suite.estimate import suite_duration_s
 from fencepost.service.suite.output_schedules import output_schedules
 from fencepost.service.suite.quick import quick_names
-from fencepost.service.suite.report import ScheduleOutcome, SuiteReport
+from fencepost.service.suite.report import REAL_WAIT, ScheduleOutcome, SuiteReport
 from fencepost.service.suite.runner import SuiteRunner
 from fencepost.service.suite.schedules import ServiceUnderTest, excluded_names, load_suite, select
 
@@ -126,9 +126,29 @@ def test_suite_prints_an_estimate_and_starts_with_the_quick_schedules(suite, tmp
     progress.note.assert_called_once_with("Estimated time for the other 2 schedules: about 1 minute.")
 
 
+def test_only_one_schedule_waits_for_the_session_of_a_killed_member(suite):
+    def ends_service(schedule):
+        steps = schedule.document["steps"]
+        return any(step.get(verb) == "service" for step in steps for verb in ("kill", "stop", "restart"))
+
+    bound = {name: schedule.bind(COPIER) for name, schedule in suite.items() if ends_service(schedule)}
+    keys = {name: scenario["clients"]["service"]["verify"] for name, scenario in bound.items()}
+    assert [name for name in keys if not keys[name].get("remove-killed-members")] == [REAL_WAIT]
+
+
+@pytest.mark.parametrize(("removed", "sentences"), [(0, 0), (2, 1)])
+def test_summary_says_once_that_session_waits_were_skipped(removed, sentences):
+    outcomes = [ScheduleOutcome(name, "", ServiceResult(removed_members=removed)) for name in ("first", "second")]
+    report = SuiteReport("app", Verify(output=["out"]), [], [], outcomes, 1.0)
+    lines = [*outcomes[0].lines(), *outcomes[1].lines(), *report.footer(None)]
+    assert sum("session timeout was skipped" in line for line in lines) == sentences
+    assert report.to_json().get("without_session_wait") == (["first", "second"] if removed else None)
+
+
 def test_estimate_includes_the_outage_and_the_session_timeout(suite):
     def estimate_s(outage="8s", session_timeout_s=6, jobs=1):
-        scenarios = [suite[name].bind(replace(COPIER, outage=outage)) for name in ("full-outage", "sigkill-writing")]
+        names = "full-outage", "sigkill-writing", REAL_WAIT  # the session counts only in the last
+        scenarios = [suite[name].bind(replace(COPIER, outage=outage)) for name in names]
         return suite_duration_s(scenarios, ServiceResult(profile=Profile(session_timeout_s=session_timeout_s)), jobs)
 
     assert estimate_s(outage="68s") == estimate_s() + 60

@@ -252,8 +252,22 @@ class ClusterView:
 
     def all_partitions_led(self) -> bool:
         """Whether every known partition has a running leader that has completed its transition to leader."""
-        existing = (key for key, partition in self.partitions.items() if partition.metadata)
-        return all(self.acting_leader(key) is not None or self._is_being_created(key) for key in existing)
+        return all(self._has_leader(key) for key, partition in self.partitions.items() if partition.metadata)
+
+    def electable_partitions_led(self) -> bool:
+        """The same for the partitions that can get a leader, because a replica in their ISR or ELR is running."""
+        return all(self._has_leader(key) for key in self.partitions if self._is_electable(key))
+
+    def stranded_partitions(self) -> list[TopicPartition]:
+        """The partitions that have only one replica, on a broker that is down."""
+        single = (key for key in sorted(self.partitions) if len(self.replicas(key)) == 1)
+        return [key for key in single if not self.node(self.replicas(key)[0]).is_running]
+
+    def _has_leader(self, key: TopicPartition) -> bool:
+        return self.acting_leader(key) is not None or self._is_being_created(key)
+
+    def _is_electable(self, key: TopicPartition) -> bool:
+        return any(self.node(name).is_running for name in (*self.isr(key), *self.elr(key)))
 
     def _is_being_created(self, key: TopicPartition) -> bool:
         """Whether a partition's first leader is running and about to take over, which is not an outage."""

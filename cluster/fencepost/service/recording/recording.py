@@ -104,6 +104,9 @@ class Recording:
     withholds_errors: bool = True
     """Whether that excluded the errors that can fail a correct service."""
 
+    removed_members: int = 0
+    """How many members of killed processes were removed from their groups, so that their sessions did not expire."""
+
     def id_scheme(self, records: RecordFormat) -> IdScheme:
         """Return how to find the IDs of this run's inputs."""
         if self.given_ids is None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import AsyncExitStack, suppress
 from functools import partial
 from pathlib import Path
@@ -21,6 +21,7 @@ from fencepost.service.processes.commands import run_command
 from fencepost.service.processes.process import Instance
 from fencepost.service.processes.proxy import Address
 from fencepost.service.running.http_sink import HttpSink
+from fencepost.service.running.killed_members import KilledMembers
 from fencepost.service.running.surroundings import Surroundings
 
 _QUERY_TIMEOUT_S = 60.0
@@ -30,11 +31,17 @@ _CONNECT_RETRY_S = 0.2
 
 
 class Control:
-    """Applies client faults to some instances of a program."""
+    """Applies client faults to some instances of a program. With `killed_members`, a start first removes those."""
 
-    def __init__(self, instances: Sequence[Instance], client_ids: Callable[[], Sequence[str]] = tuple) -> None:
+    def __init__(
+        self,
+        instances: Sequence[Instance],
+        client_ids: Callable[[], Sequence[str]] = tuple,
+        killed_members: KilledMembers | None = None,
+    ) -> None:
         self._instances = instances
         self._client_ids = client_ids
+        self._killed_members = killed_members
 
     @property
     def client_ids(self) -> Sequence[str]:
@@ -48,14 +55,21 @@ class Control:
 
     async def start(self) -> None:
         """Start the instances that are down."""
+        if self._killed_members is not None:
+            await self._killed_members.remove()
         await asyncio.gather(*map(Instance.start, self._instances))
 
     async def stop(self) -> None:
         """Stop the instances gracefully."""
-        await asyncio.gather(*map(Instance.stop, self._instances))
+        await self._end(Instance.stop)
 
     async def kill(self) -> None:
-        await asyncio.gather(*map(Instance.kill, self._instances))
+        await self._end(Instance.kill)
+
+    async def _end(self, signal: Callable[[Instance], Awaitable[None]]) -> None:
+        if self._killed_members is not None:
+            self._killed_members.on_signal()
+        await asyncio.gather(*map(signal, self._instances))
 
     async def pause(self) -> None:
         await asyncio.gather(*map(Instance.pause, self._instances))

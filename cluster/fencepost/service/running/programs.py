@@ -14,7 +14,7 @@ from pathlib import Path
 from fencepost.analysis.clients.ledger import Ledger
 from fencepost.analysis.report import CheckResult
 from fencepost.analysis.report.result import Outcome
-from fencepost.base.own_clients import INPUT_WRITER, OUTPUT_READER
+from fencepost.base.own_clients import INPUT_WRITER, OPERATOR, OUTPUT_READER
 from fencepost.base.plain_text import shown
 from fencepost.base.trace.clients import ClientConnected, ClientIdentified, RecordsFetched
 from fencepost.base.trace.events import Traced
@@ -37,6 +37,7 @@ from fencepost.service.running import startup
 from fencepost.service.running.check_command import run_check
 from fencepost.service.running.deployment import Control, Deployment
 from fencepost.service.running.feed import Feeder
+from fencepost.service.running.killed_members import KilledMembers
 from fencepost.service.running.steps import StepProgress
 from fencepost.service.running.surroundings import start_registry
 from fencepost.service.running.traffic import Traffic, sees_clients
@@ -61,6 +62,7 @@ class Programs:
         )
         self._own_clients = {
             INPUT_WRITER,
+            OPERATOR,
             OUTPUT_READER,
             *plan.clients,
             *(step.id for step in plan.steps if isinstance(step.action, OperationAction)),
@@ -69,6 +71,7 @@ class Programs:
         self._activities = {name: kind(name, partial(self._owns, name), ledger) for name in plan.programs}
         self._deployments: dict[str, Deployment] = {}
         self._verifiers: dict[str, Verifier] = {}
+        self._killed_members: dict[str, KilledMembers] = {}
         self._recordings: dict[str, Recording] = {}
         self._has_new_client_ids = False
         self._identified: set[tuple[str, str]] = set()
@@ -145,7 +148,8 @@ class Programs:
         if REGISTRY in proxies and proxies[REGISTRY].is_used:
             profile = replace(profile, capabilities=(*profile.capabilities, "registry"))
         scenario = self._recorded_scenario(name)
-        recording = replace(recording, doubt=doubt, profile=profile, scenario=scenario)
+        removed = self._killed_members[name].removed if name in self._killed_members else 0
+        recording = replace(recording, doubt=doubt, profile=profile, scenario=scenario, removed_members=removed)
         recording = recording.with_activity(activity, program.verify)
         assert self._plan.execution is not None
         if directory := self._plan.execution.directory:
@@ -216,10 +220,13 @@ class Programs:
                 self._faults.add_client(proxy.name + RESPONSES, proxy.responses)
             for sink in deployment.sinks:
                 self._faults.add_client(sink.name + ERRORS, sink.errors)
-            client_ids = partial(self._client_ids, name)
-            self._faults.add_client(name, Control(deployment.instances, client_ids))
+            if program.verify is not None and program.verify.remove_killed_members:
+                activity = self._activities[name]
+                self._killed_members[name] = KilledMembers(target, self._faults, activity, deployment.instances)
+            client_ids, killed_members = partial(self._client_ids, name), self._killed_members.get(name)
+            self._faults.add_client(name, Control(deployment.instances, client_ids, killed_members))
             for instance in deployment.instances:
-                self._faults.add_client(instance.name, Control([instance], client_ids))
+                self._faults.add_client(instance.name, Control([instance], client_ids, killed_members))
             self._activities[name].dependencies.update(program.proxy_names)
             if program.verify is not None:
                 self._verifiers[name] = await self._make_verifier(program.verify, deployment)

@@ -73,6 +73,11 @@ class StepProgress:
                     waiting.add(step.id)
         return waiting
 
+    def has_awaited(self, value: str) -> bool:
+        """Whether a step with a condition on `value` has fired."""
+        conditions = (step.when for step in self._steps.values() if step.when is not None and step.id in self._fired)
+        return any(term.text == value for condition in conditions for term in condition.terms)
+
     def faults(self) -> list[InjectedFault]:
         """Return the faults so far."""
         injected: list[InjectedFault] = []

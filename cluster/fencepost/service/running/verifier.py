@@ -19,7 +19,7 @@ from fencepost.service.recording.activity import InjectedFault
 from fencepost.service.recording.live_activity import LiveActivity
 from fencepost.service.recording.recording import Ending, Recording, Silence
 from fencepost.service.recording.tracker import TrackedInput
-from fencepost.service.result import Profile, ServiceFinding, ServiceResult
+from fencepost.service.result import Profile, ServiceFinding, ServiceResult, Severity
 from fencepost.service.running import pace, startup
 from fencepost.service.running.deployment import Control, Deployment
 from fencepost.service.running.feed import Feeder
@@ -102,6 +102,7 @@ class Verifier:
         self._timer = _IdleTimer()
         self._matched_us = 0
         self._stall: ServiceFinding | None = None
+        self._has_stalled_without_fault = False
         self._silence: Silence | None = None
         self._hangs: list[ServiceFinding] = []
         self._skipped = ""
@@ -164,7 +165,7 @@ class Verifier:
             if self._verify.has_input and not has_waiting_input and not self._idle_partitions():
                 return True  # the input could not be written, so the waiting step makes the run inconclusive
             active = [fault.label for fault in faults if fault.end_us is None]
-            self._stall = self._stall_finding(during="; ".join(active))
+            self._stall, self._has_stalled_without_fault = self._stall_finding(during="; ".join(active)), not active
         elif is_awaited:
             self._restart_after_library_hang()
         return bool(self._skipped or self._stall) or self._steps.is_over()
@@ -180,7 +181,7 @@ class Verifier:
             return ServiceResult(skipped=self._skipped)
         healed_us, self.traffic.keeps_backlog = self._target.now_us(), False
         try:
-            if self._stall is not None and self._stall.severity == "fail":
+            if self._has_stalled_without_fault:
                 self._tracker.required = len(self._tracker.inputs)
                 stall: ServiceFinding | None = self._stall
             else:
@@ -572,10 +573,17 @@ class Verifier:
     def _stall_finding(self, during: str = "") -> ServiceFinding:
         now_us, since_us = self._target.now_us(), self._timer.since_us
         is_down = not self._target.is_running(self._target.spec.brokers[0].name)
-        cause = causes.explain_stall(self._activity, self._activity.changed_us, now_us, first_broker_down=is_down)
+        activity = self._activity
+        stranded = activity.ledger.timeline.model.stranded_partitions()
+        cause = causes.explain_stall(
+            activity, activity.changed_us, now_us, first_broker_down=is_down, stranded=stranded
+        )
         evidence = f"no progress for {(now_us - since_us) / US_PER_SECOND:.0f} s"
         if during:
             idle = ", ".join(map(str, self._idle_partitions()))
             evidence += f" during: {during}." + (f" No new input of {idle} was finished." if idle else "")
-            return ServiceFinding("stall", "warn", 1, "stalled until the fault ended", cause, evidence)
+            # After a complete failover, the cluster would be usable if the service's topic had more replicas.
+            is_own_fault = cause.code == "replication-factor" and self._steps.has_awaited("electable-partitions-led")
+            severity: Severity = "fail" if is_own_fault else "warn"
+            return ServiceFinding("stall", severity, 1, "stalled until the fault ended", cause, evidence)
         return ServiceFinding("stall", "fail", 1, "stalled", cause, f"{evidence} with no fault active.")

@@ -14,7 +14,7 @@ clients:
 steps:
   - {id: started, when: working(service), timeout: 10m}
   - {id: crash, after: started, kill: leader(input-0)}
-  - {id: moved, after: crash + 1s, when: all-partitions-led, timeout: 90s}
+  - {id: moved, after: crash + 1s, when: electable-partitions-led, timeout: 90s}
   - {id: recovered, after: moved, when: working(service), timeout: 10m}
   - {id: in-flight, after: recovered, hold: service -> brokers, apis: [Fetch, ShareFetch]}
   - {id: hit, after: in-flight, when: hits(service) > 0, timeout: 90s}

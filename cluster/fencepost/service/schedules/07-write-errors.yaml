@@ -1,4 +1,5 @@
 # Finds writes whose result is ignored, and delivery timeouts that are too short.
+# Its variants for single topics restart the service.
 lab: v2
 name: write-errors
 description: Writes fail with a retriable error
@@ -6,7 +7,7 @@ duration: 30m
 clients:
   service:
     run: [python, service.py]
-    verify: {input: input, output: output, needs: [output]}
+    verify: {input: input, output: output, needs: [output], remove-killed-members: true}
 steps:
   - {id: started, when: working(service), timeout: 10m}
   - {id: reject, after: started, fail: brokers, clients: [service], apis: [Produce], error: NOT_ENOUGH_REPLICAS}

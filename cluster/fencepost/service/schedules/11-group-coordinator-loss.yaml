@@ -10,5 +10,5 @@ clients:
 steps:
   - {id: started, when: working(service), timeout: 10m}
   - {id: crash, after: started, kill: leader(__consumer_offsets-0)}
-  - {id: moved, after: crash + 1s, when: all-partitions-led, timeout: 90s}
+  - {id: moved, after: crash + 1s, when: electable-partitions-led, timeout: 90s}
   - {id: recovered, after: moved, when: working(service), timeout: 10m}

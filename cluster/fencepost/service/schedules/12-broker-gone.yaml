@@ -10,7 +10,7 @@ cluster:
 clients:
   service:
     run: [python, service.py]
-    verify: {input: input, output: output, requires-progress: true}
+    verify: {input: input, output: output, requires-progress: true, remove-killed-members: true}
 steps:
   - {id: offsets, at: 0s, create-topic: {topic: __consumer_offsets, replicas: [[b1, b2, b3]],
      config: {cleanup.policy: compact}}}
@@ -18,7 +18,7 @@ steps:
      config: {cleanup.policy: compact}}}
   - {id: started, when: working(service), timeout: 10m}
   - {id: crash, after: started, kill: b1}
-  - {id: moved, after: crash + 1s, when: all-partitions-led, timeout: 90s}
+  - {id: moved, after: crash + 1s, when: electable-partitions-led, timeout: 90s}
   - {id: recovered, after: moved, when: working(service), timeout: 10m}
   - {id: redeploy, after: recovered, stop: service, for: 100ms}
   - {id: restarted, after: redeploy.end, when: working(service), timeout: 10m}

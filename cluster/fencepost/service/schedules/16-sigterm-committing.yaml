@@ -6,7 +6,7 @@ duration: 30m
 clients:
   service:
     run: [python, service.py]
-    verify: {input: input, output: output, needs: [commits]}
+    verify: {input: input, output: output, needs: [commits], remove-killed-members: true}
 steps:
   - {id: started, when: working(service), timeout: 10m}
   - {id: reject, after: started, fail: brokers, clients: [service], apis: [OffsetCommit, TxnOffsetCommit],

@@ -7,7 +7,7 @@ duration: 30m
 clients:
   service:
     run: [python, service.py]
-    verify: {input: input, output: output, keep-backlog: true, needs: [commits]}
+    verify: {input: input, output: output, keep-backlog: true, needs: [commits], remove-killed-members: true}
 steps:
   - {id: started, when: working(service), timeout: 10m}
   - {id: probe, after: started, when: probed(service), timeout: 5m}

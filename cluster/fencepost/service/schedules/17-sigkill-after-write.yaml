@@ -7,7 +7,7 @@ duration: 30m
 clients:
   service:
     run: [python, service.py]
-    verify: {input: input, output: output, needs: [output]}
+    verify: {input: input, output: output, needs: [output], remove-killed-members: true}
 steps:
   - {id: started, when: working(service), timeout: 10m}
   - {id: freeze, after: started, hold: brokers -> service, apis: [Produce]}

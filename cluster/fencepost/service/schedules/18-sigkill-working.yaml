@@ -1,5 +1,6 @@
 # Finds output that is buffered in memory, and positions that are saved separately from the output.
 # It is the only SIGKILL for a service that keeps both its output and its offsets outside Kafka.
+# Only here does the group wait for the session of the killed member, because a service can fail while it waits to join.
 lab: v2
 name: sigkill-working
 description: SIGKILL during normal processing

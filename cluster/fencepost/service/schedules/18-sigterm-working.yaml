@@ -7,7 +7,7 @@ duration: 30m
 clients:
   service:
     run: [python, service.py]
-    verify: {input: input, output: output, keep-backlog: true}
+    verify: {input: input, output: output, keep-backlog: true, remove-killed-members: true}
 steps:
   - {id: started, when: working(service), timeout: 10m}
   - {id: signal, after: started + 1500ms, stop: service, for: 100ms}

@@ -6,7 +6,7 @@ duration: 30m
 clients:
   service:
     run: [python, service.py]
-    verify: {input: input, output: output, needs: [bootstrap-list]}
+    verify: {input: input, output: output, needs: [bootstrap-list], remove-killed-members: true}
 steps:
   - {id: started, when: working(service), timeout: 10m}
   - {id: redeploy, after: started, stop: service}

@@ -14,12 +14,14 @@ _OTHER_WAITS_S = 8.0
 
 def suite_duration_s(scenarios: Sequence[Document], baseline: ServiceResult, jobs: int) -> float:
     """Return the time that bound schedules need on `jobs` clusters."""
-    durations_s = [_duration_s(scenario["steps"], baseline) for scenario in scenarios]
+    durations_s = [_duration_s(scenario, baseline) for scenario in scenarios]
     return max([sum(durations_s) / jobs, *durations_s])
 
 
-def _duration_s(steps: Sequence[Document], baseline: ServiceResult) -> float:
-    profile = baseline.profile
+def _duration_s(scenario: Document, baseline: ServiceResult) -> float:
+    steps, profile = scenario["steps"], baseline.profile
+    rejoin_s = max(profile.start_s, profile.session_timeout_s)
+    skips_session = scenario["clients"][SERVICE]["verify"].get("remove-killed-members")
     first_output_s = min(baseline.output_times_s, default=profile.start_s)  # it includes the `setup` command
     return (
         _OTHER_WAITS_S
@@ -28,7 +30,8 @@ def _duration_s(steps: Sequence[Document], baseline: ServiceResult) -> float:
         + profile.output_delay_s
         + sum(map(delay_s, steps))
         + profile.start_s * _signals(steps, "stop", "restart")
-        + max(profile.start_s, profile.session_timeout_s) * _signals(steps, "kill", "pause")
+        + (profile.start_s if skips_session else rejoin_s) * _signals(steps, "kill")
+        + rejoin_s * _signals(steps, "pause")
     )
 
 

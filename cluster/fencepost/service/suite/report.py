@@ -24,6 +24,9 @@ from fencepost.service.verdict.unreturned_errors import unreturned_summary
 if TYPE_CHECKING:
     from fencepost.analysis.report.junit import CaseStatus
 
+REAL_WAIT = "sigkill-working"
+"""The bundled schedule in which the group waits for the session of the killed member."""
+
 _BY_SEVERITY: tuple[Status, ...] = ("fail", "inconclusive", "warn", "pass", "skip")
 _JUNIT_STATUS: dict[Status, CaseStatus] = {"fail": "failure", "inconclusive": "error", "skip": "skipped"}
 _LINE_MAX = 10_000
@@ -161,6 +164,20 @@ class SuiteReport:
         return any(outcome.result.was_killed and outcome.result.status != "inconclusive" for outcome in self.outcomes)
 
     @property
+    def without_session_wait(self) -> list[str]:
+        """The schedules in which the service restarted without waiting for the sessions of its killed members."""
+        return [outcome.name for outcome in self.outcomes if outcome.result.removed_members]
+
+    @property
+    def skipped_waits(self) -> str:
+        """A sentence about those schedules, or an empty string if there are none."""
+        if not self.without_session_wait:
+            return ""
+        schedules = counted(len(self.without_session_wait), "schedule")
+        text = f"In {schedules}, the wait for the killed service's session timeout was skipped."
+        return f"{text} The standard suite keeps it in {REAL_WAIT}."
+
+    @property
     def not_tried(self) -> list[str]:
         """The schedules that were skipped or not selected."""
         return [*self.named("skip"), *self.unselected]
@@ -264,7 +281,7 @@ class SuiteReport:
         names = ",".join(again)
         names = names if len(names) <= _NAMES_MAX else f"{again[0]}, for example"
         lines = [self.headline + (f" Rerun with --only {names}." if again else "")]
-        lines += filter(None, [self.omissions, self.contract_line, self.blind_spot])
+        lines += filter(None, [self.omissions, self.contract_line, self.blind_spot, self.skipped_waits])
         if closed := self.outcomes[0].result.profile.closed_connections:
             lines.append(f"Without any fault, {closed}.")
         if self.longest_outage_s >= 1:
@@ -284,6 +301,7 @@ class SuiteReport:
             **({"ignored_configs": list(self.ignored_configs)} if self.ignored_configs else {}),
             **({"is_quick": True} if self.is_quick else {}),
             **({"excluded": list(self.excluded)} if self.excluded else {}),
+            **({"without_session_wait": self.without_session_wait} if self.without_session_wait else {}),
             "exit_code": self.exit_code,
             "wall_s": round(self.wall_s, 1),
             "longest_outage_s": self.longest_outage_s,

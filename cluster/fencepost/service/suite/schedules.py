@@ -60,6 +60,7 @@ _SCHEDULE_KEYS = (
     "may-exit",
     "may-read-aborted",
     "requires-progress",
+    "remove-killed-members",
 )
 """The keys of `verify` that a schedule may set. Commands and their environment come from the command line only."""
 

@@ -242,6 +242,7 @@ class _Evaluation:
             log_tail=tuple(recording.log_tail),
             profile=profile,
             was_killed=self._activity.was_killed(),
+            removed_members=recording.removed_members,
             dead_lettered=sum(bool(tracker.dead_letters(entry)) for entry in checked),
             is_error=bool(self._check_command_answer.error),
             destinations=assessment.comparison.outcomes() if self._counts_outputs_per_input else (),

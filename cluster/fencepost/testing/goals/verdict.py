@@ -270,7 +270,11 @@ class _GoalCheck:
         """Return the cause that concerns no single input. `finished_us` are the times at which inputs were finished."""
         observation, now_us = self._observation, self._observation.now_us
         cause = explain_stall(
-            activity, self._last_fault_us(), now_us, first_broker_down=observation.is_first_broker_down
+            activity,
+            self._last_fault_us(),
+            now_us,
+            first_broker_down=observation.is_first_broker_down,
+            stranded=observation.state.stranded_partitions(),
         )
         last_us = max(finished_us, default=0)
         if cause.code != "unknown" or not self._is_recent(last_us):

@@ -196,6 +196,7 @@ VALUES = (
       for name, role in _RAFT_ROLES.items()),
     _raft_number("overwritten-entries", _NONE, quorum_values.overwritten),
     _number("all-partitions-led", _NONE, lambda view: int(view.all_partitions_led()), STATE_CHANGES),
+    _number("electable-partitions-led", _NONE, lambda view: int(view.electable_partitions_led()), STATE_CHANGES),
     _number("isr-full", _NONE, _isr_full, STATE_CHANGES),
     *(_number(name, _NONE, partial(client_values.total, counter=name), kinds) for name, kinds in COUNTERS.items()),
 
@@ -262,7 +263,7 @@ _SOURCES: dict[Argument, dict[str, sources.Source | None]] = {
         **dict.fromkeys((*COUNTERS, "brokers", "controllers")),
         **dict.fromkeys(("active-controller", "controller-epoch", "voters"), sources.active_controller),
         **dict.fromkeys(("observers", *_RAFT_ROLES), sources.controllers),
-        "all-partitions-led": sources.all_leaders,
+        **dict.fromkeys(("all-partitions-led", "electable-partitions-led"), sources.all_leaders),
         "isr-full": sources.metadata,
     },
     _PARTITION: {
@@ -295,6 +296,7 @@ UNNOTICED: dict[tuple[Argument, str], Unnoticed] = {
     (_NONE, "active-controller"): unnoticed.as_controller,
     (_NONE, "raft-leaders"): unnoticed.as_controller,
     (_NONE, "all-partitions-led"): unnoticed.as_any_leader,
+    (_NONE, "electable-partitions-led"): unnoticed.as_any_leader,
     (_NONE, "isr-full"): unnoticed.in_any_isr,
     (_PARTITION, "leader"): unnoticed.as_leader,
     (_PARTITION, "isr"): unnoticed.in_isr,

@@ -216,6 +216,9 @@ class Verify(Strict):
     requires_progress: Flag = False
     """Whether the cluster stays usable during the faults, so that a stall fails even if healing them would end it."""
 
+    remove_killed_members: Flag = False
+    """Whether a restart first removes the group members of the processes that a step has killed or stopped."""
+
     needs: list[Capability] = Field(default_factory=list)
     start_timeout: DurationUs = 45_000_000
     stall_timeout: DurationUs | None = None

@@ -143,7 +143,7 @@ def _of_terms(condition: Expression) -> Iterator[Figure]:
             yield Figure(name, argument)
         elif name == "acked" and argument in condition.subjects_of("sent"):
             yield from (Figure(kind, argument) for kind in _SEND_ERRORS)
-        elif name in ("leader", "all-partitions-led"):
+        elif name in ("leader", "all-partitions-led", "electable-partitions-led"):
             yield Figure("offline", argument.rpartition("-")[0])
         elif name == "active-controller":
             yield Figure("inactive")

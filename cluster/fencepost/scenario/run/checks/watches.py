@@ -32,7 +32,7 @@ class MomentTimes(Protocol):
 
 
 _MEASURED = ("lag", "consumed", "latency", "delay", "outage", "rate", "metric", "errors")
-_TRUTH_VALUES = ("all-partitions-led", "isr-full")
+_TRUTH_VALUES = ("all-partitions-led", "electable-partitions-led", "isr-full")
 
 SEEN_MAX = 5
 """The maximum number of distinct names reported for a value. Numbers are reported as a range."""

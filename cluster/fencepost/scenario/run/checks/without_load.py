@@ -14,8 +14,8 @@ from fencepost.scenario.run.checks.recovery_watch import RecoveryWatch
 from fencepost.scenario.run.checks.watches import Watch
 
 _ROLES = frozenset(
-    {"leader", "leader-epoch", "all-partitions-led", "active-controller", "controller-epoch", "coordinator"}
-    | {"group-state", "generation", "members", "assigned"}
+    {"leader", "leader-epoch", "all-partitions-led", "electable-partitions-led"}
+    | {"active-controller", "controller-epoch", "coordinator", "group-state", "generation", "members", "assigned"}
 )
 """Elections and rebalances change these, with or without load."""
 

@@ -9,7 +9,7 @@ clients:
   service:
     run: [python, service.py]
     dependencies: {dependency: auto}
-    verify: {input: input, output: output}
+    verify: {input: input, output: output, remove-killed-members: true}
 steps:
   - {id: started, when: working(service), timeout: 10m}
   - {id: backlog, after: started, hold: service -> brokers, apis: [Fetch], optional: true}

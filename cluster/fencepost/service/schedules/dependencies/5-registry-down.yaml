@@ -7,7 +7,7 @@ duration: 30m
 clients:
   service:
     run: [python, service.py]
-    verify: {input: input, output: output, registry: true, needs: [registry]}
+    verify: {input: input, output: output, registry: true, needs: [registry], remove-killed-members: true}
 steps:
   - {id: started, when: working(service), timeout: 10m}
   - {id: redeploy, after: started, stop: service}

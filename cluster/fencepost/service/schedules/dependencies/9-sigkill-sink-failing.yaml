@@ -9,7 +9,7 @@ clients:
   service:
     run: [python, service.py]
     dependencies: {sink: auto}
-    verify: {input: input, output: output, sinks: {sink: {}}, may-exit: true}
+    verify: {input: input, output: output, sinks: {sink: {}}, may-exit: true, remove-killed-members: true}
 steps:
   - {id: started, when: working(service), timeout: 10m}
   - {id: backlog, after: started, hold: service -> brokers, apis: [Fetch], optional: true}

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 
 from fencepost.base.ids import TopicPartition
 from fencepost.base.plain_text import shown
@@ -282,11 +282,16 @@ def explain_no_recovery(activity: Activity, doing: str = "dead-lettering") -> Ca
     return because("not-recovered", text, fix, outages[-1])
 
 
-def explain_stall(activity: Activity, start_us: int, end_us: int, *, first_broker_down: bool) -> Cause:
-    """Explain a period without progress. `first_broker_down` says whether the first bootstrap server was down.
+def explain_stall(
+    activity: Activity, start_us: int, end_us: int, *, first_broker_down: bool, stranded: Sequence[TopicPartition] = ()
+) -> Cause:
+    """Explain a period without progress.
 
-    A cause is named only for a single bootstrap server, a crash loop, or a known client bug. Otherwise it is unknown,
-    and the text adds the closed connections or the last error.
+    `first_broker_down` says whether the first bootstrap server was down. `stranded` have one replica, on a
+    broker that was down.
+
+    A cause is named only for a single bootstrap server, a single replica, a crash loop, or a known client bug.
+    Otherwise it is unknown, and the text adds the closed connections or the last error.
     """
     launched_us, connected_us = activity.latest_us(ProgramStarted), activity.latest_us(ClientConnected)
     exits = [event for time_us, event in activity.exits() if start_us <= time_us <= end_us]
@@ -295,6 +300,8 @@ def explain_stall(activity: Activity, start_us: int, end_us: int, *, first_broke
     if first_broker_down and has_not_reconnected:
         text = "the service connected to no other broker while the first bootstrap server was down."
         return Cause("one-bootstrap-server", text, "list several brokers in bootstrap.servers.")
+    if single_replica := _needs_single_replica(activity, stranded):
+        return single_replica
     if len(exits) > 1:
         text = f"the service exits again after each restart: {exits[-1].last_line}"
         fix = "handle the error. If an unreadable record causes it, send that to a dead-letter topic."
@@ -312,6 +319,25 @@ def explain_stall(activity: Activity, start_us: int, end_us: int, *, first_broke
         return UNKNOWN
     text = f"unknown. The last error that the service received was {failure.event.error} from {failure.event.api}."
     return Cause("unknown", text)
+
+
+def _needs_single_replica(activity: Activity, stranded: Sequence[TopicPartition]) -> Cause | None:
+    """Return the cause if a partition that the service uses has lost its only replica.
+
+    Creating a topic, subscribing to it, or writing to it before the first input does not show that the service needs
+    it. Any of its partitions may get the next write, so a write counts for the whole topic.
+    """
+    fetches = activity.select(RecordsFetched)
+    first_fetch_us = fetches[0].time_us if fetches else 0
+    written = {batch.event.topic for batch in activity.batches if batch.appended_us > first_fetch_us}
+    read = {TopicPartition(fetch.event.topic, fetch.event.partition) for fetch in fetches}
+    needed = next((key for key in stranded if key.topic in written or key in read), None)
+    if needed is None:
+        return None
+    use = "writes to" if needed.topic in written else "reads"
+    text = f"the service {use} {needed.topic}, whose replication factor is 1. {needed} has no leader while its only "
+    fix = f"create {needed.topic} with a replication factor of 3, or with -1 for the broker's default."
+    return Cause("replication-factor", f"{text}broker is down.", fix)
 
 
 def closed_connections(activity: Activity, start_us: int, end_us: int) -> str:
