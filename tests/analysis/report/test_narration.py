@@ -104,6 +104,14 @@ def test_leader_that_is_replaced_at_once_is_not_told():
     assert story == ["b2 becomes the leader of t-0. In sync: b2."]
 
 
+def test_election_of_a_dead_broker_is_not_told():
+    history = (0, metadata(0, 1, (1, 2))), (1, events.NodeFaulted("b2", "killed"))
+    elected = 3, metadata(1, 2, (2,))
+    assert told(*history, elected) == ["b2 is killed."]
+    story = told(*history, (2, events.NodeFaulted("b2", "started")), elected)
+    assert story[-1] == "b2 becomes the leader of t-0. In sync: b2."
+
+
 def test_successive_leaders_of_a_partition_have_a_moment_each():
     story = told((0, metadata(0, 3, (1, 2, 3))), (3, metadata(1, 1, (1, 2))), (3.5, metadata(2, 2, (2,))))
     assert story == ["b1 becomes the leader of t-0. In sync: b1, b2.", "b2 becomes the leader of t-0. In sync: b2."]

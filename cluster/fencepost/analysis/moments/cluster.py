@@ -183,6 +183,9 @@ class ClusterChanges:
                 yield Change(self._at_s, _COORDINATES, tuple(coordinated))
         elif has_new_leader:
             is_clean = after.leader in (*before.electable, *before.last_known_elr, *before.adding_replicas)
+            is_dead = self._process_states.get(self.cluster.name(after.leader)) in ("killed", "powered-off")
+            if is_clean and is_dead:  # the controller has not noticed yet, and the broker never takes the role
+                return
             wording = _ELECTED if is_clean else _ELECTED_UNCLEANLY
             in_sync = f"In sync: {', '.join(named(sorted(after.isr)))}." if is_clean else ""
             yield Change(self._at_s, wording, named([after.leader]), str(key), outcome=in_sync)
