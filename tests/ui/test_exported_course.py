@@ -11,6 +11,7 @@ import sys
 from pathlib import Path
 
 import pytest
+from tests.cli.in_process import run_in_process
 
 from fencepost.scenario import read_document
 from fencepost.scenario.library import known_scenario
@@ -70,7 +71,7 @@ def test_invalid_arguments_are_rejected_before_export(tmp_path: Path) -> None:
         ([str(bad)], f"{bad}:2: "),
         ([str(twin), "--only", "leader-crash"], "Two lessons are called leader-crash"),
     ):
-        code, told = export(site, *arguments)
-        assert code == 2
-        assert said in told
+        rejected = run_in_process("export", site, *arguments)
+        assert rejected.returncode == 2
+        assert said in rejected.stderr
     assert not site.exists()

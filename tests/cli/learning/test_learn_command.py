@@ -14,6 +14,7 @@ import termios
 from pathlib import Path
 
 import pytest
+from tests.cli.in_process import run_in_process
 
 from fencepost.analysis.report.result import RunResult
 from fencepost.cli.learning import lesson_pages
@@ -116,7 +117,8 @@ def test_user_file_can_be_a_lesson(tmp_path: Path) -> None:
 
 
 @pytest.mark.thorough
-def test_invalid_non_interactive_input_is_a_usage_error_with_a_hint(tmp_path: Path) -> None:
+def test_invalid_non_interactive_input_is_a_usage_error_with_a_hint(tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setenv("FENCEPOST_HOME", str(tmp_path / "home"))
     for arguments, said, hint in [
         (("13",), "", "--answer NUMBER"),
         (("13", "--answer", "z"), "", "'z' is not one of 1, 2, 3"),
@@ -128,7 +130,7 @@ def test_invalid_non_interactive_input_is_a_usage_error_with_a_hint(tmp_path: Pa
         (("13", "--answer", "a", "--variant", "acks-al"), "", "did you mean acks-all?"),
         (("13", "--report", "x", "--no-report"), "", "mutually exclusive"),
     ]:
-        result = learn(tmp_path, *arguments, said=said)
+        result = run_in_process("learn", *arguments, directory=tmp_path, typed=said)
         assert result.returncode == 2, (arguments, result.stdout, result.stderr)
         assert hint in result.stderr and "Traceback" not in result.stderr
         assert not (tmp_path / "runs").exists()

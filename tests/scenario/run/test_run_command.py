@@ -10,6 +10,7 @@ import sys
 from pathlib import Path
 
 import pytest
+from tests.cli.in_process import run_in_process
 
 SCENARIOS = Path(__file__).resolve().parents[3] / "scenarios"
 COMMAND = (sys.executable, "-c", "from fencepost.cli import main; main()")
@@ -44,7 +45,11 @@ KEYS = {
 
 def fencepost(*arguments: str | Path, directory: Path = SCENARIOS.parent) -> subprocess.CompletedProcess[str]:
     kept = ["--no-report"] if arguments[0] == "run" and "--report" not in arguments else []
-    words = [*COMMAND, *map(str, arguments), *kept]
+    return run_in_process(*arguments, *kept, directory=directory)
+
+
+def in_new_process(*arguments: str | Path, directory: Path = SCENARIOS.parent) -> subprocess.CompletedProcess[str]:
+    words = [*COMMAND, *map(str, arguments)]
     paths = {**os.environ, "PYTHONPATH": str(SCENARIOS.parent / "cluster")}
     return subprocess.run(words, capture_output=True, text=True, check=False, cwd=directory, env=paths)
 
@@ -58,7 +63,7 @@ def short(tmp_path: Path) -> Path:
 
 @pytest.mark.thorough
 def test_exit_code_reflects_verdict(short: Path) -> None:
-    run = fencepost("run", short, "--json", "--all-variants", "--seed", "3")
+    run = in_new_process("run", short, "--json", "--all-variants", "--seed", "3", "--no-report")
     rows = [json.loads(line) for line in run.stdout.splitlines()]
     assert [row["verdict"] for row in rows] == ["as-expected", "different", "inconclusive"], run.stdout + run.stderr
     assert [row["variant"] for row in rows] == [None, "wrong", "vague"]
@@ -74,7 +79,7 @@ def test_exit_code_reflects_verdict(short: Path) -> None:
 def test_the_printed_replay_command_gives_the_same_run(short: Path, tmp_path: Path) -> None:
     first = fencepost("run", short, "--seed", "5", "--report", tmp_path / "report", "--set", "clients/p1/rate=30/s")
     replay = first.stdout.splitlines()[-2].removeprefix("  replay: fencepost ").split()
-    again = fencepost(*replay, "--json")
+    again = in_new_process(*replay, "--json", "--no-report")
     result = json.loads((tmp_path / "report" / "result.json").read_text())
     assert json.loads(again.stdout)["trace_hash"] == result["trace_hash"]
     events = (tmp_path / "report" / "events.jsonl").read_text().splitlines()
@@ -111,15 +116,15 @@ def test_variant_and_all_variants_are_mutually_exclusive(short: Path) -> None:
 
 @pytest.mark.thorough
 def test_run_is_saved_under_name_time_and_seed(short: Path, tmp_path: Path) -> None:
-    here = {**os.environ, "PYTHONPATH": str(SCENARIOS.parent / "cluster")}
-    words = [*COMMAND, "run", str(short), "--seed", "3"]
-    run = subprocess.run(words, capture_output=True, text=True, check=True, cwd=tmp_path, env=here)
+    words = ["run", short, "--seed", "3"]
+    run = in_new_process(*words, directory=tmp_path)
+    assert run.returncode == 0, run.stderr
     (folder,) = (tmp_path / "runs" / "short").iterdir()
     assert re.fullmatch(r"\d{8}-\d{6}-3", folder.name)
     assert f"report: {Path('runs', 'short', folder.name, 'report.html')}" in run.stderr
     (tmp_path / "again").mkdir()
     (tmp_path / "again" / "runs").write_text("in the way")
-    run = subprocess.run(words, capture_output=True, text=True, check=False, cwd=tmp_path / "again", env=here)
+    run = run_in_process(*words, directory=tmp_path / "again")
     assert run.returncode == 0, "an unwritable default folder does not change the exit code"
     assert "was not saved" in run.stderr and "Traceback" not in run.stderr
     asked = fencepost("run", short, "--seed", "3", "--report", tmp_path / "again" / "runs" / "here")
@@ -136,15 +141,15 @@ def test_power_loss_is_rejected_on_local_backend() -> None:
 
 @pytest.mark.thorough
 def test_explore_without_failures_can_replay_seed_and_continue(short: Path, tmp_path: Path) -> None:
-    run = fencepost("explore", short, "--seeds", "2", "--jobs", "1", "--json", directory=tmp_path)
+    run = in_new_process("explore", short, "--seeds", "2", "--jobs", "1", "--json", directory=tmp_path)
     assert run.returncode == 0, run.stdout + run.stderr
     rows = [json.loads(line) for line in run.stdout.splitlines()]
     assert [row["seed"] for row in rows] == [1, 2]
-    again = fencepost("explore", short, "--seed", "2", "--json", directory=tmp_path)
+    again = in_new_process("explore", short, "--seed", "2", "--json", directory=tmp_path)
     assert json.loads(again.stdout)["trace_hash"] == rows[1]["trace_hash"], (
         "another process should produce the same run"
     )
-    more = fencepost("explore", short, "--seeds", "1", "--jobs", "1", "--json", "--continue", directory=tmp_path)
+    more = in_new_process("explore", short, "--seeds", "1", "--jobs", "1", "--json", "--continue", directory=tmp_path)
     assert [json.loads(line)["seed"] for line in more.stdout.splitlines()] == [3]
 
 
@@ -152,7 +157,7 @@ def test_explore_without_failures_can_replay_seed_and_continue(short: Path, tmp_
 def test_explore_shrinks_failure_to_file_that_reproduces_it(short: Path, tmp_path: Path) -> None:
     """The cluster rejects every record as too large, so the last phase of a run fails under any schedule."""
     too_small = ("--set", "cluster/config={message.max.bytes: 20}")
-    run = fencepost("explore", short, "--seeds", "3", "--jobs", "1", *too_small, directory=tmp_path)
+    run = in_new_process("explore", short, "--seeds", "3", "--jobs", "1", *too_small, directory=tmp_path)
     assert run.returncode == 1, run.stdout + run.stderr
     assert run.stdout.count("DIFFERENT") == 1, "exploration should stop at the first failure"
     found = tmp_path / "runs" / "found" / "short-1.yaml"
@@ -176,7 +181,7 @@ def test_cluster_without_topics_passes(tmp_path: Path) -> None:
 @pytest.mark.thorough
 def test_saved_run_replays_identically(short: Path, tmp_path: Path) -> None:
     fencepost("run", short, "--report", tmp_path / "kept")
-    again = fencepost("replay", tmp_path / "kept", "--json")
+    again = in_new_process("replay", tmp_path / "kept", "--json")
     assert (again.returncode, json.loads(again.stdout)["reproduced"]) == (0, True)
     nothing = fencepost("replay", tmp_path)
     assert nothing.returncode == 2
