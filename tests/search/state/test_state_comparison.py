@@ -27,6 +27,7 @@ SCENARIO = """
 lab: v2
 name: state
 duration: 2500ms
+overtime: false  # clients would wait for minutes for a broken coordinator
 cluster:
   brokers: 3
   controllers: 1
