@@ -48,10 +48,14 @@ thorough: ## Slower tests: whole simulated runs, other clients, real processes
 
 # Unless they are live, these tests have no limit in real time. So CI can run them on idle cores only.
 SIMULATED := $(addprefix tests/,pinned oracle mutants search parity protocol client runtime/sim lab/faults lab/operations \
-	scenario/workloads analysis/causes analysis/invariants analysis/outages analysis/outcomes analysis/views \
+	analysis/causes analysis/invariants analysis/outages analysis/outcomes analysis/views \
+	scenario/twins scenario/why scenario/workloads \
 	server/controller server/groups server/raft server/replication server/share server/storage server/transactions \
-	course/assignments/test_assignment_grading.py course/test_exercises.py scenario/run/test_call_counts.py \
-	scenario/explore/test_shrinking.py)
+	course/assignments/test_assignment_grading.py course/test_exercises.py lab/supervisor/test_trace_snapshot.py \
+	scenario/explore/test_shrinking.py) \
+	$(patsubst %,tests/importer/survival/test_%.py,coordinator_findings reduced_imports) \
+	$(patsubst %,tests/scenario/run/test_%.py,call_counts evidence one_run unfinished_waits) \
+	$(patsubst %,tests/testing/test_%.py,aimed_kills goals python_page random_fault_coverage random_faults schedules)
 IN_PROCESS := -m "thorough and not live and not extended and not soak" -n auto --dist worksteal --durations=50
 # With exec, the signal that ends make also reaches pytest.
 thorough-simulated: $(READY) ## Part 1 of `thorough`: the tests that have no limit in real time
