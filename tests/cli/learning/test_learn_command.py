@@ -12,6 +12,7 @@ import subprocess
 import sys
 import termios
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 from tests.cli.in_process import run_in_process
@@ -67,8 +68,13 @@ def environment(folder: Path) -> dict[str, str]:
 
 
 def learn(cwd: Path, *arguments: str, said: str = "") -> subprocess.CompletedProcess[str]:
+    with patch.dict(os.environ, environment(cwd)):
+        return run_in_process("learn", *arguments, directory=cwd, typed=said)
+
+
+def learn_in_new_process(cwd: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
     words = [*COMMAND, *arguments]
-    return subprocess.run(words, input=said, capture_output=True, text=True, check=False, cwd=cwd, env=environment(cwd))
+    return subprocess.run(words, input="", capture_output=True, text=True, check=False, cwd=cwd, env=environment(cwd))
 
 
 @pytest.mark.thorough
@@ -93,7 +99,7 @@ def test_lesson_is_found_by_position_number_or_name(which: str) -> None:
 
 @pytest.mark.thorough
 def test_prediction_is_graded_and_saved_and_variant_runs(tmp_path: Path) -> None:
-    right = learn(tmp_path, "18", "--answer", ANSWER_18, "--variant", "more-time", "--report", "kept")
+    right = learn_in_new_process(tmp_path, "18", "--answer", ANSWER_18, "--variant", "more-time", "--report", "kept")
     assert right.returncode == 0, right.stderr
     assert "✔ Correct: None, and it processes the same 20 again and again." in right.stdout
     assert re.search(r"\d s  The worker is five records into a batch", right.stdout)
@@ -117,8 +123,7 @@ def test_user_file_can_be_a_lesson(tmp_path: Path) -> None:
 
 
 @pytest.mark.thorough
-def test_invalid_non_interactive_input_is_a_usage_error_with_a_hint(tmp_path: Path, monkeypatch) -> None:
-    monkeypatch.setenv("FENCEPOST_HOME", str(tmp_path / "home"))
+def test_invalid_non_interactive_input_is_a_usage_error_with_a_hint(tmp_path: Path) -> None:
     for arguments, said, hint in [
         (("13",), "", "--answer NUMBER"),
         (("13", "--answer", "z"), "", "'z' is not one of 1, 2, 3"),
@@ -130,7 +135,7 @@ def test_invalid_non_interactive_input_is_a_usage_error_with_a_hint(tmp_path: Pa
         (("13", "--answer", "a", "--variant", "acks-al"), "", "did you mean acks-all?"),
         (("13", "--report", "x", "--no-report"), "", "mutually exclusive"),
     ]:
-        result = run_in_process("learn", *arguments, directory=tmp_path, typed=said)
+        result = learn(tmp_path, *arguments, said=said)
         assert result.returncode == 2, (arguments, result.stdout, result.stderr)
         assert hint in result.stderr and "Traceback" not in result.stderr
         assert not (tmp_path / "runs").exists()
@@ -248,7 +253,7 @@ def test_each_step_of_a_lesson_draws_the_logs_of_that_moment(tmp_path: Path) -> 
 @pytest.mark.thorough
 def test_lesson_and_its_variant_are_drawn_in_ascii(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PYTHONIOENCODING", "ascii")
-    output = learn(tmp_path, "1.1", "--answer", "3", "--variant", "one-partition", "--no-report").stdout
+    output = learn_in_new_process(tmp_path, "1.1", "--answer", "3", "--variant", "one-partition", "--no-report").stdout
     original, changed = output.split("Changed: ")
     assert "^ next for Shipping" in original and "+ Correct" in original and "Shipping  6 read" in changed
     assert not re.search(r"\\[ux]", output)
