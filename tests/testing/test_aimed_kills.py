@@ -20,7 +20,7 @@ from tests.testing.unguided_bugs import batches, bill
 
 from fencepost import CheckFailed, Inconclusive, PartialPass, simulated
 from fencepost.scenario.explore.application_faults import ApplicationFaultGenerator
-from fencepost.testing.random_faults import aimed_kills
+from fencepost.testing.random_faults import aimed_kills, shrinking
 
 pytestmark = [pytest.mark.thorough, pytest.mark.filterwarnings("ignore::fencepost.PartialPass")]
 
@@ -66,7 +66,8 @@ def test_database_write_needs_no_report_to_be_aimed_at(application):
 
 
 @pytest.mark.usefixtures("_only_aimed_kills")
-def test_send_is_blocked_until_a_slow_timer_commits():
+def test_send_is_blocked_until_a_slow_timer_commits(monkeypatch):
+    monkeypatch.setattr(shrinking, "_TRIES_MAX", 0)  # only the first failure matters here
     with pytest.raises(CheckFailed, match="lost"):
         fed_test(commits_positions_on_a_timer, False, "topic", partitions=2)()
 

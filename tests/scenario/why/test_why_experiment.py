@@ -213,6 +213,7 @@ def test_cure_of_an_internal_topic_comes_first_with_its_values_and_then_the_faul
 lab: v2
 name: two-brokers
 duration: 4s
+overtime: false
 cluster:
   brokers: 2
   controllers: 1
