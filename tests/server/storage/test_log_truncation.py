@@ -353,3 +353,21 @@ def test_segment_that_was_sealed_below_the_log_start_costs_no_later_records(only
     reopened = open_log(disk)
     assert (reopened.log_start_offset, reopened.log_end_offset, reopened.data_loss) == (6, 12, None)
     assert reopened.epochs == (EpochStart(0, 6),)
+
+
+def test_flush_that_ignores_a_truncation_fails_an_assertion() -> None:
+    log = open_log(MemoryDisk())
+    fill(log, 3)
+    stale_offset = log.log_end_offset
+    log.truncate_to(3)
+    with pytest.raises(AssertionError, match="outlived a truncation"):
+        log.finish_flush(log.begin_flush()._replace(offset=stale_offset), NOW_MS)
+
+
+def test_truncation_that_keeps_the_recovery_point_fails_an_assertion(monkeypatch: pytest.MonkeyPatch) -> None:
+    log = open_log(MemoryDisk())
+    fill(log, 3)
+    log.finish_flush(log.begin_flush(), NOW_MS)
+    monkeypatch.setattr(log, "_lower_recovery_point", lambda offset: None)
+    with pytest.raises(AssertionError, match="synced beyond its end at 3"):
+        log.truncate_to(3)

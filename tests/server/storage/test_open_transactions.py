@@ -6,6 +6,7 @@ The model is a list of the writes, from which each expected value is recomputed.
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from itertools import permutations
 
 import pytest
 from hypothesis import given, settings
@@ -133,6 +134,25 @@ def test_aborted_transactions_overlapping_fetch_are_returned() -> None:
     end = writer.log.log_end_offset
     assert writer.log.aborted_transactions(writer.log.read(0, 4096, end, True)) == [(1, first)]
     assert writer.log.aborted_transactions(writer.log.read(second, 4096, end, True)) == []
+
+
+@pytest.mark.parametrize("size", [1, 600], ids=["one segment", "a segment for each write"])
+@pytest.mark.parametrize("abort_order", list(permutations((1, 2, 3))), ids=str)
+def test_overlapping_aborted_transactions_are_all_returned(abort_order: tuple[int, ...], size: int) -> None:
+    """The index is in the order of the markers, so a later entry can have an earlier first offset."""
+    writer = Writer()
+    for producer in (1, 2, 3):
+        writer.write(producer, size)
+    for producer in abort_order:
+        writer.end(producer, is_commit=False)
+        writer.write(4, size)
+        writer.check()
+    writer.end(4, is_commit=True)
+    first_batch = writer.log.read(0, 1, writer.log.log_end_offset, at_least_one=True)
+    assert writer.log.aborted_transactions(first_batch) == [(1, 0)]
+    for step, argument in (("lose-index", 0), ("close", 0), ("truncate", 3)):
+        take_step(writer, step, argument)
+        writer.check()
 
 
 def test_non_transactional_batch_during_transaction_is_rejected() -> None:

@@ -325,6 +325,9 @@ class Partition:
     def set_high_watermark(self, high_watermark: int) -> None:
         """Move the high watermark of a leader or a follower, and wake the fetches that wait for it."""
         assert high_watermark <= self.log.log_end_offset, "the high watermark must not exceed the log end offset"
+        # It may still be rising towards the log start offset, if that has skipped lost segments.
+        is_rising = high_watermark > self.high_watermark
+        assert is_rising or high_watermark >= self.log.log_start_offset, "the high watermark fell below the log start"
         self.high_watermark = high_watermark
         self.log.producers.on_high_watermark_updated(high_watermark)
         self.trace.high_watermark_advanced()
@@ -466,6 +469,7 @@ class Partition:
 
     def move_log_start(self, offset: int, reason: str) -> None:
         """Advance the log start offset. Raises KafkaError or DiskError."""
+        assert offset <= self.high_watermark, "only committed records may be deleted"
         self.log.advance_log_start_offset(offset)
         self.trace.log_start_moved(reason)
         self.notify(urgent=False)

@@ -103,6 +103,17 @@ class Log:
         self._checkpoints: LogCheckpoints | None = recovered.checkpoints
         if recovered.checkpoints.has_foreign_copy or recovered.recovery_point < recovered.checkpoints.recovery_point:
             self._write_checkpoints()
+        self._assert_offset_order()
+
+    def _assert_offset_order(self) -> None:
+        """Check what holds between operations, even for damaged files. `Partition` checks the high watermark.
+
+        The log start offset has no fixed order with the recovery point, or with the first segment's base offset.
+        """
+        start, end = self.log_start_offset, self.log_end_offset
+        assert start <= end, f"{self.directory} starts at {start}, beyond its end at {end}"
+        assert self._saved_start.offset <= start, f"a restart would delete records of {self.directory} from {start} on"
+        assert self._recovery_point.offset <= end, f"{self.directory} counts as synced beyond its end at {end}"
 
     @classmethod
     def open(cls, disk: Disk, directory: str, configs: Configs, now_ms: int, high_watermark: int = 0) -> Log:
@@ -318,6 +329,7 @@ class Log:
             active.created_ms = now_ms
         active.append(chunk, headers)
         active.modified_ms = now_ms
+        assert active.next_offset >= end_offset, f"an append moved the end of {self.directory} back from {end_offset}"
         self.log_end_offset = active.next_offset
         position = 0
         for header in headers:
@@ -526,6 +538,7 @@ class Log:
         self._lower_recovery_point(offset)
         self._segments.truncate_to(offset)
         self._end_truncation()
+        self._assert_offset_order()
         return True
 
     def truncate_fully_and_start_at(self, offset: int, epoch_before: int = NO_EPOCH) -> None:
@@ -539,6 +552,7 @@ class Log:
         self._reset_log_start(offset, epoch_before)
         self._end_truncation()
         self._recovery_point.offset = offset  # an empty log has nothing to sync
+        self._assert_offset_order()
 
     def truncate_to_loss(self) -> None:
         """Truncate at the first lost record, so that the follower fetches the rest from the leader again."""
@@ -565,6 +579,7 @@ class Log:
         base_offset = self._segments.base_offset
         if self.data_loss is not None and self.data_loss.was_synced and base_offset > self.log_start_offset:
             self._reset_log_start(base_offset, self.epoch_before(base_offset))
+            self._assert_offset_order()
 
     def accept_loss(self) -> None:
         """Clear `data_loss` without truncating, because this replica has become the leader despite the loss."""
@@ -614,6 +629,7 @@ class Log:
         if offset <= self.log_start_offset:
             return
         self.log_start_offset = offset  # the epochs below it stay for now, because recovery checks batches against them
+        self._assert_offset_order()
 
     def checkpoint_log_start(self) -> bool:
         """Save the log start offset durably, and return whether it had changed. Raises DiskError."""
@@ -631,6 +647,7 @@ class Log:
         self.cleaning.on_segments_deleted()
         self._epochs.truncate_from_start(self._saved_start.offset)
         delete_snapshots(self.disk, self.directory, lambda found: found >= base_offset)
+        self._assert_offset_order()
         return True
 
     def remove_deleted_files(self, now_ms: int) -> None:
@@ -702,6 +719,7 @@ class Log:
         """Advance the recovery point after all files of `flush` have been synced. Raises DiskError."""
         self.disk.check_access(self.directory)  # after a revocation, the syncs may have reached another log's files
         self._recovery_point.finish_flush(flush, self._segments.active.base_offset, now_ms)
+        assert self._recovery_point.offset <= self.log_end_offset, f"a flush of {self.directory} outlived a truncation"
 
     def checkpoint(self) -> None:
         """Write the indexes, snapshot and checkpoints for a fast restart. Flush first: unsynced data is scanned."""
