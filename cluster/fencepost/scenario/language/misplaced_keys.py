@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from difflib import get_close_matches
 from functools import cached_property
@@ -34,6 +34,8 @@ class KeyPlaces:
     """The keys of each mapping that has no model, such as a client's `config`."""
     synonyms: Mapping[tuple[type[Strict], str], Sequence[str]]
     """What an owner calls a key that means something else in another place."""
+    objections: Mapping[type[Strict], Callable[[str, Mapping[str, object]], str]]
+    """Says why an owner with some keys would reject a further one even in the right section."""
 
     def describe(self, error: UnknownKeyError) -> str:
         """Return the error's message, with the corrected line if there is one."""
@@ -42,7 +44,9 @@ class KeyPlaces:
         known = error.model.known_keys()
         unknown = {key: value for key, value in error.given.items() if key not in known}
         value, dotted = unknown[error.key], re.sub("[-_]", ".", str(error.key))
-        remedy = self.remedy(error.key, value, error.model) or self.remedy(dotted, value, error.model)
+        object_to = self.objections.get(error.model)
+        objection = object_to(dotted, error.given) if object_to else ""
+        remedy = objection or self.remedy(error.key, value, error.model) or self.remedy(dotted, value, error.model)
         if spellings := _spellings(error.key, known):
             remedy = remedy and f"did you mean {spellings[0]}? Otherwise, {remedy}"
         else:

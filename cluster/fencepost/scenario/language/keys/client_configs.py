@@ -84,7 +84,9 @@ _NEWER_PRODUCER = _NEWER_COMMON | {"buffer.memory.allocation.strategy", "client.
 _PRODUCERS = {"java": JAVA_PRODUCER, "aiokafka": frozenset(PRODUCER_CONFIGS), "librdkafka": LIBRDKAFKA_PRODUCER}
 _CONSUMERS = {"java": JAVA_CONSUMER, "aiokafka": frozenset(CONSUMER_CONFIGS), "librdkafka": LIBRDKAFKA_CONSUMER}
 
-CLIENT_CONFIGS = SHARE_CONSUMER.union(_NEWER_PRODUCER, *_PRODUCERS.values(), *_CONSUMERS.values())
+_ANY_PRODUCER = _NEWER_PRODUCER.union(*_PRODUCERS.values())
+_ANY_CONSUMER = SHARE_CONSUMER.union(_NEWER_COMMON, *_CONSUMERS.values())
+CLIENT_CONFIGS = _ANY_PRODUCER | _ANY_CONSUMER
 """The configs that any built-in client accepts."""
 
 _MEMBERSHIP = {ASSIGNORS, "auto.commit.interval.ms", "group.instance.id", "group.protocol", "group.remote.assignor"}
@@ -203,9 +205,17 @@ def _name_problem(client: Client, name: str) -> str:
 def _who_accepts(client: Client, name: str) -> str:
     if others := [library for library in _LIBRARY_ASSIGNORS if name in accepted_configs(client, library)]:
         return f"; it needs library: {' or '.join(others)}"
-    if name in JAVA_CONSUMER and not client.read_topics:
-        return "; it is for a consumer"
-    return "; it is for a producer" if name in JAVA_PRODUCER and not client.writes else ""
+    role = role_problem(name, {"produce": client.produce, "consume": client.consume})
+    return role and f"; {role}"
+
+
+def role_problem(name: str, client: Mapping[str, object]) -> str:
+    """Say which role a config is for, if a client with some keys has only the other one. A copy has both."""
+    if client.get("consume") and name in _ANY_PRODUCER - _ANY_CONSUMER:
+        return "it is for a producer"
+    if client.get("produce") and name in _ANY_CONSUMER - _ANY_PRODUCER:
+        return "it is for a consumer"
+    return ""
 
 
 def _value_problem(client: Client, name: str, value: str) -> str:

@@ -12,7 +12,7 @@ from fencepost.lab.strict_models import BuiltOnUse
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.default_ids import with_default_ids
 from fencepost.scenario.language.document import Document
-from fencepost.scenario.language.keys.client_configs import CLIENT_CONFIGS
+from fencepost.scenario.language.keys.client_configs import CLIENT_CONFIGS, role_problem
 from fencepost.scenario.language.keys.clients import Client as Client  # noqa: PLC0414
 from fencepost.scenario.language.keys.cluster import Broker, ClusterSection, Topic
 from fencepost.scenario.language.keys.field_types import (
@@ -222,6 +222,7 @@ KEY_PLACES = KeyPlaces(
         (Variant, "patch"): Scenario.known_keys(),
     },
     synonyms={(FullStep, "duration"): ["for"], (Client, "topic"): ["produce", "consume"]},
+    objections={Client: role_problem},
 )
 
 
