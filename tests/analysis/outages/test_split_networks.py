@@ -55,6 +55,18 @@ def test_reader_is_timed_after_it_has_read_a_replaced_log(acks, pause, expected)
         (SHOP, "isolate: shop", False),
         (SHOP, "partition: {island: [shop], main: [rest]}", False),
         ("", "partition: {island: [c1], main: [rest]}", False),
+        (SHOP, "drop: clients -> leader(orders-0)", True),
+        (SHOP, "drop: shop -> b1, rate: 100%", True),
+        (SHOP, "hold: b1 -> clients", True),
+        (SHOP, "hold: clients -> brokers", True),
+        ("", "hold: clients -> b1", True),
+        (SHOP, "drop: clients -> b1, rate: 10%", False),
+        (SHOP, "drop: clients -> b1, apis: [Fetch]", False),
+        (SHOP, "hold: clients -> b1, count: 1", False),
+        (SHOP, "hold: clients -> b2", False),
+        (SHOP, "hold: shop -> brokers", False),
+        (SHOP, "hold: c1 -> b1", False),
+        (SHOP + READER, "hold: r -> b1", False),
     ],
 )
 def test_leader_is_offline_if_no_client_reaches_it(clients, fault, is_offline):
@@ -80,6 +92,20 @@ def test_unnamed_client_is_on_the_side_that_has_the_rest(fault, without_clients)
     view.observed["app"] = ObservedClient("app", connections={("b2", 1): "127.0.0.1"})
     view.active_steps["cut"] = fault
     assert Reachability(view).without_clients == without_clients
+
+
+@pytest.mark.parametrize("verb", ["drop", "hold"])
+def test_limit_on_a_topic_counts_a_blocked_link_from_the_clients(verb):
+    steps = f"steps: [{{id: cut, at: 1s, {verb}: clients -> leader(orders-0), for: 2s}}]"
+    result = run(SHOP + steps + expecting("outage(orders) < 1500ms", "outage(orders) < 2500ms"), PAIR, "duration=4s")
+    assert outcomes(result, 2) == ["violated", "holds"]
+
+
+def test_wait_for_a_paused_follower_is_stated_only_of_acks_all():
+    text = SHOP + "steps: [{id: hang, at: 1s, pause: b2, for: 2s}]"
+    result = run(text, PAIR, "clients/shop/acks=1", "cluster/config/broker.session.timeout.ms=9000", "duration=4s")
+    assert not [outage for outage in result.outages if outage.name == "shop"]
+    assert "acks=all writes to orders-0 wait for b2, still in the ISR." in [moment.text for moment in result.moments]
 
 
 def test_election_that_moves_a_reader_back_does_not_end_its_outage():

@@ -527,6 +527,8 @@ class StepFired(TraceEvent, frozen=True):
     """
     spared: tuple[str, ...] = ()
     """The clients that `open_sides` leave out, as in `rest - p1`."""
+    blocks_link: bool = False
+    """Whether a `drop` or `hold` stops every message between its two `sides`, in at least one direction."""
 
 
 class StepEnded(TraceEvent, frozen=True):

@@ -55,6 +55,15 @@ class ResolvedFault:
         return named(name for name in self.clients if name not in self.targets) if self.open_sides else ()
 
     @property
+    def blocks_link(self) -> bool:
+        """Whether the fault stops every message on its links, in at least one direction."""
+        if self.verb not in ("drop", "hold"):
+            return False
+        is_selective = any(self.setting(name) for name in ("apis", "count", "nth"))
+        is_certain = self.settings.get("rate", 1) >= 1
+        return is_certain and not is_selective
+
+    @property
     def directory(self) -> str:
         """The absolute path of the log directory to which a disk fault is limited, or an empty string."""
         return absolute(self.settings["directory"]) if "directory" in self.settings else ""

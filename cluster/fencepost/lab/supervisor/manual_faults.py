@@ -117,6 +117,7 @@ class ManualFault:
             directory=order.directory,
             open_sides=order.open_sides,
             spared=order.spared,
+            blocks_link=order.blocks_link,
         )
 
     @property

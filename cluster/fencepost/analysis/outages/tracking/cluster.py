@@ -396,7 +396,7 @@ class ClusterOutages:
             return Reason(text, tuple(name for name in replicas if name not in isr), needs_controller=True)
         starting = [name for name in isr if name in self._restarting and name != leader]
         if missing := tuple(dict.fromkeys((*self._unreachable_from(leader, isr), *starting))):
-            text = f"writes to {key} wait for {listed(missing)}, still in the ISR"
+            text = f"acks=all writes to {key} wait for {listed(missing)}, still in the ISR"
             return Reason(text, missing, needs_controller=True)
         return None
 

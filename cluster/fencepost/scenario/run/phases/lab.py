@@ -520,6 +520,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
             options=_options_text(order),
             open_sides=order.open_sides,
             spared=order.spared,
+            blocks_link=order.blocks_link,
         )
         fault = await self.faults.break_(fault_id, order)
         self.idle_steps.record(step, fault)
@@ -544,12 +545,15 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         options: str = "",
         open_sides: tuple[int, ...] = (),
         spared: tuple[str, ...] = (),
+        blocks_link: bool = False,
     ) -> None:
         self.fired[fault_id] = step
         action = step.verb or ("when" if step.when else "note")
         if step.when and not step.verb and not step.note:
             options = step.when.text
-        fired = StepFired(fault_id, action, targets, step.note, sides, files, directory, options, open_sides, spared)
+        fired = StepFired(
+            fault_id, action, targets, step.note, sides, files, directory, options, open_sides, spared, blocks_link
+        )
         self._target.emit(LAB, fired)
 
     # --- helpers -----------------------------------------------------------------------------------
