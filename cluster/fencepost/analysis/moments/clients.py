@@ -18,7 +18,7 @@ _UNRESUMED = Wording(
 )
 _IMPLIED = re.compile(r"the leader of \S+ \S+ is (down|paused)|the voters have not elected|\S+ is fenced")
 """States that only restate the fault before them."""
-_FIRST_WORD = re.compile(r"^(the|no|topic|an?) ")
+_FIRST_WORD = re.compile(r"^(the|writes|no|topic|an?) ")
 """Any other first word is a name, which keeps its case."""
 
 

@@ -15,6 +15,7 @@ from fencepost.analysis.cluster.cluster_view import ClusterView
 from fencepost.analysis.cluster.handlers import Handlers, LeaderOnly
 from fencepost.analysis.cluster.reachability import Reachability
 from fencepost.analysis.cluster.wording import count, listed
+from fencepost.analysis.outages.outage import COORDINATOR_TOPICS
 from fencepost.analysis.outages.periods import Period, Reason, union
 from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.base.ids import NO_NODE, TopicPartition, partition_key
@@ -396,7 +397,8 @@ class ClusterOutages:
             return Reason(text, tuple(name for name in replicas if name not in isr), needs_controller=True)
         starting = [name for name in isr if name in self._restarting and name != leader]
         if missing := tuple(dict.fromkeys((*self._unreachable_from(leader, isr), *starting))):
-            text = f"acks=all writes to {key} wait for {listed(missing)}, still in the ISR"
+            writes = "writes" if key.topic in COORDINATOR_TOPICS else "acks=all writes"  # coordinators use no other
+            text = f"{writes} to {key} wait for {listed(missing)}, still in the ISR"
             return Reason(text, missing, needs_controller=True)
         return None
 
