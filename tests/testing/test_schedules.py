@@ -67,21 +67,32 @@ def test_broken_application_fails(name, bug, harm):
     assert name in notes_of(found.value)
 
 
-def dead_letter_test(invalid_numbers, ignored_errors=(), pause_s=0, **options):
+def dead_letter_test(invalid_numbers, ignored_errors=(), pause_s=0, *, attempts=1, acks="all", brokers=1, **options):
+    async def dead_letter(producer, order):
+        for _ in range(attempts - 1):
+            with suppress(KafkaError):
+                return await producer.send_and_wait("dead", order.value, order.key)
+            await asyncio.sleep(5)
+        return await producer.send_and_wait("dead", order.value, order.key)
+
     async def main():
-        async with AIOKafkaConsumer("orders", **GROUP) as consumer, AIOKafkaProducer(acks="all") as producer:
+        async with (
+            AIOKafkaConsumer("orders", **GROUP) as consumer,
+            AIOKafkaProducer(acks="all") as producer,
+            AIOKafkaProducer(acks=acks, enable_idempotence=acks == "all") as error_producer,
+        ):
             async for orders in batches(consumer):
                 for order in orders:
                     if int(order.key.removeprefix(b"order-")) in invalid_numbers:
                         with suppress(*ignored_errors):
-                            await producer.send_and_wait("dead", order.value, order.key)
+                            await dead_letter(error_producer, order)
                             continue
                         await asyncio.sleep(pause_s)
                     else:
                         await producer.send_and_wait("invoices", order.value, order.key)
                 await consumer.commit()
 
-    @simulated(1, {"orders": 1, "invoices": 1, "dead": 1}, config=CONFIG, **options)
+    @simulated(brokers, {"orders": 1, "invoices": 1, "dead": 1}, config=CONFIG, **options)
     async def test(sim):
         await sim.feed("orders", [(f"order-{number}", "{}") for number in range(40)])
         service = asyncio.create_task(sim.client("billing", main, restart=True))
@@ -100,6 +111,23 @@ def test_dead_letter_must_be_stored_before_its_input_is_committed():
 def test_restart_does_not_hide_an_input_that_is_skipped_after_a_pause():
     with pytest.raises(CheckFailed, match="lost"):
         dead_letter_test([20], [KafkaError], pause_s=120, **only("write-errors-dead"))()
+
+
+def test_denial_outlasts_the_retries_of_a_dead_letter():
+    assert not warnings_of(dead_letter_test([20], attempts=6, **only("write-errors-dead")))
+    with pytest.raises(CheckFailed, match="lost"):
+        dead_letter_test([20], [KafkaError], attempts=6, **only("write-errors-dead"))()
+
+
+def test_dead_letter_must_survive_the_loss_of_its_leader():
+    assert not warnings_of(dead_letter_test([20], brokers=3, **only("leader-loss-dead")))
+    with pytest.raises(CheckFailed, match="lost"):
+        dead_letter_test([20], acks=1, brokers=3, **only("leader-loss-dead"))()
+
+
+def test_leader_of_an_unused_dead_letter_topic_proves_nothing():
+    with pytest.raises(Inconclusive, match="wrote no dead letter"):
+        dead_letter_test([], acks=1, brokers=3, **only("leader-loss-dead"))()
 
 
 def pausing_test(outputs, commit_every, *, skips):

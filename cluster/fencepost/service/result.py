@@ -247,6 +247,9 @@ class ServiceResult:
     rejected_topics: tuple[str, ...] = ()
     """The topics to which one of the service's writes failed. A retriable error counts only in a named topic."""
 
+    expired_waits: tuple[str, ...] = ()
+    """For each wait that a limit ended before it could show a loss, what happened and how to extend it."""
+
     @property
     def facts_of_failure(self) -> str:
         """What was observed in a baseline that did not pass. Otherwise an empty string."""

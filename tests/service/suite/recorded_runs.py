@@ -32,6 +32,7 @@ STREAMS = "--input orders --output counts --key '{n}' --key-format long -- $JAVA
 OUTBOX = "--config outbox/fencepost-test.yaml --dependency db=$PGHOST:$PGPORT --stall-timeout 30s --env MISTAKE="
 SUM = """--input orders --key 'user-{n}' --template '{"id": {id}, "amount": {n}}' --stall-timeout 15s \
 --results 'python totals.py --statement' -- python totals.py --mistake"""
+PARKER = "--input orders --sink api --dead-letter dead {} -- python parker.py 'http://{{api}}' dead"
 SUM_CONTRACT = "totals: {key: {key: column:2}, add: amount, output: column:3}"
 
 
@@ -80,6 +81,11 @@ RUNS = {
         ("duplicated", "reprocessed"),
         "--input orders --results 'cat {dir}/orders' --guarantee exactly-once -- python checkpointer.py",
     ),
+    "dead-letter-acks-1": RecordedRun("api-and-leader-loss-dead", ("lost", "acks"), f"{PARKER.format('')} acks=1"),
+    "gives-up": RecordedRun(
+        "api-and-writes", ("lost", "delivery-error"), f"{PARKER.format('--env RETRY_S=25')} unchecked"
+    ),
+    "never-gives-up": RecordedRun("api-and-writes", None, PARKER.format("--env RETRY_S=inf")),
     "avro-filter": RecordedRun("baseline", None, f"{AVRO} -- python avro_billing.py"),
     "protobuf-filter": RecordedRun("baseline", None, f"{PROTOBUF} -- python protobuf_billing.py"),
     "join": RecordedRun("sigkill-working", None, f"{JOIN} -- python joiner.py {{broker}}"),

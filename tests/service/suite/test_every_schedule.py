@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 from tests.extended import EXTENDED
+from tests.service.suite.recorded_runs import RUNS
 from tests.testing import test_schedules
 
 from fencepost.scenario import read_document
@@ -62,7 +63,9 @@ def test_ci_checks_the_verdict_of_every_schedule():
     assert not any("tests/testing/test_schedules.py" in entry for entry in EXTENDED)
     files = STANDARD_SUITE.rglob("*.yaml")
     names = {re.sub("dependency|sink", "payments", read_document(path.read_text())["name"]) for path in files}
-    assert names - live - simulated == set()
+    # A correct service skips this one, so CI checks its verdict on a recording of a broken service.
+    assert names - live - simulated == {"payments-and-leader-loss"}
+    assert RUNS["dead-letter-acks-1"].schedule == "api-and-leader-loss-dead"
 
 
 @pytest.mark.live

@@ -63,6 +63,14 @@ def test_new_group_that_starts_at_the_latest_offset_gets_one_warning(recheck):
 
 
 @pytest.mark.thorough
+def test_only_a_service_that_outlasts_the_denial_is_told_how_to_extend_it(recheck):
+    (wait,) = recheck("never-gives-up")["schedules"][-1]["expired_waits"]
+    assert "limit of 30 s" in wait
+    assert "--outage" in wait
+    assert "expired_waits" not in recheck("gives-up")["schedules"][-1]
+
+
+@pytest.mark.thorough
 def test_kafka_streams_count_is_correct_only_with_exactly_once(recheck):
     assert findings(recheck("streams-at-least-once")) == {("value", "reprocessed")}
     assert findings(recheck("streams-exactly-once")) == set()

@@ -61,6 +61,14 @@ def test_restart_does_not_hide_an_input_that_is_skipped_after_a_pause(tmp_path, 
     assert "lost" in result["summary"]
 
 
+@pytest.mark.parametrize(("mistakes", "status", "reason"), [([], "skip", "acks=all"), (["acks=0"], "fail", "lost")])
+def test_retries_must_survive_the_loss_of_their_leader(tmp_path, store, mistakes, status, reason):
+    settings = {"dependency": {"api": store}, "results": "cat rows"}
+    result = run_parker(tmp_path, "api-and-leader-loss-retry", settings, "retry", *mistakes)
+    assert (result["status"], reason in result["summary"]) == (status, True), result["summary"]
+    assert ("acks" in {finding["cause"]["code"] for finding in result["findings"]}) == bool(mistakes)
+
+
 def test_healthy_group_does_not_hide_an_input_that_another_group_skips(tmp_path):
     settings = {"output": ["invoices", "audit"]}
     result = run_service(tmp_path, "write-errors-invoices", settings, PARKER.with_name("two_groups.py"))
@@ -74,6 +82,8 @@ def test_service_that_stays_stopped_after_a_denied_write_is_restarted_and_passes
     settings = {"sink": "api", "stall-timeout": stall_timeout, "env": {"HANG": hang}}
     result = run_parker(tmp_path, "api-and-writes", settings, "dead")
     assert (result["status"], result["findings"]) == ("pass", []), result["summary"]
+    waits = " ".join(result.get("expired_waits", ()))
+    assert ("--outage" in waits, "--stall-timeout" in waits) == (hang == "in-group",) * 2
 
 
 def test_service_that_is_stopped_by_a_write_before_it_calls_its_sink_passes(tmp_path):

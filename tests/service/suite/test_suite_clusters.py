@@ -111,7 +111,7 @@ def test_retry_topic_that_the_baseline_left_empty_is_no_target_of_write_faults(s
 
 def test_dead_letter_topic_fails_during_malformed_input_on_request(suite):
     standard = list(suite.values())
-    *_, variant = output_schedules(standard, ["a"], ["c"])
+    (variant,) = (each for each in output_schedules(standard, ["a"], ["c"]) if each.name == "malformed-input-c")
     assert variant not in select([*standard, variant], [], [], [])
     assert variant in select([*standard, variant], [], ["malformed-input"], [])
     profile = Profile(capabilities=("input", "input-topic"), contract={"expect": {"a": 1}}, unused_outputs=("c",))

@@ -75,7 +75,7 @@ def test(
     """
     from fencepost.service.suite import options, schedules, settings_file
     from fencepost.service.suite.catalogue import STANDARD_SUITE, schedule_text
-    from fencepost.service.suite.dependency_schedules import FOLDER, dependency_schedules
+    from fencepost.service.suite.dependency_schedules import FOLDER, covers_error_path, dependency_schedules
     from fencepost.service.suite.output_schedules import output_schedules
     from fencepost.service.suite.program_keys import has_registry, program_keys, sink_keys, written_topics
 
@@ -105,10 +105,17 @@ def test(
         raise typer.Exit(_recheck(recheck, settings, contract_file, as_json=as_json))
     suite = values.get("suite", STANDARD_SUITE)
     available = schedules.load_suite(suite)
+    dead_letters = values.get("dead-letter", ())
     available += dependency_schedules(
-        suite, values.get("dependency", ()), has_registry=has_registry(values), sinks=sink_keys(values)
+        suite,
+        values.get("dependency", ()),
+        has_registry=has_registry(values),
+        sinks=sink_keys(values),
+        error_topics=[*values.get("via", ()), *dead_letters],
     )
-    available += output_schedules(available, written_topics(settings), values.get("dead-letter", ()))
+    available += output_schedules(
+        available, written_topics(settings), dead_letters, covers_error_path=covers_error_path(suite)
+    )
     if list_:
         _list(available, as_json=as_json)
         return

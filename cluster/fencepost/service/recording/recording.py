@@ -53,6 +53,12 @@ class Ending:
     silence: Silence | None = None
     """Set if the service did not finish while its input was silent, so that the input was resumed."""
 
+    undecided_s: float = 0.0
+    """For how long writes had been denied, if the wait for the service to give up on them reached its limit."""
+
+    unsettled_s: float = 0.0
+    """For how long a step had waited for the service to move on, if the stall timeout ended that wait."""
+
 
 @dataclass(frozen=True, slots=True)
 class RecordedScenario:

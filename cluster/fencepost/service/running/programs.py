@@ -36,6 +36,7 @@ from fencepost.service.result import ServiceResult, Status
 from fencepost.service.running import startup
 from fencepost.service.running.check_command import run_check
 from fencepost.service.running.deployment import Control, Deployment
+from fencepost.service.running.error_path import weak_writes
 from fencepost.service.running.feed import Feeder
 from fencepost.service.running.killed_members import KilledMembers
 from fencepost.service.running.steps import StepProgress
@@ -92,6 +93,11 @@ class Programs:
             hits += sum(sink.hits for sink in deployment.sinks)
             is_frozen = probe is not None and probe.is_frozen
             return activity.recent[function] + hits + is_frozen
+        if function == "weak-writes":
+            verify = self._plan.programs[name].verify
+            return weak_writes(activity, verify.needs_weak_acks if verify else None, activity.changed_us)
+        if function == "gave-up":
+            return self._verifiers[name].has_given_up() if name in self._verifiers else len(activity.exits())
         if function not in ("working", "settled"):
             return activity.recent[function]
         if verifier := self._verifiers.get(name):

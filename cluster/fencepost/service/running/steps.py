@@ -41,6 +41,10 @@ class StepProgress:
             return step.action.operation.topic in self._topics  # or the program could create it first
         return step.id in self._fired
 
+    def has_fired(self, step: str) -> bool:
+        """Whether a step with this ID has fired."""
+        return step in self._fired
+
     def is_over(self) -> bool:
         """Whether nothing is left to wait for: all steps are done, or a required one has failed."""
         steps = self._steps.values()

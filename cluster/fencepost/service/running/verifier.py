@@ -17,11 +17,12 @@ from fencepost.scenario.language.programs.contract import Contract
 from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.activity import InjectedFault
 from fencepost.service.recording.live_activity import LiveActivity
-from fencepost.service.recording.recording import Ending, Recording, Silence
+from fencepost.service.recording.recording import OUTAGE, Ending, Recording, Silence
 from fencepost.service.recording.tracker import TrackedInput
 from fencepost.service.result import Profile, ServiceFinding, ServiceResult, Severity
 from fencepost.service.running import pace, startup
 from fencepost.service.running.deployment import Control, Deployment
+from fencepost.service.running.error_path import GiveUpWait, why_acks_need_no_test
 from fencepost.service.running.feed import Feeder
 from fencepost.service.running.pace import WORKING_RECORDS
 from fencepost.service.running.probe import CommitProbe
@@ -110,6 +111,8 @@ class Verifier:
         self._feed_failure = ""
         self._is_established = not verify.learned.committing_groups
         self._commit_timer = _IdleTimer()
+        self._give_up = GiveUpWait(self._seen, activity)
+        self._unsettled_s = 0.0
 
     def is_working(self) -> bool:
         """Whether the service is established, and has output for input that was sent after the latest step."""
@@ -121,10 +124,18 @@ class Verifier:
     def is_settled(self) -> bool:
         """Whether the service has moved past the latest step, has stopped consuming, or has had its stall timeout."""
         step_us, now_us = self._activity.changed_us, self._target.now_us()
-        is_overdue = now_us - step_us > self._stall_timeout_s() * US_PER_SECOND
-        if is_overdue or self._activity.has_left_groups():
+        has_moved_on = self.is_working() and self._seen.has_moved_past(step_us, now_us)
+        if has_moved_on or self._activity.has_left_groups():
             return True
-        return self.is_working() and self._seen.has_moved_past(step_us, now_us)
+        waited_s = (now_us - step_us) / US_PER_SECOND
+        is_overdue = waited_s > self._stall_timeout_s()
+        if is_overdue:
+            self._unsettled_s = waited_s
+        return is_overdue
+
+    def has_given_up(self) -> bool:
+        """Whether the service is done with its denied writes, or has had its time for them."""
+        return self._give_up.is_over(self._target.now_us())
 
     def _idle_partitions(self) -> list[TopicPartition]:
         """Return the input partitions that must yet recover during a fault. A fixed input may end before a commit."""
@@ -155,6 +166,9 @@ class Verifier:
             self.traffic.provoke_dead_letter()
         if "scale-out" in self._verify.needs:
             self._skipped = self._scale_out_obstacle()
+        if (topic := self._verify.needs_weak_acks) and faults:
+            has_waited = self._steps.has_fired(OUTAGE) or self._steps.is_over()
+            self._skipped = why_acks_need_no_test(self._activity, topic, faults[0].start_us, has_waited=has_waited)
         if self._steps.is_waiting_for(f"probed({self._deployment.name})"):
             self.probe.start()
         is_awaited = self._steps.is_waiting_for(f"working({self._deployment.name})")
@@ -210,6 +224,8 @@ class Verifier:
             self._has_awaited_state,
             has_waited,
             self._silence,
+            undecided_s=self._give_up.expired_s,
+            unsettled_s=self._unsettled_s,
         )
         return self._recording(ending, profile)
 

@@ -13,6 +13,7 @@ from fencepost.service.suite.schedules import FaultSchedule
 
 _QUICK = (
     "leader-loss",
+    "leader-loss-TOPIC",
     "lost-responses",
     "write-errors-TOPIC",
     "abortable-errors",
@@ -24,6 +25,8 @@ _QUICK = (
     "sink-errors",
     "dependency-and-writes",
     "sink-and-writes",
+    "dependency-and-leader-loss-TOPIC",
+    "sink-and-leader-loss-TOPIC",
 )
 _QUICK_WITH_STORE = (*_QUICK, "sigkill-after-commit", "sigkill-working")
 """Brokers cannot block the writes to a data store or a sink, so `sigkill-writing` does not test those."""

@@ -44,8 +44,9 @@ class ScheduleOutcome:
 
     def to_json(self) -> dict[str, Any]:
         """Return the schedule's entry in what `--json` prints."""
-        row = {"name": self.name, "status": self.result.status, "summary": self.result.summary}
+        row: dict[str, Any] = {"name": self.name, "status": self.result.status, "summary": self.result.summary}
         without_findings = SERVICE_FIELDS.object_of(replace(self.result, findings=()))
+        row |= {"expired_waits": list(self.result.expired_waits)} if self.result.expired_waits else {}
         return row | without_findings | {"findings": [finding.to_json() for finding in self.result.findings]}
 
     def lines(self, name_width: int = 0) -> list[str]:
@@ -62,7 +63,7 @@ class ScheduleOutcome:
             details += short_timeline(finding.histories[0]) if finding is shown_in_full else []
             parts = {"Cause": finding.cause.text, "Look for": finding.cause.look_for, "Fix": finding.cause.fix}
             details += [f"{title}: {text}" for title, text in parts.items() if text]
-        details += filter(None, [result.facts_of_failure])
+        details += filter(None, [result.facts_of_failure, *result.expired_waits])
         if result.unreturned_errors:
             details.append(unreturned_summary(result.unreturned_errors, withholds=result.withholds_errors))
         head = f"{TEST_LABELS[result.status]}  {self.name:{name_width}}  {prefix}{summary}"

@@ -131,8 +131,8 @@ class FaultSchedule:
     """The name before a topic, dependency or sink was put into it, such as `write-errors-TOPIC`."""
     only_output: str = ""
     """If set, the service's other topics get the input's leader, so that a fault can hit this one alone."""
-    rejects_dead_letters: bool = False
-    """Whether `only_output` is a dead-letter topic, which may get no write."""
+    is_for_error_path: bool = False
+    """Whether `only_output` is a dead-letter or retry topic, which may get no write."""
 
     @property
     def is_on_request(self) -> bool:
@@ -172,7 +172,10 @@ class FaultSchedule:
         has |= {"dead-letters"} if self.only_output in profile.written_topics else set()
         needs: list[Capability] = [*self.verify.needs, *(("input-topic",) if self.writes_input_topic else ())]
         reason = next((LACKING[need] for need in needs if need not in has), "")
-        needs_steady_output = not reason and self.only_output and not self.rejects_dead_letters
+        has_durable_writes = self.only_output in set(profile.written_topics).difference(profile.weak_outputs)
+        if not reason and self.verify.needs_weak_acks and has_durable_writes:
+            reason = f"the service writes to {self.only_output} with acks=all"
+        needs_steady_output = not reason and self.only_output and not self.is_for_error_path
         if needs_steady_output and self.only_output not in _written_per_input(service.client["verify"], profile):
             reason = f"the baseline's inputs had no required output in {self.only_output}"
         return reason or self.kafka_obstacle(service, profile)
@@ -235,6 +238,8 @@ class FaultSchedule:
         renamed = {role: (names[role] or [*names["input"], *names["output"], role])[0] for role in _ROLES}
         for section in ("steps", "expect"):
             document[section] = _rename_topics(document.get(section, []), renamed)
+        if self.verify.needs_weak_acks:
+            verify["needs-weak-acks"] = renamed.get(self.verify.needs_weak_acks, self.verify.needs_weak_acks)
         if awaits_lag and profile is not None:
             _spare_unnamed_topics(document, renamed["output"], layouts["input"], profile)
         for step in document["steps"]:

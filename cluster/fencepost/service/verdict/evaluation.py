@@ -52,6 +52,7 @@ from fencepost.service.verdict.comparison.missing_output import MissingOutput
 from fencepost.service.verdict.diagnosis import causes
 from fencepost.service.verdict.diagnosis.causes import explain_no_recovery
 from fencepost.service.verdict.diagnosis.stall_causes import explain_waiting
+from fencepost.service.verdict.expired_waits import expired_waits
 from fencepost.service.verdict.like_baseline import comparison as like_baseline
 from fencepost.service.verdict.like_baseline.filled_fields import missing_field_findings
 from fencepost.service.verdict.observed import observed_facts
@@ -251,6 +252,7 @@ class _Evaluation:
             withholds_errors=recording.withholds_errors,
             observed=observed if self._verify.is_baseline else "",
             rejected_topics=tuple(sorted(self._tested_topics())),
+            expired_waits=() if self._missing.lost else tuple(expired_waits(self._ending, self._verify)),
         )
 
     def _tested_topics(self) -> set[str]:
@@ -268,7 +270,8 @@ class _Evaluation:
         if self._verify.inject == "dead-letter" and not dead_letters.provoked_rejections(self._assessment):
             return "the service wrote no dead letter for the malformed input while that topic was failing"
         has_rejected_dead_letter = not self._tracker.dead_letter_topics.isdisjoint(self._activity.rejected_topics())
-        if "dead-letters" in self._verify.needs and not has_rejected_dead_letter:
+        rejects_dead_letters = "dead-letters" in self._verify.needs and not self._verify.needs_weak_acks
+        if rejects_dead_letters and not has_rejected_dead_letter:
             return "the service wrote no dead letter while that topic was failing"
         return ""
 

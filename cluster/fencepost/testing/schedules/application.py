@@ -169,6 +169,10 @@ class Application:
         is_sending = any(self.work.processes[machine.name].sends_in_flight for machine in self.machines)
         return is_sending or bool(self._unpolled) or self.feeds.is_supplying
 
+    def is_sending_to(self, topic: str) -> bool:
+        """Whether it is waiting for a send to a topic."""
+        return any(topic in self.work.processes[machine.name].sends_in_flight.values() for machine in self.machines)
+
     def input_in_progress(self, fed_topics: Collection[str]) -> set[tuple[Source, int]]:
         """Return the polled records of the test's input that it has yet to finish, in groups that commit."""
         goal, records = self._goal, set()

@@ -21,6 +21,7 @@ from fencepost.scenario import Broken, Document
 from fencepost.scenario.explore.steps import log_uniform
 from fencepost.scenario.language.conditions.expressions import Expression, Scope
 from fencepost.scenario.language.planning.plan import HealAction, PlannedStep
+from fencepost.service.running.error_path import GIVE_UP_S
 from fencepost.service.suite.schedules import NEXT_COMMIT, FaultSchedule
 from fencepost.testing.schedules.application import Application
 from fencepost.testing.schedules.binding import Binding
@@ -138,7 +139,7 @@ class Playback:
     def is_shortfall_expected(self) -> bool:
         """Whether the schedule was incomplete only for lack of something that the test never promised."""
         cannot_run_twice = bool(self.shared_identity) and self.is_unstated_scale_out
-        return cannot_run_twice or self.schedule.rejects_dead_letters
+        return cannot_run_twice or self.schedule.is_for_error_path
 
     async def play(self) -> None:
         """Perform the steps, record any `shortfall`, and release the remaining input.
@@ -204,7 +205,7 @@ class Playback:
     def _why_not(self, step: PlannedStep) -> str:
         """Return why a step did not fire. If the application left its input unfinished, also note a stall."""
         if awaits_traffic(step) and not self._application.is_busy:
-            return _NO_DEAD_LETTER if self.schedule.rejects_dead_letters else _NO_INPUT
+            return _NO_DEAD_LETTER if self.schedule.is_for_error_path else _NO_INPUT
         if awaits_service(step, "working"):
             self._note_stall()
         awaited = step.when.text if step.when else "a target that can be taken down"
@@ -259,6 +260,9 @@ class Playback:
         if awaits_service(step, "settled"):
             await self._await_settled()
             return True
+        if awaits_service(step, "gave-up"):
+            await self._await_giving_up()
+            return True
         if awaits_service(step, "working"):
             if not self._has_started:
                 return await self._await_start()
@@ -278,6 +282,11 @@ class Playback:
         # That wait also ends when the input runs out, although a worker may only be pausing.
         elapsed_s = (self._lab.now_us() - began_us) / US_PER_SECOND
         await self._until(has_finished, WAIT_S_MAX - elapsed_s)
+
+    async def _await_giving_up(self) -> None:
+        """Wait until the application has finished the input that it has polled so far, for at most `GIVE_UP_S`."""
+        polled = self._application.input_in_progress(self._fed_topics)
+        await self._until(lambda: polled.isdisjoint(self._application.input_in_progress(self._fed_topics)), GIVE_UP_S)
 
     async def _await_start(self) -> bool:
         """Wait until the application is established. Return False if it never polls or sends."""
@@ -395,7 +404,10 @@ class Playback:
 
     async def _await_send(self) -> None:
         """Wait until a write is on its way, because a fault on the output's replicas may also block the input."""
-        await self._until(lambda: self._has_had("send"), needs_input=True)
+        topic = self.schedule.only_output
+        await self._until(
+            lambda: self._application.is_sending_to(topic) if topic else self._has_had("send"), needs_input=True
+        )
 
     async def _await_work(self) -> None:
         """Wait until the application has records in hand. A repeated fault comes later in their processing."""

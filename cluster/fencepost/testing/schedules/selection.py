@@ -119,7 +119,7 @@ def candidates(
     """
 
     def rank(schedule: FaultSchedule) -> int:
-        if schedule.rejects_dead_letters:  # the test's input may need none
+        if schedule.is_for_error_path:  # the test's input may need none
             return len(_FIRST) + 1
         return next((index for index, start in enumerate(_FIRST) if schedule.name.startswith(start)), len(_FIRST))
 

@@ -3,7 +3,8 @@
 Usage: parker.py URL TOPICS [MISTAKE]. It also reads the topic `retry`, if that is named. With `retry,dead`, a second
 failure goes to `dead`. With the mistake `unchecked`, it ignores the result of a write to the last topic. With
 `in-memory`, it keeps failed orders in a list instead. With `skips`, it pauses the partition for a while after a failed
-write to the last topic, and then goes on with the next order.
+write to the last topic, and then goes on with the next order. With `acks=0` or `acks=1`, it writes to the last topic
+with those acks. With RETRY_S in the environment, it repeats a failed write for that many seconds.
 With AUDIT in the environment, it first copies each order to that topic. With HANG, it stops working after a failed
 write instead of exiting. With HANG=closed, it closes its consumer first.
 """
@@ -33,18 +34,25 @@ def deliver(order):
     return True
 
 
-def park(order, topic):
-    """Return whether the order may be committed."""
-    if "in-memory" in mistakes:
-        waiting.append(order)
-        return True
+def write(producer, topic, order):
     errors = []
     try:
         producer.produce(topic, order, on_delivery=lambda error, _: errors.append(error))
     except KafkaException as error:  # librdkafka remembers that a topic was denied
         errors.append(error)
     producer.flush()
+    return errors
+
+
+def park(order, topic):
+    """Return whether the order may be committed."""
+    if "in-memory" in mistakes:
+        waiting.append(order)
+        return True
     is_last = topic == topics[-1]
+    deadline = time.monotonic() + float(os.environ.get("RETRY_S", "0"))
+    while any(errors := write(last_producer if is_last else producer, topic, order)) and time.monotonic() < deadline:
+        time.sleep(1)
     if not any(errors) or (is_last and "unchecked" in mistakes):
         return True
     if is_last and "skips" in mistakes:
@@ -70,6 +78,8 @@ group = {"group.id": "parker"}
 if os.environ.get("HANG") != "closed":  # a static member does not leave its group when it closes
     group["group.instance.id"] = os.environ["FENCEPOST_INSTANCE"]
 producer = Producer(brokers | {"enable.idempotence": True})
+weak_acks = dict(mistake.split("=") for mistake in mistakes if mistake.startswith("acks="))
+last_producer = Producer(brokers | weak_acks) if weak_acks else producer
 consumer = Consumer(brokers | group | {"enable.auto.commit": False, "auto.offset.reset": "earliest"})
 consumer.subscribe(["orders", "retry"] if "retry" in topics else ["orders"])
 waiting = []

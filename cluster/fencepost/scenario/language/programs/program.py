@@ -49,7 +49,18 @@ Capability = Literal[
 Injection = Literal["aborted", "duplicate", "malformed", "dead-letter"]
 """Special input after the faults. `dead-letter` is a single malformed record during the first fault instead."""
 
-PROGRAM_VALUES = ("working", "hits", "commits", "joined", "left", "crashes", "probed", "settled")
+PROGRAM_VALUES = (
+    "working",
+    "hits",
+    "commits",
+    "joined",
+    "left",
+    "crashes",
+    "probed",
+    "settled",
+    "gave-up",
+    "weak-writes",
+)
 """Numeric condition functions that take a program's name, such as `working(billing)`."""
 
 REGISTRY = "registry"
@@ -220,6 +231,9 @@ class Verify(Strict):
     """Whether a restart first removes the group members of the processes that a step has killed or stopped."""
 
     needs: list[Capability] = Field(default_factory=list)
+    needs_weak_acks: str | None = None
+    """A topic. The run is skipped unless the program writes to it with acks=0 or acks=1 during the faults."""
+
     start_timeout: DurationUs = 45_000_000
     stall_timeout: DurationUs | None = None
     learned: Learned = Field(default_factory=Learned)

@@ -1,0 +1,62 @@
+"""Follow a service while a schedule strikes its error path: the writes to its retry and dead-letter topics."""
+
+from __future__ import annotations
+
+from fencepost.base.units import US_PER_SECOND
+from fencepost.client.errors import RETRIABLE
+from fencepost.service.recording.activity import Activity, Write
+from fencepost.service.recording.live_activity import LiveActivity
+from fencepost.service.verdict.comparison.assessment import Assessment
+
+GIVE_UP_S = 30
+"""How long a service gets to give up on a denied write. One that retries forever costs this time in each schedule."""
+
+_RETRIABLE_ERRORS = frozenset(code.name for code in RETRIABLE)
+
+
+class GiveUpWait:
+    """The condition `gave-up`. If its limit ended the wait, `expired_s` is how long writes had been denied."""
+
+    def __init__(self, seen: Assessment, activity: LiveActivity) -> None:
+        self.expired_s = 0.0
+        self._seen = seen
+        self._activity = activity
+
+    def is_over(self, now_us: int) -> bool:
+        """Whether a longer denial would show nothing more, or has reached its limit."""
+        denials_us = (time_us for time_us, event in self._activity.rejections() if event.error not in _RETRIABLE_ERRORS)
+        denied_us = min(denials_us, default=None)
+        if denied_us is None or self._has_given_up(denied_us, now_us):
+            return True
+        denied_s = (now_us - denied_us) / US_PER_SECOND
+        if denied_s >= GIVE_UP_S:
+            self.expired_s = denied_s
+        return bool(self.expired_s)
+
+    def _has_given_up(self, denied_us: int, now_us: int) -> bool:
+        seen, activity = self._seen, self._activity
+        has_exited = any(time_us > denied_us for time_us, _ in activity.exits())
+        # An automatic commit can cover a record that a handler is still retrying, so only later input counts.
+        has_committed = seen.is_consuming(denied_us) if seen.verify.input else bool(activity.commits)
+        has_moved_on = has_committed and seen.has_moved_past(denied_us, now_us)
+        return has_exited or has_moved_on or activity.has_left_groups()
+
+
+def weak_writes(activity: Activity, topic: str | None, since_us: int) -> int:
+    """Count the batches with acks=0 or acks=1 since a time, in one topic or in all."""
+    return sum(batch.event.acks >= 0 for batch in _writes(activity, topic, since_us))
+
+
+def why_acks_need_no_test(activity: Activity, topic: str, since_us: int, *, has_waited: bool) -> str:
+    """Return why the loss of a topic's leader would show nothing, or an empty string if it may."""
+    if weak_writes(activity, topic, since_us):
+        return ""
+    if _writes(activity, topic, since_us):
+        return f"the service writes to {topic} with acks=all"
+    if not has_waited:
+        return ""
+    return f"the service wrote nothing to {topic} during the fault; if it retries first, raise --outage"
+
+
+def _writes(activity: Activity, topic: str | None, since_us: int) -> list[Write]:
+    return [batch for batch in activity.batches if batch.appended_us > since_us and topic in (None, batch.event.topic)]

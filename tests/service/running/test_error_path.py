@@ -1,0 +1,50 @@
+"""When the denial of writes ends, and when the loss of a leader is skipped."""
+
+from unittest.mock import Mock
+
+import pytest
+
+from fencepost.base.units import US_PER_SECOND
+from fencepost.service.running.error_path import GiveUpWait, why_acks_need_no_test
+
+DENIED = "TOPIC_AUTHORIZATION_FAILED"
+
+
+def wait_for(error=DENIED, exits_s=(), *, has_left=False, commits_later_input=False, has_moved_past=True):
+    """The first write is rejected at 2 s."""
+    activity = Mock(
+        rejections=lambda: [(2 * US_PER_SECOND, Mock(error=error))],
+        exits=lambda: [(at_s * US_PER_SECOND, Mock()) for at_s in exits_s],
+        has_left_groups=lambda: has_left,
+    )
+    seen = Mock(is_consuming=lambda _: commits_later_input, has_moved_past=lambda *_: has_moved_past)
+    return GiveUpWait(seen, activity)
+
+
+@pytest.mark.parametrize(
+    "facts", [{"error": "NOT_LEADER_OR_FOLLOWER"}, {"exits_s": [5]}, {"has_left": True}, {"commits_later_input": True}]
+)
+def test_denial_ends_when_nothing_is_left_to_see(facts):
+    wait = wait_for(**facts)
+    assert (wait.is_over(10 * US_PER_SECOND), wait.is_over(60 * US_PER_SECOND), wait.expired_s) == (True, True, 0)
+
+
+@pytest.mark.parametrize("facts", [{}, {"exits_s": [1]}, {"commits_later_input": True, "has_moved_past": False}])
+def test_denial_lasts_until_its_limit_while_the_service_may_be_retrying(facts):
+    wait = wait_for(**facts)
+    assert (wait.is_over(31 * US_PER_SECOND), wait.is_over(32 * US_PER_SECOND), wait.expired_s) == (False, True, 30)
+
+
+@pytest.mark.parametrize(
+    ("writes", "has_waited", "reason"),
+    [
+        ([("dead", 1), ("invoices", -1)], True, ""),
+        ([("dead", -1), ("dead", 0)], True, ""),
+        ([("invoices", -1)], False, ""),
+        ([("invoices", 1), ("dead", -1)], False, "the service writes to dead with acks=all"),
+        ([("invoices", 1)], True, "the service wrote nothing to dead during the fault"),
+    ],
+)
+def test_leader_loss_is_skipped_only_without_a_weak_write_to_its_topic(writes, has_waited, reason):
+    activity = Mock(batches=[Mock(appended_us=1, event=Mock(topic=topic, acks=acks)) for topic, acks in writes])
+    assert why_acks_need_no_test(activity, "dead", 0, has_waited=has_waited).partition(";")[0] == reason
