@@ -82,6 +82,11 @@ RUNS = {
         "--input orders --results 'cat {dir}/orders' --guarantee exactly-once -- python checkpointer.py",
     ),
     "dead-letter-acks-1": RecordedRun("api-and-leader-loss-dead", ("lost", "acks"), f"{PARKER.format('')} acks=1"),
+    "retry-acks-0": RecordedRun(
+        "api-and-leader-loss-retry",
+        ("lost", "acks"),
+        "--input orders --sink api --via retry -- python parker.py 'http://{api}' retry acks=0",
+    ),
     "gives-up": RecordedRun(
         "api-and-writes", ("lost", "delivery-error"), f"{PARKER.format('--env RETRY_S=25')} unchecked"
     ),

@@ -50,7 +50,9 @@ WITH_STORE = ("external-offsets", "auto_committer.py")
 def suite():
     schedules = load_suite()
     schedules += output_schedules(schedules, ["invoices", "receipts"])
-    schedules += dependency_schedules(STANDARD_SUITE, ["db"], has_registry=False, sinks=["api"], error_topics=["dead"])
+    schedules += dependency_schedules(
+        STANDARD_SUITE, ["db"], has_registry=False, sinks=["api"], error_topics=["dead", "retry"]
+    )
     return {schedule.name: schedule for schedule in schedules}
 
 

@@ -71,6 +71,11 @@ def test_only_a_service_that_outlasts_the_denial_is_told_how_to_extend_it(rechec
 
 
 @pytest.mark.thorough
+def test_acks_explain_a_retry_that_was_lost_in_its_second_round(recheck):
+    assert findings(recheck("retry-acks-0")) == {("lost", "acks")}
+
+
+@pytest.mark.thorough
 def test_kafka_streams_count_is_correct_only_with_exactly_once(recheck):
     assert findings(recheck("streams-at-least-once")) == {("value", "reprocessed")}
     assert findings(recheck("streams-exactly-once")) == set()

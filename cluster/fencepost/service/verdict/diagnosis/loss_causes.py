@@ -232,11 +232,17 @@ class _Loss:
         """Return the topics that the missing output had yet to reach. Another destination is not on its way.
 
         They are its destination with any alternatives, and those of the service's internal, consumed and dead-letter
-        topics that do not have the input's ID yet.
+        topics that do not have the input's ID yet. A retry topic must get it again after each failed attempt.
         """
         timelines, stored = self._timelines, self._timeline.select(facts.WriteStored)
         reached = {output.topic for output in self._entry.outputs}
         reached |= {write.partition.topic for write in stored if write.outcome == "kept"}
+        fetches = self._timeline.select(facts.Fetched)
+        last_writes = {write.partition.topic: write for write in stored}
+        for topic, write in last_writes.items():
+            is_next_round = any(fetch.partition.topic == topic and fetch.time_us < write.time_us for fetch in fetches)
+            if is_next_round and write.outcome == "truncated":
+                reached.discard(topic)
         on_the_way = {*timelines.verify.via, *timelines.read_topics, *timelines.tracker.dead_letter_topics}
         return {*timelines.alternatives(self._timeline.topic), *(on_the_way - reached)}
 
