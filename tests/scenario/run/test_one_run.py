@@ -261,3 +261,19 @@ def test_producer_whose_records_are_too_large_sends_no_probe():
     done = run("shop: {produce: orders, rate: 1/s, size: 2KB, config: {max.request.size: 1000}}", "", {}, duration_s=3)
     assert done.result.failed == len(list(select(done.trace, RecordSent))) == 3
     assert "Service did not recover by itself." in harm.summary(done.result)
+
+
+@pytest.mark.parametrize("checks", [{}, {"finally: delay(shop) < 1m": "holds", "finally: failed(shop) == 0": "holds"}])
+@pytest.mark.parametrize("ending", ["", ", for: 5900ms"])
+def test_slow_record_that_was_sent_just_before_the_duration_ends_in_overtime(checks, ending):
+    shop = "shop: {produce: orders, rate: 30/m}"
+    result = run(shop, f"{{at: 300ms, slow: shop -> brokers, latency: 1200ms{ending}}}", checks, duration_s=6.3).result
+    assert result.delays[0].records == 4
+    assert not result.delays[0].longest.is_lower_bound
+
+
+def test_first_slow_record_at_the_end_decides_a_limit():
+    shop, steps = "shop: {produce: orders, rate: 30/m}", "{at: 1s, hold: shop -> leader(orders-0), nth: 3}"
+    result = run(shop, steps, {"finally: delay(shop) < 1m": "holds"}, duration_s=6.3).result
+    assert result.delays[0].longest_end_s - result.delays[0].longest_s > 6
+    assert result.delays[0].longest_s > 3

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from typing import NamedTuple
 
 from fencepost.analysis.outages.outage import CLIENT_KINDS, COORDINATOR_TOPICS, SubjectKind
 from fencepost.analysis.outages.periods import Period, union
@@ -88,18 +89,29 @@ def untried_clients(tracker: OutageTracker, now_us: int) -> Iterator[UnfinishedW
             yield UnfinishedWait(reader.kind, reader.name, now, reader.names)
 
 
-def untried_records(tracker: OutageTracker, now_us: int) -> Iterator[UnfinishedWait]:
-    """Yield each client that had a record on its way at the end, and has not been served under the last fault.
+class PendingRecord(NamedTuple):
+    """A client's record that is on its way. It may be too young to count as a wait, but may become one."""
 
-    The record may be too young to count as a wait, but nothing shows that it would have arrived.
-    """
+    wait: UnfinishedWait
+    is_untried: bool
+    """Whether the client has not been served under the last fault, so nothing shows that the record will arrive."""
+    follows_late_record: bool
+
+
+def pending_records(tracker: OutageTracker, now_us: int) -> Iterator[PendingRecord]:
+    """Yield each client that has a record on its way, unless the run has had no fault."""
+    if not tracker.first_fault_us:
+        return
     clients, now = _ClientWaits(tracker, now_us), Period(now_us, now_us)
-    for producer in tracker.sends.producers.values():
-        if clients.had_untried_record(producer):
-            yield UnfinishedWait("producer", producer.name, now, producer.names)
-    for reader in tracker.reads.readers():
-        if clients.had_untried_record(reader):
-            yield UnfinishedWait(reader.kind, reader.name, now, reader.names)
+    for client in (*tracker.sends.producers.values(), *tracker.reads.readers()):
+        if clients.has_pending_record(client):
+            yield PendingRecord(
+                UnfinishedWait(
+                    client.kind if isinstance(client, Reader) else "producer", client.name, now, client.names
+                ),
+                is_untried=not clients.was_served_under_faults(client),
+                follows_late_record=clients.was_last_record_late(client),
+            )
 
 
 def waiting_now(tracker: OutageTracker, now_us: int) -> Iterator[UnfinishedWait]:
@@ -237,10 +249,18 @@ class _ClientWaits:
             return None
         return UnfinishedWait(kind, client.name, oldest, client.names, is_backlog=is_served)
 
-    def had_untried_record(self, client: ProducerWaits | Reader) -> bool:
-        """Whether a client that was not served under the last fault had a pending record of any age at the end."""
-        if self.was_served_under_faults(client):
-            return False
+    def was_last_record_late(self, client: ProducerWaits | Reader) -> bool:
+        """Whether a record among those that a client finished last waited longer than the settings explain."""
+        if isinstance(client, Reader):
+            tables, overdue_us = client.tables, self._tracker.expected_delay_us(client)
+        else:
+            tables, overdue_us = [client.delays], client.expected_delay_us
+        last_end_us = max((table.last_end_us for table in tables), default=0)
+        last_rows = (row for table in tables for row in table.rows(last_end_us - 1))
+        return any(ended_us - began_us >= overdue_us for began_us, ended_us in last_rows)
+
+    def has_pending_record(self, client: ProducerWaits | Reader) -> bool:
+        """Whether a client had a pending record of any age at the end."""
         if isinstance(client, Reader):
             waits = self._records(client, client.tables, self._tracker.waiting_for(client, self._now_us))
         else:

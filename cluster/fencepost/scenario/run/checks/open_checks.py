@@ -9,8 +9,8 @@ from fencepost.analysis.outages.queries.growing_lags import growing_lags
 from fencepost.analysis.outages.queries.unfinished import (
     UnfinishedWait,
     awaits_arrival,
+    pending_records,
     untried_clients,
-    untried_records,
 )
 from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.analysis.outcomes.evidence import Evidence
@@ -119,8 +119,12 @@ class OpenChecks:
             return []
         waits = [*unfinished, *growing_lags(self._outages, self._now_us)]
         follows_records = bool(condition.waits) or condition.counts_progress
-        untried = untried_records(self._outages, self._now_us)
-        waits += (wait for wait in untried if follows_records or wait.kind == "producer")
+        # An active fault can delay any record so long that a limit would stay undecided after the healing.
+        is_limit_under_fault = not condition.counts_progress and self._outages.last_fault_us() is not None
+        for record in pending_records(self._outages, self._now_us):
+            is_in_doubt = is_limit_under_fault or record.is_untried or record.follows_late_record
+            if is_in_doubt and (follows_records or record.wait.kind == "producer"):
+                waits.append(record.wait)
         if condition.waits:
             waits += untried_clients(self._outages, self._now_us)
         terms = [side.term for side in condition.sensitivities]

@@ -10,7 +10,13 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Collection, Iterable, Sequence
 
-from fencepost.analysis.outages.queries.unfinished import UnfinishedWait, awaits_arrival, unfinished_waits, waiting_now
+from fencepost.analysis.outages.queries.unfinished import (
+    UnfinishedWait,
+    awaits_arrival,
+    pending_records,
+    unfinished_waits,
+    waiting_now,
+)
 from fencepost.base.config.configs import Configs
 from fencepost.base.trace.events import LoadStopped, OvertimeBegan
 from fencepost.base.units import US_PER_SECOND
@@ -66,6 +72,8 @@ class OvertimePhase:
         is_waiting = any(wait.is_of_application for wait in waits)
         if not self._is_simulated:
             return is_waiting
+        pending = pending_records(self._evaluation.outages, self._target.now_us())
+        is_waiting |= any(record.follows_late_record for record in pending)
         return (is_waiting and self._measures_waits) or bool(checks.without_load(waits) or self._loaded(checks, waits))
 
     async def play(self) -> None:
