@@ -103,12 +103,12 @@ def pending_records(tracker: OutageTracker, now_us: int) -> Iterator[PendingReco
     if not tracker.first_fault_us:
         return
     clients, now = _ClientWaits(tracker, now_us), Period(now_us, now_us)
-    for client in (*tracker.sends.producers.values(), *tracker.reads.readers()):
+    candidates: list[ProducerWaits | Reader] = [*tracker.sends.producers.values(), *tracker.reads.readers()]
+    for client in candidates:
         if clients.has_pending_record(client):
+            kind: SubjectKind = client.kind if isinstance(client, Reader) else "producer"
             yield PendingRecord(
-                UnfinishedWait(
-                    client.kind if isinstance(client, Reader) else "producer", client.name, now, client.names
-                ),
+                UnfinishedWait(kind, client.name, now, client.names),
                 is_untried=not clients.was_served_under_faults(client),
                 follows_late_record=clients.was_last_record_late(client),
             )
