@@ -32,6 +32,7 @@ EXTENDED = (
     "tests/service/suite/test_every_schedule.py::test_correct_service_passes[copier]",
     "tests/service/suite/test_every_schedule.py::test_correct_service_passes[transactional_copier]",
     "tests/service/suite/test_every_schedule.py::test_service_that_waits_for_a_dead_broker_fails",
+    "tests/service/suite/test_skipped_waits.py::test_topic_with_one_replica",
     "tests/service/suite/test_one_destination_fails.py::test_ignored_error_of_one_topic_is_a_loss",
     "tests/service/suite/test_outbox_example.py::test_mistake_fails_with_its_cause",
     "tests/service/suite/test_suite_command.py::test_baseline_runs_with_each_kind_of_input_and_output[final-values]",

@@ -175,7 +175,7 @@ class SuiteReport:
         if not self.without_session_wait:
             return ""
         schedules = counted(len(self.without_session_wait), "schedule")
-        text = f"In {schedules}, the wait for the killed service's session timeout was skipped."
+        text = f"In {schedules}, the wait for the dead process's session timeout was skipped."
         return f"{text} The standard suite keeps it in {REAL_WAIT}."
 
     @property

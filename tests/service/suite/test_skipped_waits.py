@@ -1,0 +1,45 @@
+"""Schedules wait neither for the session of a killed member, nor for a partition that cannot get a leader."""
+
+import json
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+pytestmark = [pytest.mark.live, pytest.mark.thorough]
+
+COPIER = [sys.executable, str(Path(__file__).with_name("services") / "copier.py")]
+COPY = ["--input", "orders", "--output", "invoices", "--report", "saved"]
+
+
+def report_of(directory, *arguments):
+    command = [sys.executable, "-m", "fencepost", "test", "--json", *arguments]
+    done = subprocess.run(command, cwd=directory, stdout=subprocess.PIPE, check=False)
+    return json.loads(done.stdout)
+
+
+def verdict_of(report):
+    result = report["schedules"][-1]
+    causes = [finding["cause"]["code"] for finding in result["findings"] if finding["severity"] == "fail"]
+    return result["status"], causes
+
+
+def test_early_commit_is_found_without_the_session_wait(tmp_path):
+    report = report_of(tmp_path, *COPY, "--only", "sigkill-writing", "--", *COPIER, "--mistake", "auto-commit")
+    assert verdict_of(report) == ("fail", ["commit-before-write"])
+    assert report["without_session_wait"] == ["sigkill-writing"]
+    assert report_of(tmp_path, "--recheck", "saved")["without_session_wait"] == ["sigkill-writing"]
+
+
+@pytest.mark.parametrize(
+    ("arguments", "verdict"),
+    [
+        pytest.param("--audit-replicas 1", ("pass", []), id="unused"),
+        pytest.param("--audit-replicas 1 --audit", ("fail", ["replication-factor"]), id="needed"),
+        pytest.param("--audit-replicas 3 --audit", ("pass", []), id="replicated"),
+    ],
+)
+def test_topic_with_one_replica_fails_only_a_service_that_needs_it(tmp_path, arguments, verdict):
+    options = ["--only", "broker-gone", "--stall-timeout", "20s"]
+    assert verdict_of(report_of(tmp_path, *COPY, *options, "--", *COPIER, *arguments.split())) == verdict
