@@ -1,13 +1,13 @@
-"""Time `fencepost test --jobs 1` on the bundled example with its bug fixed: with `--quick`, and the full suite.
+"""Time `fencepost test --jobs 1` on two correct services that have the client's default session timeout.
 
-BASELINE adds the full suite of another installation, which the targets then refer to. Each full suite takes about
-eight minutes.
-
-With the argument `dependency`, it instead times a service that calls an HTTP API, in both installations at once.
+One is the bundled example with its bug fixed, and the other calls an HTTP API. Arguments choose among the cases, such
+as `quick` or `dependency-full`. With BASELINE, another installation runs each case at the same time. The targets are
+ratios to the times of release 0.10.0, with which all cases take about 45 minutes.
 """
 
 import json
 import os
+import re
 import subprocess
 import sys
 import tempfile
@@ -16,10 +16,10 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from itertools import pairwise
 from pathlib import Path
+from typing import NamedTuple
 
 from tests.bench.baseline import programs
 
-QUICK_RATIO_MAX, FULL_RATIO_MAX = 0.25, 1.15
 EXAMPLE = Path(__file__).resolve().parents[2] / "scenarios/example/billing.py"
 PARKER = Path(__file__).resolve().parents[1] / "service/suite/services/parker.py"
 STAGES = {
@@ -30,6 +30,42 @@ STAGES = {
     "end": "",
 }
 """The stages of a schedule, by the phase or step that begins them."""
+
+
+class Service(NamedTuple):
+    """A program, the regular expressions that edit its source, and the words before and after its name."""
+
+    source: Path
+    edits: dict[str, str]
+    options: str
+    arguments: str = ""
+
+
+BILLING = Service(
+    EXAMPLE,
+    {'ACKS = "1"': 'ACKS = "all"', r'"(session.timeout|heartbeat.interval).ms": \d+,': ""},
+    "--input orders --output invoices",
+)
+WITH_SINK = Service(
+    PARKER,
+    {r'group\["group.instance.id"\] = .*': "pass"},  # a static member never waits for a session
+    "--input orders --sink api --dead-letter dead",
+    "http://{api} dead",
+)
+
+
+class Case(NamedTuple):
+    service: Service
+    flags: str
+    ratio_max: float
+
+
+CASES = {
+    "quick": Case(BILLING, "--quick", 0.55),
+    "dependency-quick": Case(WITH_SINK, "--quick", 0.75),
+    "full": Case(BILLING, "", 0.8),
+    "dependency-full": Case(WITH_SINK, "", 0.8),
+}
 
 
 def stage_times_s(report: Path) -> Counter[str]:
@@ -43,53 +79,49 @@ def stage_times_s(report: Path) -> Counter[str]:
     return totals
 
 
-def measure(label: str, fencepost: str, *flags: str) -> float:
-    """Run the suite, and print and return its duration. Raises CalledProcessError unless it passes."""
+def edited_source(service: Service) -> str:
+    text = service.source.read_text()
+    for pattern, replacement in service.edits.items():
+        text, count = re.subn(pattern, replacement, text)
+        assert count, f"{service.source} no longer has {pattern}"
+    return text
+
+
+def measure(name: str, fencepost: str) -> float:
+    """Run a case, and print and return its duration. Raises CalledProcessError unless it passes."""
+    service, flags, _ = CASES[name]
     with tempfile.TemporaryDirectory() as directory:
-        service = Path(directory, EXAMPLE.name)
-        service.write_text(EXAMPLE.read_text().replace('ACKS = "1"', 'ACKS = "all"'))
-        options = ["--input", "orders", "--output", "invoices", "--strict", "--json", "--report", directory]
-        command = [fencepost, "test", "--jobs", "1", *flags, *options, "--", sys.executable, str(service)]
+        script = Path(directory, service.source.name)
+        script.write_text(edited_source(service))
+        options = ["--jobs", "1", *flags.split(), *service.options.split(), "--json", "--report", directory]
+        command = [fencepost, "test", *options, "--", sys.executable, str(script), *service.arguments.split()]
         report = json.loads(subprocess.run(command, stdout=subprocess.PIPE, check=True).stdout)
         stages_s = stage_times_s(Path(directory))
     stages_s["checks and reports"] = report["wall_s"] - stages_s.total()
-    passed = sum(schedule["status"] == "pass" for schedule in report["schedules"])
-    print(f"{label}: {passed} schedules in {report['wall_s']:.0f} s; load average {os.getloadavg()[0]:.1f}")
+    ran = sum(schedule["status"] != "skip" for schedule in report["schedules"])
+    print(f"{name}, {fencepost}: {ran} schedules in {report['wall_s']:.0f} s; load average {os.getloadavg()[0]:.1f}")
     print("  " + ", ".join(f"{stage} {time_s:.0f} s" for stage, time_s in stages_s.items()), flush=True)
     return report["wall_s"]
 
 
-def time_with_dependency_s(flags: list[str], fencepost: str) -> float:
-    """Return the duration of a test of a service with a sink. Raises CalledProcessError unless it passes."""
-    with tempfile.TemporaryDirectory() as directory:
-        options = ["--input", "orders", "--sink", "api", "--dead-letter", "dead", "--json", "--report", directory]
-        service = [sys.executable, str(PARKER), "http://{api}", "dead"]
-        command = [fencepost, "test", "--jobs", "1", *flags, *options, "--", *service]
-        return json.loads(subprocess.run(command, stdout=subprocess.PIPE, check=True).stdout)["wall_s"]
-
-
-def ratio_with_dependency(label: str, *flags: str) -> float:
-    """Print and return this installation's time as a multiple of the baseline's."""
-    if len(programs()) < 2:
-        sys.exit("Set BASELINE to the path of another installation's `fencepost`.")
+def misses_target(name: str) -> bool:
+    """Measure a case, and print its ratio if there is a baseline."""
     with ThreadPoolExecutor() as pool:
-        own_s, baseline_s = pool.map(partial(time_with_dependency_s, list(flags)), programs())
-    ratio = own_s / baseline_s
-    print(f"{label}: {own_s:.0f} s, BASELINE {baseline_s:.0f} s: {ratio:.3f} times, at most {FULL_RATIO_MAX}")
-    return ratio
+        own_s, *baseline_s = pool.map(partial(measure, name), programs())
+    if not baseline_s:
+        return False
+    ratio, ratio_max = own_s / baseline_s[0], CASES[name].ratio_max
+    print(f"{name}: {ratio:.3f} times BASELINE, at most {ratio_max}", flush=True)
+    return ratio > ratio_max
 
 
 def main() -> int:
     """Return 1 if a target is missed."""
-    if sys.argv[1:] == ["dependency"]:
-        return int(max(ratio_with_dependency("quick", "--quick"), ratio_with_dependency("full")) > FULL_RATIO_MAX)
-    fencepost, *baseline = programs()
-    quick_s, full_s = measure("quick", fencepost, "--quick"), measure("full", fencepost)
-    reference_s = measure("BASELINE", *baseline) if baseline else full_s
-    print(f"quick: {quick_s / reference_s:.3f} times the suite's time, at most {QUICK_RATIO_MAX}")
-    if baseline:
-        print(f"full: {full_s / reference_s:.3f} times, at most {FULL_RATIO_MAX}")
-    return int(quick_s > QUICK_RATIO_MAX * reference_s or full_s > FULL_RATIO_MAX * reference_s)
+    names = sys.argv[1:] or list(CASES)
+    if unknown := set(names) - set(CASES):
+        sys.exit(f"There is no case {min(unknown)}. Choose from {', '.join(CASES)}.")
+    missed = [name for name in names if misses_target(name)]
+    return int(bool(missed))
 
 
 if __name__ == "__main__":
