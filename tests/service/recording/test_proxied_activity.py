@@ -9,7 +9,7 @@ import pytest
 from fencepost.base.errors import NO_ERROR, ErrorCode
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.clients import RecordsFetched, RequestFailed
-from fencepost.base.trace.events import Traced
+from fencepost.base.trace.events import LogTruncated, PartitionRoleChanged, Traced
 from fencepost.lab.targets.kafka.client_observer import ClientObserver
 from fencepost.lab.targets.kafka.frames import RequestFrame
 from fencepost.lab.targets.kafka.injected_errors import error_frame, substitute
@@ -135,6 +135,30 @@ def test_writes_from_a_reused_offset_on_are_lost(cluster):
     cluster.store(produce(batch(b"new"), acks=1), 1, node="b2")
     lost = [(one.write.offsets.start, one.is_due_to_acks, one.new_leader) for one in cluster.activity.lost_batches()]
     assert lost == [(1, True, "b2"), (2, True, "b2")]
+
+
+ELECTED = "b2", PartitionRoleChanged(*OUT, "leader", 1, 1, 1)
+FOLLOWS_TRUNCATED = "b1", PartitionRoleChanged(*OUT, "follower", 1, 1, 1)
+FOLLOWS_WHOLE = "b1", PartitionRoleChanged(*OUT, "follower", 1, 3, 1)
+
+
+@pytest.mark.parametrize(
+    ("events", "offsets"),
+    [
+        ([ELECTED, FOLLOWS_TRUNCATED], [1, 2]),
+        ([FOLLOWS_TRUNCATED, ELECTED], [1, 2]),
+        ([ELECTED, FOLLOWS_WHOLE, ("b1", LogTruncated(*OUT, 3, 1, 1))], [1, 2]),
+        ([ELECTED, FOLLOWS_WHOLE], []),
+        ([("b2", PartitionRoleChanged(*OUT, "leader", 1, 3, 1)), FOLLOWS_TRUNCATED], []),
+    ],
+)
+def test_writes_that_both_leaders_lack_are_lost_without_a_reused_offset(cluster, events, offsets):
+    for offset in range(3):
+        cluster.store(produce(batch(b"%d" % offset), acks=1), offset)
+    for time_us, (node, event) in enumerate(events, 100):
+        cluster.activity.on_event(Traced(time_us, node, event))
+    lost = [(one.write.offsets.start, one.is_due_to_acks, one.new_leader) for one in cluster.activity.lost_batches()]
+    assert lost == [(offset, True, "b2") for offset in offsets]
 
 
 def test_retry_is_a_second_write_only_if_it_gets_another_offset(cluster):

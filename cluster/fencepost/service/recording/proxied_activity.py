@@ -1,7 +1,7 @@
 """Follow one program on Apache Kafka, from what the proxies saw.
 
 The record ledger needs each leader's appends in order, which polling cannot give it. Here a write counts as dropped
-once another batch has taken its offset.
+once another batch has taken its offset, or once both its old and its new leader were seen without it.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from fencepost.analysis.causes.contract import ACKS_0, ACKS_1
 from fencepost.analysis.clients.ledger import Ledger
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.clients import OffsetListed, ProduceAppended, ProduceCompleted, RecordsFetched
-from fencepost.base.trace.events import PartitionRoleChanged, Traced
+from fencepost.base.trace.events import LogTruncated, PartitionRoleChanged, Traced
 from fencepost.base.trace.groups import ConsumerAssigned, GroupAssigned, OffsetCommitted, TxnOffsetResolved
 from fencepost.base.trace.histories import LATEST
 from fencepost.base.trace.transactions import TransactionEnded, TransactionStateChanged
@@ -73,7 +73,11 @@ class ProxiedActivity(LiveActivity):
         super().__init__(name, owns, ledger)
         self._reads: defaultdict[TopicPartition, _Reads] = defaultdict(_Reads)
         self._holders: dict[tuple[TopicPartition, int], Write] = {}
-        self._replaced_by: dict[Write, Write] = {}
+        self._drops: dict[Write, tuple[str, int]] = {}
+        """For each dropped write, the new leader that lacked it, and when that was seen."""
+        self._elections: dict[TopicPartition, Traced[PartitionRoleChanged]] = {}
+        self._follower_ends: dict[tuple[TopicPartition, str], int] = {}
+        """Where each follower's log ended when it took that role, or was last truncated."""
         self._acknowledged: set[tuple[str, int, int, int]] = set()
         self._undecided: list[Write] = []
         self._decisions: dict[Write, tuple[int, bool]] = {}
@@ -85,6 +89,15 @@ class ProxiedActivity(LiveActivity):
                 self._on_write(Write(event, time_us, traced.node))
             case ProduceCompleted() if event.is_acknowledged:
                 self._acknowledged.add(_place(event))
+            case PartitionRoleChanged(role="leader"):
+                key = TopicPartition(event.topic, event.partition)
+                self._elections[key] = Traced(time_us, traced.node, event)
+                self._follower_ends.pop((key, traced.node), None)
+                self._drop_truncated(key)
+            case PartitionRoleChanged(role="follower", log_end_offset=end) | LogTruncated(to_offset=end):
+                key = TopicPartition(event.topic, event.partition)
+                self._follower_ends[key, traced.node] = end
+                self._drop_truncated(key)
             case TransactionEnded():
                 self._on_transaction_ended(time_us, event)
             case TransactionStateChanged():  # a new instance ends what its predecessor left open
@@ -109,10 +122,22 @@ class ProxiedActivity(LiveActivity):
             first = replaced[0]  # the log was truncated there, so what its leader appended after it is gone too
             same_leader = (write for write in self.batches if (write.key, write.leader) == (first.key, first.leader))
             for later in (*replaced, *(write for write in same_leader if write.offsets.start >= first.offsets.start)):
-                self._replaced_by.setdefault(later, write)
+                self._drops.setdefault(later, (write.leader, write.appended_us))
         self.batches.append(write)
         self._holders |= {(write.key, offset): write for offset in write.offsets}
         self._undecided += [write] if write.event.transactional_id else []
+
+    def _drop_truncated(self, key: TopicPartition) -> None:
+        """Drop the writes that the partition's leader lacked at its election, and that their own broker has removed.
+
+        The leader's end offset is not enough, because it may have been polled just before its last fetch as a follower.
+        """
+        if (election := self._elections.get(key)) is None:
+            return
+        for write in (write for write in self.batches if write.key == key and write.appended_us < election.time_us):
+            own_end = self._follower_ends.get((key, write.leader))
+            if own_end is not None and write.offsets.start >= max(own_end, election.event.log_end_offset):
+                self._drops.setdefault(write, (election.node, election.time_us))
 
     def _open_writes(self, producer_id: int) -> list[Write]:
         return [write for write in self._undecided if write.event.producer_id == producer_id]
@@ -147,10 +172,10 @@ class ProxiedActivity(LiveActivity):
 
     def batch_at(self, partition: TopicPartition, offset: int) -> Write | None:
         write = self._holders.get((partition, offset))
-        return None if write in self._replaced_by else write
+        return None if write in self._drops else write
 
     def outcome(self, batch: Write) -> WriteOutcome:
-        survives = batch not in self._replaced_by
+        survives = batch not in self._drops
         is_pending = batch.event.acks != 0 and _place(batch.event) not in self._acknowledged
         decided_us, may_commit = self._decisions.get(batch, (None if batch.event.transactional_id else 0, True))
         return WriteOutcome(survives, is_pending, survives and may_commit, decided_us)
@@ -161,22 +186,20 @@ class ProxiedActivity(LiveActivity):
 
     def lost_batches(self) -> Sequence[LostWrite]:
         return [
-            self._dropped(*replaced)
-            for replaced in self._replaced_by.items()
-            if not self.outcome(replaced[0]).is_pending
+            self._dropped(write, *drop) for write, drop in self._drops.items() if not self.outcome(write).is_pending
         ]
 
-    def _dropped(self, write: Write, successor: Write) -> LostWrite:
+    def _dropped(self, write: Write, new_leader: str, seen_us: int) -> LostWrite:
         elections_us = [
             change.time_us
             for change in self.select(PartitionRoleChanged)
-            if (change.node, change.event.role) == (successor.leader, "leader") and change.time_us > write.appended_us
+            if (change.node, change.event.role) == (new_leader, "leader") and change.time_us > write.appended_us
             if (change.event.topic, change.event.partition) == write.key
         ]
         reason = {0: ACKS_0.reason, 1: ACKS_1.reason}.get(write.event.acks)
-        event = f"{successor.leader} became leader of {write.key} without offset {write.offsets.start}."
-        dropped_us = min([successor.appended_us, *elections_us])
-        return LostWrite(write, f"{reason}. {event}" if reason else "", bool(reason), successor.leader, dropped_us)
+        event = f"{new_leader} became leader of {write.key} without offset {write.offsets.start}."
+        dropped_us = min([seen_us, *elections_us])
+        return LostWrite(write, f"{reason}. {event}" if reason else "", bool(reason), new_leader, dropped_us)
 
     def repeat(self, original: Write, offset: int, copy: Write, again_at: int) -> Repeat:
         first, second, is_pending = original.event, copy.event, self.outcome(original).is_pending
