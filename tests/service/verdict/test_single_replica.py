@@ -26,3 +26,4 @@ def fetched(topic):
 def test_cause_of_a_stall(events, stranded, is_cause):
     cause = explain_stall(activity_of(events), 0, 100, first_broker_down=False, stranded=[TopicPartition(*stranded)])
     assert cause.code == ("replication-factor" if is_cause else "unknown")
+    assert ("cannot see whether it was waiting" in cause.text) == is_cause

@@ -325,7 +325,8 @@ def _needs_single_replica(activity: Activity, stranded: Sequence[TopicPartition]
     """Return the cause if a partition that the service uses has lost its only replica.
 
     Creating a topic, subscribing to it, or writing to it before the first input does not show that the service needs
-    it. Any of its partitions may get the next write, so a write counts for the whole topic.
+    it. Any of its partitions may get the next write, so a write counts for the whole topic. A write to a partition
+    without a leader reaches no broker, so a best-effort write looks the same as one that the service waits for.
     """
     fetches = activity.select(RecordsFetched)
     first_fetch_us = fetches[0].time_us if fetches else 0
@@ -335,9 +336,15 @@ def _needs_single_replica(activity: Activity, stranded: Sequence[TopicPartition]
     if needed is None:
         return None
     use = "writes to" if needed.topic in written else "reads"
-    text = f"the service {use} {needed.topic}, whose replication factor is 1. {needed} has no leader while its only "
-    fix = f"create {needed.topic} with a replication factor of 3, or with -1 for the broker's default."
-    return Cause("replication-factor", f"{text}broker is down.", fix)
+    text = (
+        f"the service {use} {needed.topic}, whose replication factor is 1. It stalled while {needed} had no leader. "
+        "The brokers cannot see whether it was waiting for that partition."
+    )
+    fix = (
+        f"create {needed.topic} with a replication factor of 3, or with -1 for the broker's default. "
+        "If the service does not wait for that topic, look for another cause in its log."
+    )
+    return Cause("replication-factor", text, fix)
 
 
 def closed_connections(activity: Activity, start_us: int, end_us: int) -> str:
