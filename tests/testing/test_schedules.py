@@ -68,12 +68,18 @@ def test_broken_application_fails(name, bug, harm):
 
 
 def dead_letter_test(invalid_numbers, ignored_errors=(), pause_s=0, *, attempts=1, acks="all", brokers=1, **options):
+    is_in_background, retries = options.pop("is_in_background", False), []
+
     async def dead_letter(producer, order):
         for _ in range(attempts - 1):
             with suppress(KafkaError):
                 return await producer.send_and_wait("dead", order.value, order.key)
             await asyncio.sleep(5)
         return await producer.send_and_wait("dead", order.value, order.key)
+
+    async def try_dead_letter(producer, order):
+        with suppress(KafkaError):
+            await dead_letter(producer, order)
 
     async def main():
         async with (
@@ -83,7 +89,10 @@ def dead_letter_test(invalid_numbers, ignored_errors=(), pause_s=0, *, attempts=
         ):
             async for orders in batches(consumer):
                 for order in orders:
-                    if int(order.key.removeprefix(b"order-")) in invalid_numbers:
+                    is_invalid = int(order.key.removeprefix(b"order-")) in invalid_numbers
+                    if is_invalid and is_in_background:
+                        retries.append(asyncio.create_task(try_dead_letter(error_producer, order)))
+                    elif is_invalid:
                         with suppress(*ignored_errors):
                             await dead_letter(error_producer, order)
                             continue
@@ -117,6 +126,12 @@ def test_denial_outlasts_the_retries_of_a_dead_letter():
     assert not warnings_of(dead_letter_test([20], attempts=6, **only("write-errors-dead")))
     with pytest.raises(CheckFailed, match="lost"):
         dead_letter_test([20], [KafkaError], attempts=6, **only("write-errors-dead"))()
+
+
+def test_denial_outlasts_retries_in_the_background():
+    assert not warnings_of(dead_letter_test([20], attempts=100, is_in_background=True, **only("write-errors-dead")))
+    with pytest.raises(CheckFailed, match="lost"):
+        dead_letter_test([20], attempts=5, is_in_background=True, **only("write-errors-dead"))()
 
 
 def test_dead_letter_must_survive_the_loss_of_its_leader():

@@ -10,29 +10,62 @@ from fencepost.service.running.error_path import GiveUpWait, why_acks_need_no_te
 DENIED = "TOPIC_AUTHORIZATION_FAILED"
 
 
-def wait_for(error=DENIED, exits_s=(), *, has_left=False, commits_later_input=False, has_moved_past=True):
-    """The first write is rejected at 2 s."""
+def wait_for(error=DENIED, exits_s=(), *, has_left=False, commits_later_input=False, has_moved_past=True, **facts):
+    """The fault begins at 1.5 s and first rejects a write at 2 s. `unwritten` inputs are committed without output."""
+    rejections = [*facts.get("other_rejections", ()), (2, error)]
     activity = Mock(
-        rejections=lambda: [(2 * US_PER_SECOND, Mock(error=error))],
+        rejections=lambda: [(at_s * US_PER_SECOND, Mock(error=name)) for at_s, name in rejections],
         exits=lambda: [(at_s * US_PER_SECOND, Mock()) for at_s in exits_s],
         has_left_groups=lambda: has_left,
     )
-    seen = Mock(is_consuming=lambda _: commits_later_input, has_moved_past=lambda *_: has_moved_past)
-    return GiveUpWait(seen, activity)
+    unwritten = facts.get("unwritten", [])
+    seen = Mock(
+        is_consuming=lambda _: commits_later_input,
+        has_moved_past=lambda *_: has_moved_past,
+        has_only_values=False,
+        activity=activity,
+        verify=Mock(guarantee=facts.get("guarantee", "at-least-once")),
+        tracker=Mock(inputs=unwritten, lacks_output=unwritten.__contains__),
+    )
+    return GiveUpWait(seen, activity, Mock(injected_errors=lambda: {error: 1.5 * US_PER_SECOND}))
 
 
 @pytest.mark.parametrize(
-    "facts", [{"error": "NOT_LEADER_OR_FOLLOWER"}, {"exits_s": [5]}, {"has_left": True}, {"commits_later_input": True}]
+    "facts",
+    [
+        {"error": "NOT_LEADER_OR_FOLLOWER"},
+        {"exits_s": [5]},
+        {"has_left": True},
+        {"commits_later_input": True},
+        {"commits_later_input": True, "unwritten": ["a"], "guarantee": "at-most-once"},
+    ],
 )
 def test_denial_ends_when_nothing_is_left_to_see(facts):
     wait = wait_for(**facts)
     assert (wait.is_over(10 * US_PER_SECOND), wait.is_over(60 * US_PER_SECOND), wait.expired_s) == (True, True, 0)
 
 
-@pytest.mark.parametrize("facts", [{}, {"exits_s": [1]}, {"commits_later_input": True, "has_moved_past": False}])
+@pytest.mark.parametrize(
+    "facts",
+    [
+        {},
+        {"exits_s": [1]},
+        {"commits_later_input": True, "has_moved_past": False},
+        {"commits_later_input": True, "unwritten": ["a"]},
+        {"other_rejections": [(1, DENIED), (1.8, "MESSAGE_TOO_LARGE")]},
+    ],
+)
 def test_denial_lasts_until_its_limit_while_the_service_may_be_retrying(facts):
     wait = wait_for(**facts)
     assert (wait.is_over(31 * US_PER_SECOND), wait.is_over(32 * US_PER_SECOND), wait.expired_s) == (False, True, 30)
+
+
+def test_denial_ends_once_the_inputs_that_were_passed_have_output():
+    unwritten = ["a"]
+    wait = wait_for(commits_later_input=True, unwritten=unwritten)
+    assert not wait.is_over(10 * US_PER_SECOND)
+    unwritten[:] = ["committed later"]
+    assert wait.is_over(11 * US_PER_SECOND)
 
 
 @pytest.mark.parametrize(
@@ -47,4 +80,11 @@ def test_denial_lasts_until_its_limit_while_the_service_may_be_retrying(facts):
 )
 def test_leader_loss_is_skipped_only_without_a_weak_write_to_its_topic(writes, has_waited, reason):
     activity = Mock(batches=[Mock(appended_us=1, event=Mock(topic=topic, acks=acks)) for topic, acks in writes])
-    assert why_acks_need_no_test(activity, "dead", 0, has_waited=has_waited).partition(";")[0] == reason
+    found = why_acks_need_no_test(activity, "dead", 0, has_waited=has_waited, is_routine=False)
+    assert found.partition(";")[0] == reason
+
+
+def test_durable_write_to_a_topic_in_routine_use_does_not_end_the_wait():
+    activity = Mock(batches=[Mock(appended_us=1, event=Mock(topic="dead", acks=-1))])
+    assert why_acks_need_no_test(activity, "dead", 0, has_waited=False, is_routine=True) == ""
+    assert "only with acks=all" in why_acks_need_no_test(activity, "dead", 0, has_waited=True, is_routine=True)

@@ -7,7 +7,7 @@ from fencepost.service.suite.catalogue import STANDARD_SUITE
 from fencepost.service.suite.dependency_schedules import covers_error_path, dependency_schedules
 from fencepost.service.suite.output_schedules import output_schedules
 from fencepost.service.suite.quick import quick_names
-from fencepost.service.suite.schedules import ServiceUnderTest, load_suite
+from fencepost.service.suite.schedules import ServiceUnderTest, load_suite, select
 
 pytestmark = pytest.mark.thorough
 
@@ -52,7 +52,7 @@ def test_only_the_tested_topic_is_on_the_killed_broker(suite, topic):
         ("db-and-leader-loss-dead", ("invoices",), (), ""),
         ("db-and-leader-loss-retry", ("invoices",), (), ""),
         ("db-and-leader-loss-dead", ("invoices", "dead"), ("dead",), ""),
-        ("db-and-leader-loss-dead", ("invoices", "dead"), ("invoices",), "the service writes to dead with acks=all"),
+        ("db-and-leader-loss-dead", ("invoices", "dead"), ("invoices",), ""),
         ("leader-loss-dead", ("invoices", "dead"), ("dead",), ""),
         ("leader-loss-dead", ("invoices", "dead"), (), "the service writes to dead with acks=all"),
         ("leader-loss-dead", ("invoices",), (), "no input of the baseline went to that dead-letter topic"),
@@ -60,6 +60,36 @@ def test_only_the_tested_topic_is_on_the_killed_broker(suite, topic):
 )
 def test_baseline_skips_a_leader_loss_by_the_acks_of_its_own_topic(suite, name, written, weak, reason):
     assert suite[name].skip_reason(SERVICE, Profile(written_topics=written, weak_outputs=weak)) == reason
+
+
+def test_schedule_learns_which_topics_get_writes_without_a_fault(suite):
+    scenario = suite["db-and-leader-loss-dead"].bind(SERVICE, Profile(written_topics=("dead",)))
+    assert scenario["clients"]["service"]["verify"]["learned"]["written-topics"] == ["dead"]
+
+
+@pytest.mark.parametrize("name", ["db-and-leader-loss-dead", "api-and-leader-loss-dead"])
+def test_first_write_of_the_last_outage_is_not_replicated(suite, name):
+    steps = suite[name].document["steps"]
+    verbs = [verb for step in steps for verb in ("slow", "kill") if verb in step]
+    assert verbs == ["kill", "slow", "kill", "kill"]
+
+
+@pytest.mark.parametrize("original", ["db-and-leader-loss", "db-and-writes"])
+def test_skip_of_an_original_covers_its_variants(suite, original):
+    selected = {schedule.name for schedule in select(list(suite.values()), [], [], [original])}
+    assert f"{original}-dead" in suite
+    assert [name for name in selected if name.startswith(original)] == []
+
+
+def test_leader_losses_do_not_change_the_numbers_of_variants_with_colliding_names():
+    def names(error_topics):
+        schedules = load_suite()
+        schedules += dependency_schedules(STANDARD_SUITE, ["db"], has_registry=False, error_topics=error_topics)
+        return [variant.name for variant in output_schedules(schedules, [], ["a.dead", "a_dead", "a-dead"])]
+
+    variants = names(["a.dead", "a_dead"])
+    assert variants == names([])
+    assert len(set(variants)) == len(variants) == 9
 
 
 def test_copy_without_the_leader_loss_files_keeps_its_variants(tmp_path):

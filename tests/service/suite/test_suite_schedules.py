@@ -2,6 +2,7 @@
 
 from pathlib import Path
 from types import SimpleNamespace
+from unittest.mock import Mock
 from xml.etree import ElementTree
 
 import pytest
@@ -371,6 +372,17 @@ def test_summary_names_written_topics_in_which_no_write_failed(writer, rejected,
     report = SuiteReport("app", Verify(input="in", results=["ids"]), [], [], outcomes, 1)
     assert ("failed writes to retry." in report.blind_spot) == is_named
     assert report.blind_spot in report.to_junit()
+
+
+def test_summary_counts_a_write_in_a_schedule_that_was_then_skipped():
+    results = {
+        "db-and-writes": ServiceResult(faults=[Mock()], profile=Profile(unused_outputs=("dead",))),
+        "db-and-leader-loss-dead": ServiceResult(skipped="acks=all", profile=Profile(written_topics=("dead",))),
+    }
+    outcomes = [ScheduleOutcome(name, "", result) for name, result in results.items()]
+    verify = Verify.model_validate({"input": "in", "output": ["out", "dead"], "contract": {"dead-letter": ["dead"]}})
+    report = SuiteReport("app", verify, [], [], outcomes, 1, has_dependencies=True)
+    assert report.blind_spot == "Not checked: failed writes to dead."
 
 
 @pytest.mark.parametrize(

@@ -95,7 +95,8 @@ class Programs:
             return activity.recent[function] + hits + is_frozen
         if function == "weak-writes":
             verify = self._plan.programs[name].verify
-            return weak_writes(activity, verify.needs_weak_acks if verify else None, activity.changed_us)
+            since_us = max((fault.start_us for fault in self._steps.faults()), default=0)
+            return weak_writes(activity, verify.needs_weak_acks if verify else None, since_us)
         if function == "gave-up":
             return self._verifiers[name].has_given_up() if name in self._verifiers else len(activity.exits())
         if function not in ("working", "settled"):

@@ -104,6 +104,15 @@ class StepProgress:
                 )
         return injected
 
+    def injected_errors(self) -> dict[str, int]:
+        """Return the errors of the faults so far, with the time at which the first fault with each one began."""
+        starts_us: dict[str, int] = {}
+        for name, execution in self._fired.items():
+            step = self._steps.get(base_step(name))
+            if step is not None and isinstance(step.action, FaultAction) and "error" in step.action.settings:
+                starts_us.setdefault(step.action.settings["error"], execution.fired_us)
+        return starts_us
+
     def retriable_apis(self) -> list[str]:
         """Return the APIs that the faults so far were to give every retriable error."""
         faults = self._faults_with_error_sets()

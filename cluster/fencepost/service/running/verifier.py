@@ -111,7 +111,7 @@ class Verifier:
         self._feed_failure = ""
         self._is_established = not verify.learned.committing_groups
         self._commit_timer = _IdleTimer()
-        self._give_up = GiveUpWait(self._seen, activity)
+        self._give_up = GiveUpWait(self._seen, activity, steps)
         self._unsettled_s = 0.0
 
     def is_working(self) -> bool:
@@ -168,7 +168,10 @@ class Verifier:
             self._skipped = self._scale_out_obstacle()
         if (topic := self._verify.needs_weak_acks) and faults:
             has_waited = self._steps.has_fired(OUTAGE) or self._steps.is_over()
-            self._skipped = why_acks_need_no_test(self._activity, topic, faults[0].start_us, has_waited=has_waited)
+            is_routine = topic in self._verify.learned.written_topics
+            self._skipped = why_acks_need_no_test(
+                self._activity, topic, faults[0].start_us, has_waited=has_waited, is_routine=is_routine
+            )
         if self._steps.is_waiting_for(f"probed({self._deployment.name})"):
             self.probe.start()
         is_awaited = self._steps.is_waiting_for(f"working({self._deployment.name})")
@@ -192,7 +195,8 @@ class Verifier:
         """Let the service catch up, stop it, and read what is stored. Without a recording, a result says why."""
         await self.probe.close()
         if self._skipped:
-            return ServiceResult(skipped=self._skipped)
+            written = Profile(written_topics=tuple(sorted(self._activity.written_topics())))
+            return ServiceResult(skipped=self._skipped, profile=written)
         healed_us, self.traffic.keeps_backlog = self._target.now_us(), False
         try:
             if self._has_stalled_without_fault:

@@ -40,7 +40,10 @@ def output_schedules(
 
     Without `covers_error_path`, a dead-letter topic loses no leader, and its writes are denied for a fixed time.
     """
-    by_name = {schedule.name: schedule for schedule in schedules}
+    # A variant whose name is taken gets the number of schedules before it. Users save those names, so the variants
+    # that kill a leader, which came later, must not count.
+    by_name = {schedule.name: schedule for schedule in schedules if not schedule.is_for_error_path}
+    original_count = len(by_name)
 
     def add(original: str, topic: str, description: str, steps: list[Document], **keys: object) -> None:
         variant = for_topic(by_name[original], topic, description, by_name).with_steps(steps)
@@ -73,7 +76,7 @@ def output_schedules(
             description = f"Replication stalls, then the leader of {topic} is killed"
             steps = _stalled_until_failover(by_name[_LEADER_LOSS].document.get("steps", ()))
             add(_LEADER_LOSS, topic, description, steps, needs=["dead-letters"], needs_weak_acks="output")
-    return list(by_name.values())[len(schedules) :]
+    return list(by_name.values())[original_count:]
 
 
 def for_topic(original: FaultSchedule, topic: str, description: str, taken: Collection[str]) -> FaultSchedule:

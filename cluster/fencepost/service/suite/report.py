@@ -264,6 +264,7 @@ class SuiteReport:
         """Name the retry and dead-letter topics that a service with a dependency never tried to write."""
         results = [outcome.result for outcome in self.outcomes if outcome.result.faults]
         unreached = {*self.verify.via, *self.verify.contract.dead_letter}
+        unreached.difference_update(*(outcome.result.profile.written_topics for outcome in self.outcomes))
         for result in results:
             unreached &= set(result.profile.unused_outputs).difference(result.rejected_topics)
         if not (self.has_dependencies and results and unreached):

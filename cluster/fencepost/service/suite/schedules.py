@@ -173,7 +173,9 @@ class FaultSchedule:
         needs: list[Capability] = [*self.verify.needs, *(("input-topic",) if self.writes_input_topic else ())]
         reason = next((LACKING[need] for need in needs if need not in has), "")
         has_durable_writes = self.only_output in set(profile.written_topics).difference(profile.weak_outputs)
-        if not reason and self.verify.needs_weak_acks and has_durable_writes:
+        # The baseline says nothing about the writes that a failing dependency causes.
+        tests_baseline_acks = self.verify.needs_weak_acks and "dead-letters" in needs
+        if not reason and tests_baseline_acks and has_durable_writes:
             reason = f"the service writes to {self.only_output} with acks=all"
         needs_steady_output = not reason and self.only_output and not self.is_for_error_path
         if needs_steady_output and self.only_output not in _written_per_input(service.client["verify"], profile):
@@ -341,6 +343,7 @@ def learned_keys(profile: Profile) -> Document:
     learned |= {"contract": copy.deepcopy(profile.contract)} if profile.contract else {}
     learned |= {} if profile.equal_outputs is None else {"equal-outputs": list(profile.equal_outputs)}
     learned |= {"committing-groups": dict(profile.committing_groups)} if profile.committing_groups else {}
+    learned |= {"written-topics": list(profile.written_topics)} if profile.written_topics else {}
     if profile.locations:
         learned["locations"] = copy.deepcopy(list(profile.locations))
     if profile.filled_fields:
@@ -402,7 +405,8 @@ def select(
 ) -> list[FaultSchedule]:
     """Return the schedules to run. Raises LabError for an unknown name."""
     names = [schedule.name for schedule in schedules]
-    for name in (*only, *include, *skip):
+    originals = {schedule.variant_of for schedule in schedules if schedule.variant_of}  # some exist only as variants
+    for name in (*only, *include, *(name for name in skip if name not in originals)):
         if name not in names:
             raise LabError(f"There is no schedule {name!r}{did_you_mean(name, names)}", "See --list.", USAGE)
     if BASELINE in skip:

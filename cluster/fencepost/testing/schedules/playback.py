@@ -284,9 +284,18 @@ class Playback:
         await self._until(has_finished, WAIT_S_MAX - elapsed_s)
 
     async def _await_giving_up(self) -> None:
-        """Wait until the application has finished the input that it has polled so far, for at most `GIVE_UP_S`."""
-        polled = self._application.input_in_progress(self._fed_topics)
-        await self._until(lambda: polled.isdisjoint(self._application.input_in_progress(self._fed_topics)), GIVE_UP_S)
+        """Wait until the application has finished the input that it has polled so far, for at most `GIVE_UP_S`.
+
+        One that commits unfinished records may be retrying them in the background, so it gets all of that time.
+        """
+        application = self._application
+        polled = application.input_in_progress(self._fed_topics)
+
+        def has_given_up() -> bool:
+            has_committed = polled.isdisjoint(application.input_in_progress(self._fed_topics))
+            return has_committed and not application.work.has_committed_early
+
+        await self._until(has_given_up, GIVE_UP_S)
 
     async def _await_start(self) -> bool:
         """Wait until the application is established. Return False if it never polls or sends."""

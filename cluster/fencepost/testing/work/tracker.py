@@ -215,6 +215,11 @@ class WorkTracker:
                 for source, offsets in work.uncommitted.items():
                     yield from ((source, offset) for offset in offsets)
 
+    @property
+    def has_committed_early(self) -> bool:
+        """Whether a machine has committed a record for which it was not seen to finish any work."""
+        return bool(self._commits_without_work)
+
     def has_committed(self, group: str) -> bool:
         """Whether a group has ever committed an offset."""
         return any(source.group == group for source in self._with_offset)

@@ -147,6 +147,9 @@ class Learned(Strict):
     committing_groups: dict[str, int] = Field(default_factory=dict)
     """By partition, how many groups committed there. The faults wait for those commits."""
 
+    written_topics: list[str] = Field(default_factory=list)
+    """The topics that got writes without any fault."""
+
     first_id: int | None = Field(default=None, ge=100_000_000, le=999_000_000)
     inputs: int | None = Field(default=None, ge=1)
     first_time: int | None = Field(default=None, ge=0)
