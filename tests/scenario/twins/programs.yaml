@@ -32,3 +32,5 @@ expect:
   - {sometimes: joined(app) > 0}
   - {sometimes: left(app) > 0}
   - {always: crashes(app) == 0}
+  - {sometimes: weak-writes(app) > 0}
+  - {always: gave-up(app)} # no write is denied, so there is nothing to wait for
