@@ -162,6 +162,12 @@ def test_headline_has_the_backlog_at_the_duration():
     assert result.consumed == result.groups[0].processed == 50
 
 
+@pytest.mark.parametrize(("end", "effect"), [("", "kept the faults"), (", for: 1s", "extended the run")])
+def test_headline_says_that_overtime_kept_a_fault_only_if_one_was_active(end, effect):
+    result = run(SHOP, f"{{at: 2s, kill: leader(orders-0){end}}}", {}, duration_s=4).result
+    assert f"Overtime {effect} from 4 s to 12 s." in harm.summary(result)
+
+
 @pytest.mark.parametrize("keys", ["", "overtime: false"])
 def test_reader_waits_for_the_last_transaction(keys):
     shop = "shop: {produce: orders, rate: 10/s, transactional-id: job, transaction: 1s}"

@@ -227,7 +227,12 @@ def _overtime_span(result: RunResult) -> Iterator[str]:
         names = f"{noun_for(len(checks), 'check')} {_some_of(set(checks))}"
         yield f"The load went on, uncounted, until {overtime.load_until_s:,.0f} s for {names}."
     elif max(ends_s, default=0) - overtime.from_s >= NOTABLE_WAIT_S and not _had_backlog(result, overtime):
-        yield f"Overtime kept the faults from {overtime.from_s:,.0f} s to {overtime.until_s:,.0f} s."
+        effect = "kept the faults" if _has_step_after(result, overtime.from_s) else "extended the run"
+        yield f"Overtime {effect} from {overtime.from_s:,.0f} s to {overtime.until_s:,.0f} s."
+
+
+def _has_step_after(result: RunResult, time_s: float) -> bool:
+    return any(end_s > time_s for step in result.timeline.steps for _, end_s in step.periods)
 
 
 def _had_backlog(result: RunResult, overtime: Overtime) -> bool:
