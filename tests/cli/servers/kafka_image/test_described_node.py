@@ -197,10 +197,11 @@ def test_bitnami_requires_client_certificates_by_default(tmp_path):
 @pytest.mark.parametrize("kind", ["JKS", "PKCS12"])
 def test_stores_of_keytool_are_converted(tmp_path, monkeypatch, kind):
     def keytool(arguments):
-        command = f"keytool {arguments} -storetype {kind} -storepass secret -noprompt"
+        quick_start = "-J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC"
+        command = f"keytool {quick_start} {arguments} -storetype {kind} -storepass secret -noprompt"
         subprocess.run(command.split(), cwd=tmp_path, check=True, capture_output=True)
 
-    keytool("-genkeypair -keystore keys -keyalg RSA -dname CN=broker -keypass secret")
+    keytool("-genkeypair -keystore keys -keyalg RSA -keysize 2048 -dname CN=broker -keypass secret")
     keytool("-exportcert -keystore keys -rfc -file certificate")
     keytool("-importcert -keystore trust -file certificate")
     (tmp_path / "password").write_text("secret\n")
