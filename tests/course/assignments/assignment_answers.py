@@ -68,6 +68,7 @@ CORRECT = {
 
 WRONG = {
     # name: (body, the schedule or stage that fails or None if timing decides, the kind of failure)
+    # "probes" are the direct calls of the stage "safety". In every schedule, such a rule returns what Kafka's does.
     "high-watermark": {
         "never": ("return current", "slow-member", "stall"),
         "leader-only": ("return max(end or 0 for end in log_ends.values())", "slow-member", "loss"),
@@ -87,9 +88,9 @@ WRONG = {
         "needs-a-spare": (f"if len(isr) <= min_isr: return current | {COMMIT}", "fallen-behind", "stall"),
         "assumes-min-isr-2": (f"if len(isr) < 2: return current | {COMMIT}", "two-failures", "stall"),
         "counts-joining": (f"if len(isr + joining) < min_isr: return current | {COMMIT}", "safety", "risk"),
-        "caps-min-isr": (f"if len(isr) < min(2, min_isr): return current | {COMMIT}", "safety", "risk"),
-        "stops-at-min-isr-3": (f"if len(isr) < min_isr or min_isr > 2: return current | {COMMIT}", "safety", "stall"),
-        "one-joiner": (f"{GUARD} | joining = joining[:1] | {COMMIT}", "safety", "risk"),
+        "caps-min-isr": (f"if len(isr) < min(2, min_isr): return current | {COMMIT}", "probes", "risk"),
+        "stops-at-min-isr-3": (f"if len(isr) < min_isr or min_isr > 2: return current | {COMMIT}", "probes", "stall"),
+        "one-joiner": (f"{GUARD} | joining = joining[:1] | {COMMIT}", "probes", "risk"),
         "waits-for-any-unknown": (
             f"{GUARD} | if None in log_ends.values(): return current | {COMMIT}",
             "one-failure-at-a-time",
@@ -100,23 +101,23 @@ WRONG = {
             "slow-member",
             "loss",
         ),
-        "first-three": (f"{GUARD} | isr = isr[:3] | {COMMIT}", "safety", "risk"),
-        "two-joiners": (f"{GUARD} | joining = joining[:2] | {COMMIT}", "safety", "risk"),
+        "first-three": (f"{GUARD} | isr = isr[:3] | {COMMIT}", "probes", "risk"),
+        "two-joiners": (f"{GUARD} | joining = joining[:2] | {COMMIT}", "probes", "risk"),
         "third-fastest": (
             f"{GUARD} | return max(current, sorted(log_ends[name] or 0 for name in isr + joining)[-3:][0])",
-            "safety",
+            "probes",
             "risk",
         ),
         "knows-the-names": (
             f"{GUARD} | return max(current, min((log_ends[name] or 0 for name in isr + joining if len(name) == 2), "
             "default=current))",
-            "safety",
+            "probes",
             "risk",
         ),
-        "three-are-enough": (f"if len(isr) < min(3, min_isr): return current | {COMMIT}", "safety", "risk"),
+        "three-are-enough": (f"if len(isr) < min(3, min_isr): return current | {COMMIT}", "probes", "risk"),
         "needs-three-replicas": (
             f"if len(isr) < min_isr or len(log_ends) < 3: return current | {COMMIT}",
-            "safety",
+            "probes",
             "stall",
         ),
         "skips-empty-logs": (
@@ -141,11 +142,11 @@ WRONG = {
         "strictly-ahead": ("return follower_end > max(high_watermark, epoch_start)", "idle-return", "stall"),
         "exactly-at": ("return follower_end == high_watermark >= epoch_start", None, "stall"),
         "exactly-at-either": ("return follower_end == max(high_watermark, epoch_start)", "two-failures", "stall"),
-        "empty-log": ("return not follower_end or follower_end >= max(high_watermark, epoch_start)", "safety", "risk"),
-        "waits-for-commit": ("return follower_end >= high_watermark >= epoch_start", "safety", "stall"),
-        "not-empty": ("return follower_end >= max(high_watermark, epoch_start, 1)", "safety", "stall"),
-        "nearly-all": ("return follower_end >= 0.98 * max(high_watermark, epoch_start)", "safety", "risk"),
-        "rounds-large-offsets": ("return follower_end >= 0.999 * max(high_watermark, epoch_start)", "safety", "risk"),
+        "empty-log": ("return not follower_end or follower_end >= max(high_watermark, epoch_start)", "probes", "risk"),
+        "waits-for-commit": ("return follower_end >= high_watermark >= epoch_start", "probes", "stall"),
+        "not-empty": ("return follower_end >= max(high_watermark, epoch_start, 1)", "probes", "stall"),
+        "nearly-all": ("return follower_end >= 0.98 * max(high_watermark, epoch_start)", "probes", "risk"),
+        "rounds-large-offsets": ("return follower_end >= 0.999 * max(high_watermark, epoch_start)", "probes", "risk"),
         "no-return": ("follower_end >= max(high_watermark, epoch_start)", "idle-return", "error"),
     },
     "truncation": {
@@ -156,14 +157,14 @@ WRONG = {
         "by-epoch-only": (f"return {OLDER}", "former-leader", "stall"),
         "whole-epoch": ("return len([epoch for epoch in my_epochs if epoch < leader_epoch])", "late-commit", "loss"),
         "one-too-many": (f"return max(0, {SHARED} - 1)", "late-commit", "loss"),
-        "never-empties": (f"return {SHARED} or len(my_epochs)", "safety", "stall"),
+        "never-empties": (f"return {SHARED} or len(my_epochs)", "probes", "stall"),
         "assumes-consecutive-epochs": (
             "later = leader_epoch + 1 | "
             "return min(leader_end, my_epochs.index(later) if later in my_epochs else len(my_epochs))",
-            "safety",
+            "probes",
             "stall",
         ),
-        "knows-four-epochs": (f"leader_epoch = min(leader_epoch, 3) | return {SHARED}", "safety", "risk"),
+        "knows-four-epochs": (f"leader_epoch = min(leader_epoch, 3) | return {SHARED}", "probes", "risk"),
         "always-one": ("return max(0, len(my_epochs) - 1)", "safety", "risk"),
         "assumes-known-epoch": (
             "return min(leader_end, len(my_epochs) - my_epochs[::-1].index(leader_epoch))",
@@ -187,17 +188,17 @@ WRONG = {
         "last-of-elr": ("return next((n for n in isr + elr[-1:] if n in running), None)", "leader-returns", "stall"),
         "needs-two-running": (
             f"{COMPLETE} | return complete[0] if complete and running[1:] else None",
-            "safety",
+            "probes",
             "stall",
         ),
         "first-three": (
             f"{COMPLETE} | return next((n for n in replicas[:3] if n in complete), None)",
-            "safety",
+            "probes",
             "stall",
         ),
         "knows-the-names": (
             f"{COMPLETE} | return next((n for n in ('b1', 'b2', 'b3', 'b4', 'b5') if n in complete), None)",
-            "safety",
+            "probes",
             "stall",
         ),
         "any-without-elr": (
@@ -220,7 +221,7 @@ WRONG = {
         "packs-the-pair": (
             "theirs = candidate_last_term * 1000 + candidate_last_index | "
             f"return {FREE} and theirs >= my_last_term * 1000 + my_last_index",
-            "safety",
+            "probes",
             "risk",
         ),
     },
@@ -228,7 +229,7 @@ WRONG = {
         "never": ("return current", "lone-leader", "stall"),
         "unanimous": (f"{SORTED} | index = ends[0] | {OWN_TERM}", "lone-leader", "stall"),
         "two-voters": (f"{SORTED} | index = ends[-2] | {OWN_TERM}", "five-voters", "loss"),
-        "half": (f"{SORTED} | index = ends[len(ends) // 2] | {OWN_TERM}", "safety", "risk"),
+        "half": (f"{SORTED} | index = ends[len(ends) // 2] | {OWN_TERM}", "probes", "risk"),
         "any-term": (f"{MAJORITY} | return max(current, index)", "figure-8", "loss"),
         "moves-backwards": (f"{MAJORITY} | return index if log_terms[index] == term else 0", "safety", "backwards"),
     },

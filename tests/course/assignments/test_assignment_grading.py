@@ -51,6 +51,8 @@ def test_unusual_correct_rules_pass_together():
 def test_wrong_rule_fails_at_its_decisive_call(name, answer):
     body, where, kind = WRONG[name][answer]
     assignment = find_assignment(name)
+    if where == "probes":  # the schedules would repeat the runs of the correct rule
+        assignment, where = replace(assignment, schedules=()), "safety"
     results = outcomes(assignment, source_of(name, body))
     stages = [*(schedule.name for schedule in assignment.schedules), "safety", "random"]
     diagnosis = results[-1].diagnosis
