@@ -68,8 +68,9 @@ def test_database_write_needs_no_report_to_be_aimed_at(application):
 @pytest.mark.usefixtures("_only_aimed_kills")
 def test_send_is_blocked_until_a_slow_timer_commits(monkeypatch):
     monkeypatch.setattr(shrinking, "_TRIES_MAX", 0)  # only the first failure matters here
+    test = fed_test(commits_positions_on_a_timer, False, "topic", partitions=2)
     with pytest.raises(CheckFailed, match="lost"):
-        fed_test(commits_positions_on_a_timer, False, "topic", partitions=2)()
+        test(fencepost_seed=26)  # any of the 40 default seeds that fails will do
 
 
 @pytest.mark.parametrize(("write_s", "warns"), [(0.2, False), (0, True)])

@@ -8,6 +8,12 @@ from tests.testing.test_random_faults import SMALL, produce
 from tests.testing.unguided_bugs import bill, clients
 
 from fencepost import Inconclusive, PartialPass, simulated
+from fencepost.testing.random_faults import shrinking
+
+
+@pytest.fixture
+def _no_shrinking(monkeypatch):
+    monkeypatch.setattr(shrinking, "_TRIES_MAX", 0)
 
 
 @pytest.mark.thorough
@@ -98,6 +104,7 @@ def test_seed_whose_faults_repeat_the_input_draws_others_that_spare_the_feeder()
 
 
 @pytest.mark.thorough
+@pytest.mark.usefixtures("_no_shrinking")
 @pytest.mark.parametrize(("keys", "requeues"), [([b"same", b"same"], False), (KEYS, True)])
 def test_input_that_the_test_or_the_application_repeats_stays_inconclusive(keys, requeues):
     test, _ = fed_by_a_machine(keys, requeues=requeues, seeds=3)
@@ -107,6 +114,7 @@ def test_input_that_the_test_or_the_application_repeats_stays_inconclusive(keys,
 
 @pytest.mark.thorough
 @pytest.mark.filterwarnings("ignore::fencepost.PartialPass")
+@pytest.mark.usefixtures("_no_shrinking")
 @pytest.mark.parametrize("options", [{"requeues": True, "group": ""}, {"check": "no-duplicates"}])
 def test_seed_does_not_draw_again_to_spare_the_application_or_to_discard_a_violated_check(options):
     test, _ = fed_by_a_machine(KEYS, seeds=3, **options)

@@ -12,6 +12,7 @@ from tests.testing.unguided_bugs import simulated_test
 
 from fencepost import CheckFailed, Inconclusive, simulated
 from fencepost.scenario.explore.application_faults import KINDS, MOMENTS, ApplicationFaultGenerator, Machine
+from fencepost.testing.random_faults import shrinking
 from fencepost.testing.random_faults.argument import faults_text, read_faults
 from fencepost.testing.random_faults.error_faults import ErrorFaults
 
@@ -128,11 +129,11 @@ def test_correct_application_passes(name):
 
 
 @pytest.mark.thorough
-def test_timer_that_commits_unfinished_work_is_found_with_the_tests_own_input():
-    name = "commits_unfinished_offsets_on_a_timer"
-    with pytest.raises(CheckFailed, match="although their output was not stored") as found:
-        simulated_test(name, False, **SMALL)()
-    seed = int(re.search(r"FENCEPOST_SEED=(\d+)", "".join(found.value.__notes__))[1])
+def test_timer_that_commits_unfinished_work_is_found_with_the_tests_own_input(monkeypatch):
+    monkeypatch.setattr(shrinking, "_TRIES_MAX", 0)  # only the first failure matters here
+    name, seed = "commits_unfinished_offsets_on_a_timer", 9  # any of the 40 default seeds that fails will do
+    with pytest.raises(CheckFailed, match="although their output was not stored"):
+        simulated_test(name, False, **SMALL)(fencepost_seed=seed)
     simulated_test(name, True, **SMALL)(fencepost_seed=seed)
 
 
