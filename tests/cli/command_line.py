@@ -1,4 +1,4 @@
-"""Helpers that run CLI commands in a subprocess, and clients for the cluster that they start."""
+"""Helpers that run CLI commands, and clients for the cluster that they start."""
 
 from __future__ import annotations
 
@@ -11,7 +11,9 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import IO, Any
 
+import pytest
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
+from tests.cli.in_process import run_in_process
 
 ROOT = Path(__file__).resolve().parents[2]
 SOON_S = 20.0
@@ -19,7 +21,7 @@ COMMAND = [sys.executable, "-c", "from fencepost.cli import main; main()"]
 
 
 class Shell:
-    """Runs commands against one cluster."""
+    """Runs commands against one cluster, each in a new process."""
 
     def __init__(self, home: Path) -> None:
         self.home = home
@@ -37,6 +39,22 @@ class Shell:
 
     def partition(self, topic: str) -> Any:
         return self.run_json("topic", "describe", topic)[0]
+
+
+class QuickShell(Shell):
+    """Runs the commands that only call the supervisor in the test's process, which saves an interpreter's startup."""
+
+    def run(self, *arguments: str) -> subprocess.CompletedProcess[str]:
+        if arguments[0] not in ("break", "down", "faults", "heal", "ps", "sample", "topic"):
+            return super().run(*arguments)
+        return run_in_home(self.home, *arguments)
+
+
+def run_in_home(home: Path, *arguments: object, directory: Path = Path()) -> subprocess.CompletedProcess[str]:
+    """Run a command in the test's process, with `home` as its FENCEPOST_HOME."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("FENCEPOST_HOME", str(home))
+        return run_in_process(*arguments, directory=directory)
 
 
 def bootstrap(shell: Shell) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import io
 import signal
 import sys
@@ -19,11 +20,12 @@ def run_in_process(*arguments: object, directory: Path = Path(), typed: str = ""
     stdin, out, err = (
         io.TextIOWrapper(io.BytesIO(data), encoding="utf-8", write_through=True) for data in (typed.encode(), b"", b"")
     )
-    on_sigterm, on_unraisable = signal.getsignal(signal.SIGTERM), sys.unraisablehook
+    on_sigterm, on_unraisable, thresholds = signal.getsignal(signal.SIGTERM), sys.unraisablehook, gc.get_threshold()
     try:
         with chdir(directory), patch.object(sys, "stdin", stdin), redirect_stdout(out), redirect_stderr(err):
             code = _run(words)
     finally:  # a command replaces these for good
         signal.signal(signal.SIGTERM, on_sigterm)
         sys.unraisablehook = on_unraisable
+        gc.set_threshold(*thresholds)
     return CompletedProcess(words, code, out.buffer.getvalue().decode(), err.buffer.getvalue().decode())

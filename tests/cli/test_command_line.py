@@ -5,12 +5,12 @@ from __future__ import annotations
 import json
 import os
 import re
-import socket
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
+from tests.cli.command_line import Shell, run_in_home
 
 from fencepost.cli.command_list import KAFKA_TOOLS, SECTIONS, CommandList
 from fencepost.cli.options import properties
@@ -20,13 +20,6 @@ from fencepost.lab.targets.node_layout import NodeAddress
 from fencepost.scenario.library import known_scenario
 
 ROOT = Path(__file__).resolve().parents[2]
-
-
-def fencepost(home: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
-    """Run the command as a user does."""
-    environment = {**os.environ, "FENCEPOST_HOME": str(home), "PYTHONPATH": str(ROOT / "cluster")}
-    command = [sys.executable, "-c", "from fencepost.cli import main; main()", *arguments]
-    return subprocess.run(command, env=environment, capture_output=True, text=True, check=False, timeout=60)
 
 
 @pytest.mark.parametrize(
@@ -56,23 +49,23 @@ def test_rate_accepts_percentage_or_fraction() -> None:
 @pytest.mark.thorough
 def test_new_writes_a_valid_scenario_and_never_overwrites(tmp_path: Path) -> None:
     wanted = tmp_path / "My outage.yaml"
-    assert fencepost(tmp_path, "new", str(wanted)).returncode == 0
+    assert run_in_home(tmp_path, "new", str(wanted)).returncode == 0
     assert "name: my-outage" in wanted.read_text()
-    check = fencepost(tmp_path, "validate", str(wanted))
+    check = run_in_home(tmp_path, "validate", str(wanted))
     assert (check.returncode, check.stdout) == (0, f"{wanted}: sound, with 1 variant\n")
-    again = fencepost(tmp_path, "new", str(wanted))
+    again = run_in_home(tmp_path, "new", str(wanted))
     assert again.returncode == 2
     assert "already exists" in again.stderr
 
 
 @pytest.mark.thorough
 def test_schema_covers_every_fault_in_the_catalogue(tmp_path: Path) -> None:
-    schema = json.loads(fencepost(tmp_path, "schema").stdout)
-    catalogue = json.loads(fencepost(tmp_path, "faults", "--catalogue", "--json").stdout)
+    schema = json.loads(run_in_home(tmp_path, "schema").stdout)
+    catalogue = json.loads(run_in_home(tmp_path, "faults", "--catalogue", "--json").stdout)
     step = schema["$defs"]["Step"]["properties"]
     assert all(fault["verb"] in step for fault in catalogue)
     assert step["kill"]["description"].startswith("kill a node or client")
-    assert "torn-write" in fencepost(tmp_path, "faults", "--catalogue").stdout
+    assert "torn-write" in run_in_home(tmp_path, "faults", "--catalogue").stdout
 
 
 @pytest.mark.thorough
@@ -80,7 +73,7 @@ def test_help_lists_every_command_without_truncation(tmp_path: Path) -> None:
     package = ROOT / "cluster" / "fencepost" / "cli"
     files = (path for path in package.rglob("*.py") if path.parent.name != "scripts")  # those are the image's
     commands = {path.stem.rstrip("_").replace("_", "-") for path in files if "\ndef register(" in path.read_text()}
-    shown = fencepost(tmp_path, "--help").stdout
+    shown = Shell(tmp_path).run("--help").stdout
     assert sorted(commands) == sorted(re.findall(r"^  ([a-z][a-z-]+)  +[A-Z]", shown, flags=re.MULTILINE))
     assert "..." not in shown.split("Show this message and exit.")[1]
 
@@ -94,13 +87,13 @@ def test_help_in_a_terminal_lists_only_the_names_of_kafkas_tools(monkeypatch) ->
 
 @pytest.mark.thorough
 def test_help_of_run_has_a_section_for_every_option(tmp_path: Path) -> None:
-    ungrouped = fencepost(tmp_path, "run", "--help").stdout.partition("Other options:")[2]
+    ungrouped = run_in_home(tmp_path, "run", "--help").stdout.partition("Other options:")[2]
     assert re.findall(r"--[a-z-]+", ungrouped) == ["--help"]
 
 
 @pytest.mark.thorough
 def test_help_shows_no_python_type_names(tmp_path: Path) -> None:
-    shown = fencepost(tmp_path, "topics", "--help").stdout
+    shown = run_in_home(tmp_path, "topics", "--help").stdout
     assert re.search(r"--partitions (N|INTEGER RANGE) ", shown)  # older versions of Typer show Click's placeholder
     assert re.findall(r"<[a-z][^>]*>", shown) == []
 
@@ -108,11 +101,11 @@ def test_help_shows_no_python_type_names(tmp_path: Path) -> None:
 @pytest.mark.thorough
 def test_unencodable_characters_are_escaped(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PYTHONIOENCODING", "ascii")
-    shown = fencepost(tmp_path, "learn", "1")
+    shown = Shell(tmp_path).run("learn", "1")
     assert shown.stdout.startswith("Lesson 3.2 . Replication") and "Traceback" not in shown.stderr
     lesson = known_scenario("leader-crash").path.read_text(encoding="utf-8")
     (tmp_path / "own.yaml").write_text(lesson.replace("A leader crashes", "Café"), encoding="utf-8")
-    assert "Caf\\xe9" in fencepost(tmp_path, "learn", str(tmp_path / "own.yaml")).stdout
+    assert "Caf\\xe9" in Shell(tmp_path).run("learn", str(tmp_path / "own.yaml")).stdout
 
 
 @pytest.mark.thorough
@@ -189,25 +182,11 @@ def test_first_brokers_are_voters_in_combined_mode() -> None:
 def test_user_error_has_cause_remedy_and_exit_code(
     tmp_path: Path, arguments: list[str], exit_code: int, expected_text: str
 ) -> None:
-    run = fencepost(tmp_path, *arguments)
+    run = run_in_home(tmp_path, *arguments)
     assert run.returncode == exit_code, run.stderr
     assert expected_text in run.stderr
     assert "Traceback" not in run.stderr
     assert run.stdout == ""
-
-
-@pytest.mark.thorough
-@pytest.mark.live
-@pytest.mark.parametrize("detach", [(), ("-d",)], ids=["attached", "detached"])
-def test_a_taken_port_is_named_in_the_error(tmp_path: Path, detach: tuple[str, ...]) -> None:
-    with socket.socket() as other:
-        other.bind(("127.0.0.1", 0))
-        other.listen()
-        port = other.getsockname()[1]
-        run = fencepost(tmp_path, "up", "-n", "1", "--combined", "--port", str(port), *detach)
-    assert run.returncode == 4
-    assert f"b1 cannot listen on 127.0.0.1:{port}: the address is in use." in run.stderr
-    assert "choose --port" in run.stderr
 
 
 @pytest.mark.thorough
@@ -226,6 +205,6 @@ def test_a_taken_port_is_named_in_the_error(tmp_path: Path, detach: tuple[str, .
     ],
 )
 def test_common_mistake_gets_its_remedy(tmp_path, command, remedy):
-    done = fencepost(tmp_path, *command.split())
+    done = run_in_home(tmp_path, *command.split())
     assert done.returncode == 2
     assert remedy in done.stderr

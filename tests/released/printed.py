@@ -10,6 +10,8 @@ import sys
 import tempfile
 from pathlib import Path
 
+from tests.cli.command_line import run_in_home
+
 PINNED = Path(__file__).parents[1] / "pinned" / "results"
 
 CLUSTER_COMMANDS = (
@@ -31,9 +33,13 @@ CLUSTER_COMMANDS = (
 
 def printed_by(command, directory=None):
     """Return the output of a command. `directory` is its working directory, and holds its clusters."""
-    environment = {**os.environ, "FENCEPOST_HOME": directory} if directory else None
-    words = [sys.executable, "-m", "fencepost", *shlex.split(command)]
-    done = subprocess.run(words, cwd=directory, env=environment, capture_output=True, text=True, check=False)
+    words = shlex.split(command)
+    if directory and words[0] not in ("up", "explore"):  # these start a cluster or workers
+        done = run_in_home(directory, *words, directory=directory)
+    else:
+        environment = {**os.environ, "FENCEPOST_HOME": directory} if directory else None
+        words = [sys.executable, "-m", "fencepost", *words]
+        done = subprocess.run(words, cwd=directory, env=environment, capture_output=True, text=True, check=False)
     assert done.returncode == 0, f"fencepost {command}\n{done.stdout}\n{done.stderr}"
     return done.stdout
 

@@ -7,6 +7,7 @@ import sys
 
 import httpx2 as httpx
 import pytest
+from tests.cli.in_process import run_in_process
 
 import fencepost
 from fencepost.testing.simulated import simulated
@@ -80,7 +81,8 @@ def over_http(ready, verb, targets, name):
 def by_command(ready, verb, targets, name):
     if isinstance(targets, dict):  # a command numbers the sides, but uses the variables of other clients
         return over_http(ready, verb, targets, name)
-    done = command("break", verb, *([targets] if isinstance(targets, str) else targets), "--as", name, "--json")
+    words = [targets] if isinstance(targets, str) else targets
+    done = run_in_process("break", verb, *words, "--as", name, "--json")
     return done.stderr or tuple(json.loads(done.stdout)["targets"])
 
 

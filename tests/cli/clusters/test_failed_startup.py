@@ -17,13 +17,14 @@ pytestmark = pytest.mark.live
 ATTACHED_OR_NOT = pytest.mark.parametrize("detach", [(), ("-d",)], ids=["attached", "detached"])
 
 
-def failed_start(shell: Shell, *arguments: str, exit_code: int = 4) -> str:
+def failed_start(shell: Shell, *arguments: str, exit_code: int = 4, advice: str = "") -> str:
     run = shell.run("up", "-n", "1", "--combined", *arguments)
     assert run.returncode == exit_code, run.stderr
     assert run.stdout == ""
     assert "Traceback" not in run.stderr
     cause, *remedy = run.stderr.removeprefix("fencepost: ").splitlines()
     assert remedy, "the error should end with a remedy"
+    assert advice in run.stderr
     return cause
 
 
@@ -34,7 +35,7 @@ def test_taken_port_is_reported(tmp_path: Path, detach: tuple[str, ...]) -> None
         other.bind(("127.0.0.1", 0))
         other.listen()
         port = other.getsockname()[1]
-        cause = failed_start(Shell(tmp_path), "--port", str(port), *detach)
+        cause = failed_start(Shell(tmp_path), "--port", str(port), *detach, advice="choose --port")
     assert cause == f"b1 cannot listen on 127.0.0.1:{port}: the address is in use."
     assert list(tmp_path.iterdir()) == []
 

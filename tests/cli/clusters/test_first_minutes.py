@@ -10,7 +10,7 @@ import urllib.request
 from collections.abc import Iterator
 
 import pytest
-from tests.cli.command_line import COMMAND, Shell, eventually
+from tests.cli.command_line import COMMAND, QuickShell, Shell, eventually
 
 import fencepost
 
@@ -29,7 +29,7 @@ clients: {p1: {produce: prices}}
 
 
 def without_address(home) -> Shell:
-    shell = Shell(home)
+    shell = QuickShell(home)
     shell.environment.pop("BOOTSTRAP_SERVERS", None)
     return shell
 

@@ -11,14 +11,14 @@ from pathlib import Path
 
 import psutil
 import pytest
-from tests.cli.command_line import COMMAND, SOON_S, Shell, eventually, produce, read_all
+from tests.cli.command_line import COMMAND, SOON_S, QuickShell, Shell, eventually, produce, read_all
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
 
 @pytest.fixture(scope="module")
 def shell(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shell]:
-    shell = Shell(tmp_path_factory.mktemp("fencepost"))
+    shell = QuickShell(tmp_path_factory.mktemp("fencepost"))
     ready = shell.run(
         "up", "-d", "--combined", "--port", "0", "--profile", "steady", "--topic", "orders:1:3",
         "--config", "min.insync.replicas=2",
@@ -123,7 +123,7 @@ def test_log_lines_are_prefixed_with_the_node_name(shell: Shell) -> None:
 
 
 def test_attached_cluster_shuts_down_gracefully_on_sigint(tmp_path: Path) -> None:
-    shell = Shell(tmp_path)
+    shell = QuickShell(tmp_path)
     command = [*COMMAND, "up", "-n", "1", "-c", "1", "--combined", "--port", "0", "--json"]
     with subprocess.Popen(
         command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, env=shell.environment
@@ -142,7 +142,7 @@ def test_attached_cluster_shuts_down_gracefully_on_sigint(tmp_path: Path) -> Non
 
 
 def test_broker_that_outlives_its_grace_period_is_listed_as_killed(tmp_path: Path) -> None:
-    shell = Shell(tmp_path)
+    shell = QuickShell(tmp_path)
     up = shell.run(
         "up", "-d", "--rm", "-n", "1", "-c", "1", "--port", "0", "--config", "fencepost.shutdown.time.ms=3600000"
     )

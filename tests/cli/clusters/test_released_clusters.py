@@ -6,14 +6,14 @@ import time
 import pytest
 from aiokafka.record.memory_records import MemoryRecords
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, TopicPartition
-from tests.cli.command_line import ROOT, Shell, bootstrap, produce, read_all
+from tests.cli.command_line import ROOT, QuickShell, bootstrap, produce, read_all
 
 RELEASED = ROOT / "tests" / "server" / "storage" / "released"
 TIMEOUT_S = 60
 COMMITTED_TRANSACTIONS = [f"t{transaction}-{number}".encode() for transaction in (0, 2) for number in range(5)]
 
 
-class SampleShell(Shell):
+class SampleShell(QuickShell):
     """Runs commands against the samples' cluster."""
 
     def run(self, *arguments):

@@ -6,7 +6,7 @@ import json
 from collections.abc import Iterator
 
 import pytest
-from tests.cli.command_line import Shell, eventually, read_all
+from tests.cli.command_line import QuickShell, Shell, eventually, read_all
 
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.supervisor.client import send_command
@@ -19,7 +19,7 @@ NAME = "default"
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shell]:
-    shell = Shell(tmp_path_factory.mktemp("fencepost"))
+    shell = QuickShell(tmp_path_factory.mktemp("fencepost"))
     shell.run_json("up", "-d", "-c", "1", "--port", "0", "--config=group.initial.rebalance.delay.ms=0")
     yield shell
     assert shell.run("down", "--purge").returncode == 0

@@ -3,13 +3,13 @@
 import pytest
 import yaml
 from confluent_kafka import Producer
-from tests.cli.command_line import Shell, eventually
+from tests.cli.command_line import QuickShell, eventually
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
 
 def test_loss_is_shown_and_saved(tmp_path):
-    shell, file = Shell(tmp_path), tmp_path / "lost.yaml"
+    shell, file = QuickShell(tmp_path), tmp_path / "lost.yaml"
     options = "--topic", "orders:1:3", "--config", "replica.lag.time.max.ms=600000", "--rack", "3"
     started = shell.run("up", "-d", "-c", "1", "--port", "0", *options)
     try:

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 from tests.analysis.outcomes.checker.histories import Row, lines_of, poll, send
 from tests.cli.command_line import ROOT, Shell
+from tests.cli.in_process import run_in_process
 
 from fencepost.analysis.outcomes.findings import ANOMALIES
 
@@ -17,42 +18,37 @@ SOUND = [*send("p1", "a", 0), *poll("r", (0, "a"), final=True)]
 ONE_ACK: Row = {"type": "setting", "clients": {"p1": {"acks": "1"}}}
 
 
-@pytest.fixture
-def shell(tmp_path: Path) -> Shell:
-    return Shell(tmp_path)
-
-
-def written(shell: Shell, rows: list[Row]) -> str:
-    file = shell.home / "history.jsonl"
+def written(folder: Path, rows: list[Row]) -> str:
+    file = folder / "history.jsonl"
     file.write_text("\n".join(lines_of(rows)) + "\n")
     return str(file)
 
 
 @pytest.mark.thorough
-def test_history_without_anomalies_exits_with_zero(shell: Shell) -> None:
-    done = shell.run("check", written(shell, SOUND))
+def test_history_without_anomalies_exits_with_zero(tmp_path: Path) -> None:
+    done = run_in_process("check", written(tmp_path, SOUND))
     assert done.returncode == 0, done.stderr
     assert "no anomaly" in done.stdout
 
 
 @pytest.mark.thorough
-def test_byte_order_mark_is_accepted(shell: Shell) -> None:
-    file = Path(written(shell, SOUND))
+def test_byte_order_mark_is_accepted(tmp_path: Path) -> None:
+    file = Path(written(tmp_path, SOUND))
     file.write_text(file.read_text(), encoding="utf-8-sig")
-    assert shell.run("check", str(file)).returncode == 0
+    assert run_in_process("check", str(file)).returncode == 0
 
 
 @pytest.mark.thorough
-def test_unpermitted_loss_exits_with_one(shell: Shell) -> None:
-    done = shell.run("check", written(shell, LOST))
+def test_unpermitted_loss_exits_with_one(tmp_path: Path) -> None:
+    done = Shell(tmp_path).run("check", written(tmp_path, LOST))
     assert done.returncode == 1, done.stderr
     assert re.search(r"unseen +1 +not permitted: Fencepost found no cause", done.stdout)
     assert "first: b was acknowledged to p1 at k-0@1 and is gone" in done.stdout
 
 
 @pytest.mark.thorough
-def test_acks_1_in_the_history_permits_loss(shell: Shell) -> None:
-    done = shell.run("check", written(shell, [ONE_ACK, *LOST]), "--json")
+def test_acks_1_in_the_history_permits_loss(tmp_path: Path) -> None:
+    done = run_in_process("check", written(tmp_path, [ONE_ACK, *LOST]), "--json")
     assert done.returncode == 0, done.stderr
     (anomaly,) = json.loads(done.stdout)["anomalies"]
     assert anomaly["permitted"]
@@ -60,17 +56,17 @@ def test_acks_1_in_the_history_permits_loss(shell: Shell) -> None:
 
 
 @pytest.mark.thorough
-def test_options_supply_settings_that_the_history_omits(shell: Shell) -> None:
-    history = written(shell, LOST)
-    assert shell.run("check", history, "--acks", "1").returncode == 0
-    assert shell.run("check", history, "--acks", "all").returncode == 1
-    assert shell.run("check", history, "--power-losses", "1").returncode == 0
-    assert shell.run("check", history, "--power-losses", "1", "--min-insync-replicas", "2").returncode == 1
+def test_options_supply_settings_that_the_history_omits(tmp_path: Path) -> None:
+    history = written(tmp_path, LOST)
+    assert run_in_process("check", history, "--acks", "1").returncode == 0
+    assert run_in_process("check", history, "--acks", "all").returncode == 1
+    assert run_in_process("check", history, "--power-losses", "1").returncode == 0
+    assert run_in_process("check", history, "--power-losses", "1", "--min-insync-replicas", "2").returncode == 1
 
 
 @pytest.mark.thorough
-def test_a_history_without_a_final_reading_is_inconclusive(shell: Shell) -> None:
-    done = shell.run("check", written(shell, SOUND[:2]))
+def test_a_history_without_a_final_reading_is_inconclusive(tmp_path: Path) -> None:
+    done = run_in_process("check", written(tmp_path, SOUND[:2]))
     assert done.returncode == 3
     assert "final" in done.stdout
 
@@ -86,24 +82,24 @@ def test_a_history_without_a_final_reading_is_inconclusive(shell: Shell) -> None
         (None, "cannot be read"),
     ],
 )
-def test_invalid_history_is_rejected_with_its_location(shell: Shell, text: str | bytes | None, problem: str) -> None:
-    file = shell.home / "history.jsonl"
+def test_invalid_history_is_rejected_with_its_location(tmp_path: Path, text: str | bytes | None, problem: str) -> None:
+    file = tmp_path / "history.jsonl"
     if text is not None:
         file.write_bytes(text.encode() if isinstance(text, str) else text)
-    done = shell.run("check", str(file))
+    done = run_in_process("check", str(file))
     assert done.returncode == 2
     assert problem in done.stderr
     assert "Traceback" not in done.stderr
 
 
 @pytest.mark.thorough
-def test_documented_example_matches_the_output(shell: Shell) -> None:
+def test_documented_example_matches_the_output(tmp_path: Path) -> None:
     page = (ROOT / "docs/reference/history.md").read_text()
     shown = page.split("$ cat history.jsonl\n")[1].split("```")[0]
     history, verdict = shown.split("$ fencepost check history.jsonl\n")
-    file = shell.home / "history.jsonl"
+    file = tmp_path / "history.jsonl"
     file.write_text(history)
-    output = shell.run("check", str(file)).stdout.replace(str(file), "history.jsonl")
+    output = run_in_process("check", str(file)).stdout.replace(str(file), "history.jsonl")
     assert output == verdict
 
 

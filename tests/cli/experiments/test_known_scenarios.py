@@ -9,6 +9,7 @@ import sys
 from pathlib import Path
 
 import pytest
+from tests.cli.command_line import run_in_home
 
 from fencepost import __version__
 from fencepost.cli.experiments.scenarios import scenarios
@@ -19,12 +20,16 @@ from fencepost.scenario import check_schema, read_document
 from fencepost.scenario.library import known_scenario, known_scenarios, scenario_file
 
 ROOT = Path(__file__).resolve().parents[3]
-HERE = {**os.environ, "PYTHONPATH": str(ROOT / "cluster")}
 
 
 def fencepost(cwd: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
+    return run_in_home(cwd / "home", *arguments, directory=cwd)
+
+
+def in_new_process(cwd: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
     words = [sys.executable, "-m", "fencepost", *arguments]
-    return subprocess.run(words, capture_output=True, text=True, check=False, cwd=cwd, env=HERE)
+    environment = {**os.environ, "PYTHONPATH": str(ROOT / "cluster")}
+    return subprocess.run(words, capture_output=True, text=True, check=False, cwd=cwd, env=environment)
 
 
 @pytest.mark.thorough
@@ -74,12 +79,11 @@ def test_positions_agree_with_the_chapters_that_lessons_state() -> None:
 
 
 @pytest.mark.thorough
-def test_report_of_a_lesson_works_in_run_and_trace(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setitem(HERE, "FENCEPOST_HOME", str(tmp_path / "home"))
+def test_report_of_a_lesson_works_in_run_and_trace(tmp_path: Path) -> None:
     taught = fencepost(tmp_path, "learn", "1.2", "--answer", "1", "--seed", "2", "--report", "kept")
     assert "Report: kept/report.html" in taught.stdout
     saved = json.loads((tmp_path / "kept" / "keys-and-ordering" / "result.json").read_text())
-    again = fencepost(tmp_path, "run", "kept/report.html", "--no-report", "--json")
+    again = in_new_process(tmp_path, "run", "kept/report.html", "--no-report", "--json")
     assert json.loads(again.stdout)["trace_hash"] == saved["trace_hash"]
     traced = fencepost(tmp_path, "trace", "kept")
     assert traced.returncode == 0 and "Produce" in traced.stdout, traced.stderr
@@ -108,7 +112,7 @@ def test_scenario_runs_by_name_and_prints_replay_command(tmp_path: Path) -> None
     run = fencepost(tmp_path, "run", "standard-cluster", "--no-report", "--json")
     assert run.returncode == 0, run.stderr
     assert json.loads(run.stdout)["replay"] == "fencepost run standard-cluster --on sim --seed 1"
-    explored = fencepost(tmp_path, "explore", "standard-cluster", "--seed", "3", "--json")
+    explored = in_new_process(tmp_path, "explore", "standard-cluster", "--seed", "3", "--json")
     assert explored.returncode == 0, explored.stderr
 
 
@@ -155,4 +159,4 @@ def test_copied_exercise_omits_the_solution(tmp_path: Path) -> None:
 
 @pytest.mark.thorough
 def test_version_matches_the_package(tmp_path: Path) -> None:
-    assert fencepost(tmp_path, "--version").stdout == f"fencepost {__version__}\n"
+    assert in_new_process(tmp_path, "--version").stdout == f"fencepost {__version__}\n"

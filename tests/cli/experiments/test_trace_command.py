@@ -12,7 +12,7 @@ import pytest
 import yaml
 from confluent_kafka import Producer
 from tests.analysis.sequence.runs import LOSS, assert_replicated_before_response
-from tests.cli.command_line import COMMAND, Shell
+from tests.cli.command_line import COMMAND, Shell, run_in_home
 from tests.tidy.generate_diagrams import DOCS, PAGES, with_diagrams
 from tests.ui.live_cluster import fencepost, running_cluster, until
 
@@ -32,17 +32,17 @@ def messages_in(output):
 
 @pytest.fixture(scope="module")
 def saved(tmp_path_factory):
-    shell = Shell(tmp_path_factory.mktemp("trace"))
-    (shell.home / "loss.yaml").write_text(LOSS)
-    result = shell.run("run", str(shell.home / "loss.yaml"), "--seed", "4", "--report", str(shell.home / "run"))
-    return shell, shell.home / "run", result.stdout
+    home = tmp_path_factory.mktemp("trace")
+    (home / "loss.yaml").write_text(LOSS)
+    result = run_in_home(home, "run", home / "loss.yaml", "--seed", "4", "--report", home / "run")
+    return home, home / "run", result.stdout
 
 
 def test_result_prints_the_command_for_its_lost_record_and_the_saved_run_agrees(saved):
-    shell, folder, result = saved
+    home, folder, result = saved
     (line,) = (line for line in result.splitlines() if line.startswith("  trace:"))
-    of_scenario = shell.run(*shlex.split(line)[2:], "--json")
-    of_folder = shell.run("trace", str(folder), "--json")
+    of_scenario = run_in_home(home, *shlex.split(line)[2:], "--json")
+    of_folder = Shell(home).run("trace", str(folder), "--json")
     assert messages_in(of_scenario.stdout)[0]["fields"]["acks"] == 1
     assert (of_folder.stdout, of_folder.stderr) == (of_scenario.stdout, "")
     assert "Each arrow is a recorded message" in (folder / "report.html").read_text()
@@ -50,14 +50,14 @@ def test_result_prints_the_command_for_its_lost_record_and_the_saved_run_agrees(
 
 @pytest.mark.parametrize("reason", ["another trace hash", "starts programs"])
 def test_saved_run_that_cannot_be_repeated_shows_names_and_starts_nothing(saved, tmp_path, reason):
-    shell, original, _ = saved
+    home, original, _ = saved
     folder = shutil.copytree(original, tmp_path / "run")
     document = yaml.safe_load((folder / "scenario.yaml").read_text())
     document["clients"]["p1"]["rate"] = "5/s"
     if reason == "starts programs":
         document["clients"]["mine"] = {"run": ["touch", str(tmp_path / "started")]}
     (folder / "scenario.yaml").write_text(yaml.safe_dump(document))
-    traced = shell.run("trace", str(folder), "--json")
+    traced = run_in_home(home, "trace", str(folder), "--json")
     assert reason in traced.stderr
     assert {(one["api"], one["fields"]) for one in messages_in(traced.stdout)} == {("Produce", None), ("Fetch", None)}
     assert not (tmp_path / "started").exists()

@@ -2,13 +2,13 @@
 
 import csv
 import json
-import subprocess
 import sys
 from contextlib import suppress
 
 import psutil
 import pytest
 from assignment_answers import CORRECT, source_of
+from tests.cli.command_line import run_in_home
 
 from fencepost.course.assignments.catalogue import find_assignment
 from fencepost.course.assignments.subprocess_grading import grade_in_subprocess
@@ -17,12 +17,10 @@ pytestmark = pytest.mark.thorough
 
 
 def fencepost(folder, *arguments):
-    command = [sys.executable, "-m", "fencepost", *arguments]
-    return subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
+    return run_in_home(folder / "home", *arguments, directory=folder)
 
 
-def test_assignment_is_created_fails_and_is_solved(tmp_path, monkeypatch):
-    monkeypatch.setenv("FENCEPOST_HOME", str(tmp_path / "home"))
+def test_assignment_is_created_fails_and_is_solved(tmp_path):
     assert "election" in fencepost(tmp_path, "assignment").stdout
     assert fencepost(tmp_path, "assignment", "election").returncode == 0
     failed = fencepost(tmp_path, "assignment", "election", "--hint")
