@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from tests.analysis.invariants.generated_runs import outcome_of
+from tests.analysis.invariants.generated_runs import outcome_of, scenario
 
 
 @pytest.mark.thorough
@@ -22,5 +22,6 @@ def test_correct_brokers_raise_no_alarm_and_every_planted_anomaly_does(seeds: ra
 @pytest.mark.thorough
 @pytest.mark.parametrize("seed", [12, 23, 52, 63, 154])
 def test_seeds_that_exposed_checker_bugs_pass(seed: int) -> None:
-    outcome = outcome_of(seed)
+    """They did so in runs without overtime, which would add minutes of waiting to some."""
+    outcome = outcome_of(seed, lambda seed: scenario(seed) | {"overtime": False})
     assert (outcome.alarms, outcome.missed) == ([], [])

@@ -30,8 +30,8 @@ steps:
 """
 
 
-def run(options, on="sim"):
-    return run_in(on, make_plan(read_document(SCENARIO % options)), 1, "")
+def run(options, on="sim", overrides=()):
+    return run_in(on, make_plan(read_document(SCENARIO % options), None, overrides), 1, "")
 
 
 def partitions_during_fault(trace, kind):
@@ -53,7 +53,8 @@ def test_rejected_partition_stores_nothing_while_the_other_is_written(on):
 
 @pytest.mark.thorough
 def test_consumer_reads_the_other_partition_and_catches_up_afterwards():
-    found = run("apis: [Fetch], topics: orders, partitions: 0, error: NOT_LEADER_OR_FOLLOWER")
+    options = "apis: [Fetch], topics: orders, partitions: 0, error: NOT_LEADER_OR_FOLLOWER"
+    found = run(options, overrides=["overtime=false"])
     assert partitions_during_fault(found.trace, RecordConsumed) == {1}
     (group,) = found.result.groups
     assert group.processed + group.before_subscription == found.result.acked

@@ -301,7 +301,7 @@ def test_offsets_topic_with_one_replica_may_lose_its_disk() -> None:
 clients: {p1: {produce: orders, rate: 5/s}, w1: {consume: orders, group: g}}
 steps: [{id: disk, at: 1500ms, wipe: "coordinator(group:g)"}]
 """
-    result = run(text, overrides=("cluster/config/offsets.topic.replication.factor=1",))
+    result = run(text, overrides=("cluster/config/offsets.topic.replication.factor=1", "overtime=false"))
     assert (result.verdict, result.checks[0].detail) == ("as-expected", "apart from permitted losses")
 
 

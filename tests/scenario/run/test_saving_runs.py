@@ -222,7 +222,7 @@ def test_restarted_broker_does_not_count_as_leader_until_it_serves():
     changes = [
         "cluster/profile=kafka",
         "duration=15s",
-        "clients={}",
+        "clients=null",
         "steps=[{at: 1s, id: off, kill: brokers, for: 1s}]",
     ]
     result = run_in_simulation(make_plan(read_document(SCENARIO), None, changes), 1, "").result

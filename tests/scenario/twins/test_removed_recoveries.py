@@ -67,7 +67,9 @@ TEXTS = {
 @pytest.mark.parametrize("name", TEXTS)
 def test_check_stops_passing_without_the_recovery(name):
     for plan, check in recoveries(TEXTS[name]):
-        run = run_in_simulation(without_recovery(name, plan, check), plan.scenario.seed, "", is_hashing=False)
+        isolated = without_recovery(name, plan, check)
+        # Clients wait for good, so only the check may extend the run.
+        run = run_in_simulation(isolated, plan.scenario.seed, "", is_hashing=False, measures_waits=False, narrated=())
         result = run.result.checks[0]
         assert Steps.of(run.trace).times_fired("no-recovery") == 1
         assert result.outcome != "holds", result
