@@ -13,6 +13,7 @@ import logging
 import sys
 from collections import Counter
 from functools import cache, partial
+from unittest.mock import patch
 
 import pytest
 import yaml
@@ -27,7 +28,9 @@ HEALS_ON_TIME = {"overtime": False}
 
 
 def result_of(scenario, seed):
-    return run_in_simulation(make_plan(scenario), seed, "", is_hashing=False).result.to_json()
+    # This advice changes only a check's detail, which is not compared. It can replay the trace for dozens of limits.
+    with patch("fencepost.scenario.run.phases.runner.with_start_up_advice", lambda result, *_: result):
+        return run_in_simulation(make_plan(scenario), seed, "", is_hashing=False).result.to_json()
 
 
 @cache
