@@ -1,12 +1,14 @@
 """A fault that did not last as stated shows its real duration, and no table lists an untried value as passed."""
 
 import re
+from contextlib import nullcontext
 
 import pytest
 
 import fencepost
 from fencepost.analysis.report.comparison import comparison_text
 from fencepost.analysis.report.variants import verdict_label
+from fencepost.runtime.worker import Worker
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 
 pytestmark = pytest.mark.thorough
@@ -20,6 +22,14 @@ cluster: {brokers: 2, controllers: 1, profile: fast, topics: {orders: {replicas:
 clients: {shop: {produce: orders, rate: 2/s}}
 """
 OVER = ", because the run's duration was over"
+
+
+@pytest.fixture(scope="module", autouse=True)
+def shared_worker():
+    """Each sweep would start its own worker, which takes longer than its runs."""
+    with Worker() as worker, pytest.MonkeyPatch.context() as patch:
+        patch.setattr("fencepost.scenario.api.calls.Worker", lambda: nullcontext(worker))
+        yield
 
 
 def scenario(fault, others=""):

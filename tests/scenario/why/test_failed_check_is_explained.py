@@ -6,11 +6,12 @@ import pytest
 
 from fencepost.analysis.report.terminal import terminal_text
 from fencepost.analysis.report.worst_harm import worst_harm
+from fencepost.analysis.sequence.conversation import Conversation
 from fencepost.analysis.sequence.diagram import draw
 from fencepost.analysis.sequence.query import Query
 from fencepost.base.trace.events import PartitionMetadataApplied
 from fencepost.scenario import make_plan, read_document, run_in_simulation
-from fencepost.scenario.run.output.capture import capture_run
+from fencepost.scenario.run.output.capture import MessageStore, capture_run
 from fencepost.scenario.why.experiment import Experiment, observe
 from fencepost.scenario.why.findings import findings_of
 
@@ -55,8 +56,10 @@ steps:
 )
 def test_failed_check_comes_first(checks, figure, title):
     plan = make_plan(read_document(f"{MANY_HARMS}expect: [{checks}]"))
-    assert Experiment(plan, run_in_simulation(plan, 1, "").result).studied[0].name == figure
-    assert title in draw(capture_run(plan, 1, finds_harm=True), Query("harm")).title
+    messages = MessageStore()
+    run = run_in_simulation(plan, 1, "", on_simulation=messages.attach, is_hashing=False)
+    assert Experiment(plan, run.result).studied[0].name == figure
+    assert title in draw(Conversation(run.trace, messages, harm=worst_harm(run.result)), Query("harm")).title
 
 
 def test_wrong_final_leader_is_explained_by_every_change_and_not_by_the_longest_outage():

@@ -4,16 +4,18 @@ import json
 import subprocess
 import sys
 from collections import defaultdict
+from functools import cache
 from pathlib import Path
 
 import pytest
+from tests.cli.in_process import run_in_process
 
 from fencepost.analysis.report.figures.measurement import Figures
 from fencepost.cli.runs.why_output import findings_text
 from fencepost.scenario import make_all_plans, make_plan, read_document, run_in_simulation
 from fencepost.scenario.explore import process_pool
 from fencepost.scenario.language.planning.step_jitter import jittered
-from fencepost.scenario.why.experiment import Experiment, Observed
+from fencepost.scenario.why.experiment import Experiment, Observed, observe
 from fencepost.scenario.why.findings import findings_of
 from fencepost.scenario.why.html import findings_html
 from fencepost.scenario.why.variants import variants_text
@@ -48,6 +50,19 @@ steps:
 @pytest.fixture(autouse=True)
 def without_processes(monkeypatch):
     monkeypatch.setattr(process_pool, "_IS_IN_PROCESS", True)
+
+
+@cache
+def observe_once(document_json, seed):
+    return observe(json.loads(document_json), seed)
+
+
+@pytest.fixture(autouse=True)
+def shared_trials(monkeypatch):
+    """Several tests make the same trials."""
+    monkeypatch.setattr(
+        "fencepost.scenario.why.experiment.observe", lambda document, seed: observe_once(json.dumps(document), seed)
+    )
 
 
 def experiment_on(text, **options):
@@ -116,11 +131,11 @@ def test_seed_keeps_its_step_times_and_phases_with_every_change(monkeypatch):
 def test_setting_that_helps_on_one_phase_is_listed_only_for_pinned_phases_and_with_a_caveat(monkeypatch, is_pinned):
     experiment = experiment_on(ONE_OF_TWO + ("timer-phases: fixed" if is_pinned else ""))
 
-    def observe(document, seed):
+    def observe_luck(document, seed):
         is_lucky = "profile" not in document["cluster"] and not make_plan(document).varies_phases(seed)
         return Observed(Figures(dict.fromkeys(experiment.studied, 0)) if is_lucky else experiment.baseline.runs[0])
 
-    monkeypatch.setattr("fencepost.scenario.why.experiment.observe", observe)
+    monkeypatch.setattr("fencepost.scenario.why.experiment.observe", observe_luck)
     experiment.run(1)
     findings = findings_of(experiment)
     assert [row.label for row in findings.changes] == (["with profile at its default"] if is_pinned else [])
@@ -178,16 +193,13 @@ def test_web_job_emits_each_trial_and_returns_the_variants(tmp_path):
     assert (saved["seed"], list(saved["variants"])) == (4, ["without-step-cut"])
 
 
-def run_command(folder, *options):
-    (folder / "small.yaml").write_text(ONE_OF_TWO)
-    command = [Path(sys.executable).with_name("fencepost"), "run", "small.yaml", "--why", *options]
-    return subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
-
-
 @pytest.mark.thorough
 @pytest.mark.live
 def test_command_prints_and_saves_its_findings(tmp_path):
-    done = run_command(tmp_path, "--seeds=3", "--json", "--report=run", "--save-variants=variants.yaml")
+    (tmp_path / "small.yaml").write_text(ONE_OF_TWO)
+    command = [Path(sys.executable).with_name("fencepost"), "run", "small.yaml", "--why"]
+    command += ["--seeds=3", "--json", "--report=run", "--save-variants=variants.yaml"]
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
     result, why = map(json.loads, done.stdout.splitlines())
     assert result["verdict"] == "as-expected"
@@ -197,12 +209,12 @@ def test_command_prints_and_saves_its_findings(tmp_path):
 
 
 @pytest.mark.thorough
-@pytest.mark.live
 @pytest.mark.parametrize(
     ("option", "message"), [("--on=local", "needs the simulator"), ("--save-variants=small.yaml", "small.yaml exists")]
 )
 def test_misuse_is_rejected_before_any_run(tmp_path, option, message):
-    done = run_command(tmp_path, option)
+    (tmp_path / "small.yaml").write_text(ONE_OF_TWO)
+    done = run_in_process("run", "small.yaml", "--why", option, directory=tmp_path)
     assert (done.returncode, done.stdout) == (2, "")
     assert message in done.stderr
 
