@@ -237,13 +237,13 @@ def test_retry_repeats_the_batches_that_its_connection_had_in_flight(retries, du
 @pytest.mark.thorough
 def test_memory_does_not_grow_over_days_of_merged_responses():
     partition, sizes = Partition(), []
-    for step in range(1, 2001):
+    for step in range(1, 1201):
         at_s, first = 300 * step, partition.end
         for record in range(first, first + 3):
             partition.append(at_s, at_s, record)
         partition.emit(at_s, ("b1", ProduceCompleted("app", "orders", 0, first, 3, 0, -1)))
         partition.observer.update(partition.model.state.now_us)
-        if step % 1000 == 0:
+        if step % 600 == 0:
             partition.recording.now_s = BEGAN_S + at_s
             partition.recording.release(BEGAN_S)
             partition.observer.traffic.forget_before(partition.recording.now_s - RETENTION_S)

@@ -151,7 +151,7 @@ cluster:
   profile: fast
   topics: {orders: {partitions: 1, replication-factor: 3, config: {min.insync.replicas: 2}}}
 clients:
-  p1: {produce: orders, rate: 50/s, acks: 1}
+  p1: {produce: orders, rate: 20/s, acks: 1}
   p2: {produce: orders, rate: 5/s, acks: all}
   r1: {consume: orders}
 steps:

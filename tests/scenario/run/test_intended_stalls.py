@@ -17,7 +17,7 @@ expect: [{expect}]
 STALLS = {
     "password": {
         "cluster": "security: sasl",
-        "client": "produce: t, rate: 2/s",
+        "client": "produce: t, rate: 2/s, config: {retry.backoff.ms: 2000}",  # it retries for minutes
         "steps": "{id: lock, at: 500ms, password: {user: app}}, {id: reconnect, at: 1s, restart: b1}",
     },
     "max.poll.interval.ms": {

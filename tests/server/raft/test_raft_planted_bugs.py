@@ -37,6 +37,8 @@ pytestmark = pytest.mark.thorough
 
 SEEDS_MAX = 150
 STEPS = 1_500
+LATE_SEEDS = {"LogMatching": [143]}
+"""Tried first, because the seeds before them do not find the bug."""
 
 Plant = Callable[[pytest.MonkeyPatch], None]
 
@@ -119,7 +121,7 @@ def ignore_directory_id(patch: pytest.MonkeyPatch) -> None:
 )
 def test_planted_bug_violates_its_invariant(plant: Plant, invariant: str, monkeypatch: pytest.MonkeyPatch) -> None:
     plant(monkeypatch)
-    for seed in range(SEEDS_MAX):
+    for seed in (*LATE_SEEDS.get(invariant, ()), *range(SEEDS_MAX)):
         try:
             Schedule(seed, 3 if seed % 2 else 5, Invariants(only=invariant)).run(STEPS)
         except Violation as violation:

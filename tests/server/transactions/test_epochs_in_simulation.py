@@ -62,7 +62,7 @@ class FaultyCluster:
             await self.target.clear_link_rule("isolate")
         else:
             await self.target.start_node(victim)
-        await asyncio.sleep(4)
+        await asyncio.sleep(1)  # it is back in every ISR in less than half of that
 
 
 async def until(condition: Callable[[], bool], timeout_s: float = 60.0) -> None:
@@ -71,6 +71,12 @@ async def until(condition: Callable[[], bool], timeout_s: float = 60.0) -> None:
     while not condition():
         assert loop.time() < deadline_s, "timed out waiting for the condition"
         await asyncio.sleep(0.05)
+
+
+async def more_commits(producers: Sequence[EpochProducer], count: int) -> None:
+    """Wait until each producer has committed `count` more transactions, or has failed."""
+    targets = {producer: len(producer.committed) + count for producer in producers}
+    await until(lambda: all(len(one.committed) >= target or one.has_ended for one, target in targets.items()))
 
 
 async def read_committed(target: SimTarget, partition: int) -> list[str]:
@@ -163,9 +169,10 @@ def run_with_faults(faults: Sequence[tuple[str, str]], seed: int, *, caches_coor
         producers = [EpochProducer(target, name, caches_coordinator=caches_coordinator) for name in ("t1", "t2")]
         for producer in producers:
             target.spawn_client(producer.name, producer.run)
-        await until(lambda: all(len(producer.committed) >= 5 for producer in producers))
+        await more_commits(producers, 5)
         for role, fault in faults:
             await cluster.fail_and_recover(cluster.leaders[ROLES[role]], fault)
+            await more_commits(producers, 2)
         for producer in producers:
             producer.is_over = True
         await until(lambda: all(producer.has_ended for producer in producers))
