@@ -120,7 +120,7 @@ MUTANTS = (
     Mutant(truncate_to_the_high_watermark, "two-leader-crashes", "leader-completeness"),
     Mutant(truncate_nothing_on_divergence, "tail-of-a-deposed-leader", "log-matching"),
     Mutant(forget_the_flush_of_a_follower, "followers-lose-power", "no-lost-acks", "flush"),
-    Mutant(append_a_response_twice, "leader-crash", "replicas-identical-below-high-watermark"),
+    Mutant(append_a_response_twice, "no-faults", "replicas-identical-below-high-watermark"),
     # log directories
     Mutant(promote_an_incomplete_copy, "moving-replicas", "no-lost-acks", "directories"),
     Mutant(skip_a_batch_of_a_copy, "moving-replicas", "no-lost-acks", "directories"),

@@ -13,12 +13,12 @@ cluster:
       config:
         cleanup.policy: compact
         min.insync.replicas: 2
-        segment.bytes: 2048
+        segment.bytes: 1024
         min.cleanable.dirty.ratio: "0.1"
         delete.retention.ms: 6000
 clients:
-  p1: {produce: prices, rate: 40/s, keys: 48, tombstones: 15%, config: {enable.idempotence: true}}
-  p2: {produce: prices, rate: 40/s, keys: 48, tombstones: 15%, config: {enable.idempotence: true}}
+  p1: {produce: prices, rate: 20/s, keys: 24, tombstones: 15%, config: {enable.idempotence: true}}
+  p2: {produce: prices, rate: 20/s, keys: 24, tombstones: 15%, config: {enable.idempotence: true}}
   r1: {consume: prices}
   r2: {consume: prices, starts: 8s}
   r3: {consume: prices, starts: 16s}

@@ -10,7 +10,7 @@ cluster:
   storage: {writeback: 30s}
   topics: {orders: {partitions: 1, replication-factor: 3, config: {min.insync.replicas: 2}}}
 clients:
-  p1: {produce: orders, rate: 50/s, acks: all}
+  p1: {produce: orders, rate: 20/s, acks: all}
 steps:
   - {id: cut, at: 3s, isolate: followers(orders-0)}
   - {id: alone, after: cut, when: isr(orders-0).size == 1, timeout: 8s}

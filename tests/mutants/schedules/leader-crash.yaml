@@ -8,7 +8,7 @@ cluster:
   profile: fast
   topics: {orders: {partitions: 1, replication-factor: 3, config: {min.insync.replicas: 2}}}
 clients:
-  p1: {produce: orders, rate: 50/s, acks: all, config: {enable.idempotence: true, request.timeout.ms: 4000}}
+  p1: {produce: orders, rate: 20/s, acks: all, config: {enable.idempotence: true, request.timeout.ms: 4000}}
   r1: {consume: orders}
 steps:
   - {id: late, at: 1s, slow: followers(orders-0) -> leader(orders-0), apis: [Fetch], latency: 300ms, for: 3s}

@@ -7,6 +7,7 @@ cluster:
   brokers: 3
   controllers: 1
   profile: fast
+  network: {latency: 10ms}  # slows the endless fetches of a follower whose log a mutant broke
   config: {log.dirs: "/disk1,/disk2"}
   topics: {orders: {replicas: [[b1, b2, b3]], config: {min.insync.replicas: 2}}}
 clients:

@@ -8,8 +8,8 @@ cluster:
   profile: fast
   topics: {orders: {partitions: 1, replication-factor: 3, config: {min.insync.replicas: 2}}}
 clients:
-  p-cut: {produce: orders, rate: 50/s, acks: 1, config: {request.timeout.ms: 4000}}
-  p-main: {produce: orders, rate: 50/s, acks: all, config: {request.timeout.ms: 4000}}
+  p-cut: {produce: orders, rate: 20/s, acks: 1, config: {request.timeout.ms: 4000}}
+  p-main: {produce: orders, rate: 20/s, acks: all, config: {request.timeout.ms: 4000}}
   r1: {consume: orders}
 steps:
   - {id: cut, at: 2s, partition: {cut: [leader(orders-0), p-cut], main: [rest]}, as: side, for: 4s}

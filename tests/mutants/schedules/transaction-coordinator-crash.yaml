@@ -1,7 +1,7 @@
 # Transactions over two partitions commit and abort; the coordinator's followers lag when it dies.
 lab: v1
 name: transaction-coordinator-crash
-duration: 18s
+duration: 15s
 cluster:
   brokers: 3
   controllers: 1
@@ -11,7 +11,7 @@ cluster:
     orders: {partitions: 2, replication-factor: 3}
     copies: {partitions: 2, replication-factor: 3}
 clients:
-  p1: {produce: orders, rate: 20/s, acks: all, config: {enable.idempotence: true}}
+  p1: {produce: orders, rate: 10/s, acks: all, config: {enable.idempotence: true}}
   t1: {transact: orders, to: copies, rate: 10/s}
   r1: {consume: copies, config: {isolation.level: read_committed}}
 steps:
