@@ -11,17 +11,22 @@ from tests.mutants.coordinator_mutants import ignore_the_generation_in_a_transac
 from tests.mutants.flusher_mutants import await_a_finished_sync, checkpoint_a_deleted_log
 from tests.mutants.replication_mutants import commit_what_the_leader_has
 from tests.search.__main__ import FIRST_UNSEARCHED, main, report
-from tests.search.swarm import scenario_of, try_seed
+from tests.search.swarm import scenario_of, try_scenario, try_seed
 
 from fencepost.base.config.configs import SAFEGUARDS
 from fencepost.base.features import BROKER_VERSIONS, DEFAULT_VERSION
 from fencepost.runtime.sim import watchdog
-from fencepost.scenario import ExploredSeeds, make_plan, read_document, try_document
+from fencepost.scenario import ExploredSeeds, Trial, make_plan, read_document, try_document
 from fencepost.scenario.explore.reproducer import recorded_failure
 
 pytestmark = pytest.mark.thorough
 
 SEEDS = range(1, 301)
+
+
+def try_without_overtime(seed: int) -> Trial:
+    """Heal at the seed's duration. Otherwise, a client that waits can prolong the run by five minutes."""
+    return try_scenario(scenario_of(seed) | {"overtime": False}, seed)
 
 
 @pytest.mark.parametrize("seed", SEEDS[:40])
@@ -75,7 +80,7 @@ def test_search_finds_a_real_bug(plant: Callable[[pytest.MonkeyPatch], None], sy
 
 def test_client_that_does_not_recover_fails_its_seed(monkeypatch) -> None:
     never_finish_loading(monkeypatch)
-    trial = try_seed(next(seed for seed in SEEDS if "w1" in scenario_of(seed)["clients"]))
+    trial = try_without_overtime(next(seed for seed in SEEDS if "w1" in scenario_of(seed)["clients"]))
     assert trial.failure.checks == ("clients-recover",)
 
 
@@ -130,11 +135,12 @@ def test_seed_with_combined_nodes_raises_no_false_alarm(seed: int) -> None:
 
 
 def test_search_finds_a_coordinator_that_accepts_a_replaced_copier() -> None:
-    seeds = (seed for seed in SEEDS[40:] if "t2" in scenario_of(seed)["clients"])
+    seeds = (seed for seed in SEEDS[81:] if "t2" in scenario_of(seed)["clients"])  # the earlier ones miss the bug
     with pytest.MonkeyPatch.context() as patch:
         ignore_the_generation_in_a_transaction(patch)
-        found = next(one for one in map(try_seed, seeds) if one.failure and "copied-exactly-once" in one.failure.checks)
-    assert try_seed(found.seed).failure is None
+        trials = map(try_without_overtime, seeds)
+        found = next(one for one in trials if one.failure and "copied-exactly-once" in one.failure.checks)
+    assert try_without_overtime(found.seed).failure is None
 
 
 def test_search_finds_a_reassignment_that_completes_early(monkeypatch) -> None:

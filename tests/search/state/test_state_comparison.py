@@ -8,7 +8,7 @@ from tests.search.state.node_comparison import with_state_compared
 
 from fencepost.runtime.sim.disk import SimDisk
 from fencepost.scenario import Trial, read_document, try_document
-from fencepost.server.broker.coordinator.runtime import CoordinatorRuntime
+from fencepost.server.broker.coordinator import SHARE_GROUP_STATE, CoordinatorRuntime
 from fencepost.server.groups import shard as group_shard
 from fencepost.server.groups.shard import GroupShard
 from fencepost.server.metadata import snapshot
@@ -76,6 +76,10 @@ def without_stored_offsets(original):
     return lambda shard, key, value: None if key[:2] == b"\0\1" else original(shard, key, value)
 
 
+def without_share_shards(original):
+    return lambda runtime, *arguments: None if runtime.topic == SHARE_GROUP_STATE else original(runtime, *arguments)
+
+
 def with_open_transactions_dropped(original):
     return lambda states: [states.drop_transaction(producer) for producer, _ in states.open_transactions()]
 
@@ -93,7 +97,7 @@ BUGS = {
     "open-transactions": (ProducerStates, "keep_last_batches", with_open_transactions_dropped),
     "aborted-transactions": (TransactionIndex, "append", skipped),
     "stable-offset": (ProducerStates, "stable_offset", lambda _: lambda states, high_watermark: high_watermark),
-    "coordinators": (CoordinatorRuntime, "_reconcile_one", skipped),
+    "coordinators": (CoordinatorRuntime, "_reconcile_one", without_share_shards),
     "groups": (group_shard, "read_group", changed(generation=0)),
     "offsets": (GroupShard, "replay", without_stored_offsets),
     "transactions": (transaction_shard, "read_transaction", changed(partitions=())),
