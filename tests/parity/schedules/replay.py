@@ -56,11 +56,14 @@ def simulate(scenario, seed):
     return outcome_of(plan, trace)
 
 
-def closest_run(fixture, attempts=ATTEMPTS, compare=differences):
-    """Return the differences from Kafka and the outcome of the simulated run that has the fewest."""
+def closest_run(fixture, attempts=ATTEMPTS, compare=differences, first_seed=1):
+    """Return the differences from Kafka and the outcome of the simulated run that has the fewest.
+
+    `first_seed` changes only the order of the attempts.
+    """
     scenario = with_jvm_delays(fixture)
     plan, runs = make_plan(scenario), []
-    for seed in range(1, attempts + 1):
+    for seed in sorted(range(1, attempts + 1), key=lambda seed: seed != first_seed):
         outcome = simulate(scenario if seed == 1 else _with_other_phases(scenario, seed), seed)
         runs.append((compare(plan, fixture["outcome"], outcome), outcome))
         if not runs[-1][0]:

@@ -25,11 +25,17 @@ A follower that fetches before the leader is ready backs off for a second. In th
 whose JVM had just started came later, and joined after 0.4 s.
 """
 
+AGREEING_SEEDS = {
+    f"generated-{number:03}": seed
+    for number, seed in {34: 8, 51: 4, 56: 4, 60: 4, 79: 6, 94: 4, 102: 9, 107: 12}.items()
+}
+"""The seed to try first, for the schedules that need many attempts. An outdated entry only costs time."""
+
 
 @pytest.mark.thorough_except("generated-00[12]")
 @pytest.mark.parametrize("name", sorted({*fixtures.recorded_names()} - {*RACES, CONTROLLER_SEARCH, RESUMED_LEADER}))
 def test_simulator_agrees_with_kafka(name):
-    found, _ = closest_run(fixtures.load(name))
+    found, _ = closest_run(fixtures.load(name), first_seed=AGREEING_SEEDS.get(name, 1))
     assert found == []
 
 
@@ -48,7 +54,7 @@ def test_simulator_reproduces_leaders_and_loss_after_a_leader_resumes():
 def test_simulator_reproduces_loss_and_duplicates_of_a_race(name):
     fixture = fixtures.load(name)
     assert varies_on_kafka(fixture["scenario"])
-    found, _ = closest_run(fixture, compare=loss_differences)
+    found, _ = closest_run(fixture, compare=loss_differences, first_seed=AGREEING_SEEDS.get(name, 1))
     assert found == []
 
 
