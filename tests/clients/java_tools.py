@@ -115,6 +115,19 @@ def tools_in_one_jvm(version: str) -> Iterator[Callable[[Sequence[str], str], tu
             process.kill()
 
 
+class SharedJvm:
+    """The interface of `JavaTools` for the function of `tools_in_one_jvm`. It runs one tool at a time."""
+
+    def __init__(self, run: Callable[[Sequence[str], str], tuple[int, str, str]]) -> None:
+        self._run = run
+
+    def run(self, tool: str, *words: str, lines: str = "", exit_code: int = 0) -> str:
+        """Run a tool and return its stdout, followed by its stderr. An unexpected exit code fails the test."""
+        code, out, err = self._run((tool, *words), lines)
+        assert code == exit_code, f"{tool} {words} ended with {code}: {out}{err}"
+        return out + err
+
+
 @cache
 def _archives() -> TemporaryDirectory[str]:
     return TemporaryDirectory()

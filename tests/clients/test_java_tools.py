@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import json
 import re
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 from confluent_kafka import Producer
-from java_tools import JavaTools
+from java_tools import JavaTools, SharedJvm, tools_in_one_jvm
 from three_brokers import ThreeBrokers
 
 from fencepost.base.ids import TopicPartition
@@ -21,7 +22,7 @@ PROFILE = "steady"
 class Guide:
     """The tools of one version against one cluster."""
 
-    def __init__(self, tools: JavaTools, cluster: ThreeBrokers) -> None:
+    def __init__(self, tools: JavaTools | SharedJvm, cluster: ThreeBrokers) -> None:
         self._tools = tools
         self.cluster = cluster
 
@@ -32,12 +33,13 @@ class Guide:
 
 
 @pytest.fixture(scope="module")
-def tools() -> JavaTools:
-    return JavaTools("4.0.0")
+def tools() -> Iterator[SharedJvm]:
+    with tools_in_one_jvm("4.0.0") as run:
+        yield SharedJvm(run)
 
 
 @pytest.fixture
-def kafka(tools: JavaTools, cluster: ThreeBrokers) -> Guide:
+def kafka(tools: SharedJvm, cluster: ThreeBrokers) -> Guide:
     return Guide(tools, cluster)
 
 
@@ -125,7 +127,7 @@ def test_partitions_are_reassigned_and_preferred_leaders_elected(kafka: Guide, t
     kafka("leader-election", "--election-type", "unclean", "--all-topic-partitions")
 
 
-def test_the_quorum_the_features_and_the_endpoints_are_described(kafka: Guide, tools: JavaTools) -> None:
+def test_the_quorum_the_features_and_the_endpoints_are_described(kafka: Guide, tools: SharedJvm) -> None:
     status = kafka("metadata-quorum", "describe", "--status")
     assert re.search(r"LeaderId: +[123]\n", status) and re.search(r"MaxFollowerLag: +\d+\n", status)
     assert status.count("CONTROLLER://127.0.0.1:") == 3 and re.search(r"CurrentObservers: +\[\]", status)
@@ -155,7 +157,7 @@ def test_the_log_directories_are_described(kafka: Guide) -> None:
     assert len(sizes) == 3 and sizes[0] > 60
 
 
-def test_kafka_dump_log_reads_segments_and_indexes(kafka: Guide, tools: JavaTools) -> None:
+def test_kafka_dump_log_reads_segments_and_indexes(kafka: Guide, tools: SharedJvm) -> None:
     topic = kafka.cluster.new_topic()
     keyed = ("--property", "parse.key=true", "--property", "key.separator=:")
     kafka("console-producer", "--topic", topic, *keyed, "--compression-codec", "zstd", lines="k1:first\nk2:second\n")
