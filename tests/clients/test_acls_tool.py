@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import subprocess
-import sys
 from collections.abc import Iterator
 
 import pytest
 from secure_cluster import TOPIC, SecureCluster, produce_with_librdkafka
+from tests.cli.in_process import run_in_process
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
@@ -21,8 +20,7 @@ def secure(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SecureCluster]:
 
 def acls(cluster: SecureCluster, *words: str, user: str = "admin", exit_code: int = 0) -> str:
     config = str(cluster.data / "security" / f"{user}.properties")
-    command = [sys.executable, "-m", "fencepost", "acls", "--bootstrap-server", cluster.bootstrap]
-    done = subprocess.run([*command, "--command-config", config, *words], capture_output=True, text=True, check=False)
+    done = run_in_process("acls", "--bootstrap-server", cluster.bootstrap, "--command-config", config, *words)
     assert done.returncode == exit_code, done
     return done.stdout + done.stderr
 

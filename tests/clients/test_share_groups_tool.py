@@ -7,6 +7,7 @@ import sys
 
 import pytest
 from confluent_kafka import Producer, ShareConsumer
+from tests.cli.in_process import run_in_process
 from three_brokers import SOON_S, ThreeBrokers
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
@@ -16,9 +17,7 @@ PROFILE = "steady"
 
 def run(cluster: ThreeBrokers, tool: str, *arguments: str) -> tuple[int, str, str]:
     """Run a command and return its exit code, standard output and standard error."""
-    code = "import sys; from fencepost.cli import main; sys.argv[0] = 'fencepost'; main()"
-    command = [sys.executable, "-c", code, tool, "--bootstrap-server", cluster.bootstrap, *arguments]
-    done = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
+    done = run_in_process(tool, "--bootstrap-server", cluster.bootstrap, *arguments)
     assert "Traceback" not in done.stderr
     return done.returncode, done.stdout, done.stderr
 
@@ -31,10 +30,12 @@ def groups(cluster: ThreeBrokers, *arguments: str) -> list[list[str]]:
 
 
 def read(cluster: ThreeBrokers, topic: str, group: str, *arguments: str) -> list[str]:
-    """Return the lines that `console-share-consumer` prints."""
-    code, printed, stderr = run(cluster, "console-share-consumer", "--topic", topic, "--group", group, *arguments)
-    assert code == 0, stderr
-    return printed.splitlines()
+    """Return the lines that `console-share-consumer` prints, in a process of its own."""
+    command = [sys.executable, "-m", "fencepost", "console-share-consumer", "--bootstrap-server", cluster.bootstrap]
+    command += ["--topic", topic, "--group", group, *arguments]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
+    assert done.returncode == 0 and "Traceback" not in done.stderr, done.stderr
+    return done.stdout.splitlines()
 
 
 def new_group(cluster: ThreeBrokers) -> str:

@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import subprocess
-import sys
-
 import pytest
 from confluent_kafka import KafkaException, Producer
+from tests.cli.in_process import run_in_process
 from three_brokers import ThreeBrokers
 
 from fencepost import Cluster
@@ -18,9 +16,7 @@ PROFILE = "steady"
 
 def tool(cluster: ThreeBrokers, *arguments: str) -> tuple[int, list[list[str]], str]:
     """Run the command and return its exit code, table cells and standard error."""
-    code = "import sys; from fencepost.cli import main; sys.argv[0] = 'fencepost'; main()"
-    command = [sys.executable, "-c", code, "transactions", "--bootstrap-server", cluster.bootstrap, *arguments]
-    done = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
+    done = run_in_process("transactions", "--bootstrap-server", cluster.bootstrap, *arguments)
     rows = [[cell.strip() for cell in line.split("\t")[:-1]] for line in done.stdout.splitlines()]
     return done.returncode, rows, done.stderr
 
