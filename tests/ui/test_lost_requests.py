@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from playwright.sync_api import Page, Route, expect
-from tests.ui.exported_site import CHROMIUM, browser_page
+from playwright.sync_api import Browser, Page, Route, expect
+from tests.ui.exported_site import CHROMIUM, launched_browser, new_page
 from tests.ui.live_cluster import running_cluster
 from tests.ui.test_experiment_jobs import OWN
 from tests.ui.test_page_in_browser import served
@@ -48,9 +48,15 @@ def home(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
         yield url
 
 
+@pytest.fixture(scope="module")
+def browser() -> Iterator[Browser]:
+    with launched_browser() as launched:
+        yield launched
+
+
 @pytest.fixture
-def page() -> Iterator[Page]:
-    with browser_page() as opened:
+def page(browser: Browser) -> Iterator[Page]:
+    with new_page(browser) as opened:
         yield opened
 
 

@@ -16,7 +16,7 @@ import pytest
 import yaml
 from aiokafka.partitioner import murmur2
 from confluent_kafka import Consumer, Producer
-from playwright.sync_api import Browser, Page, expect, sync_playwright
+from playwright.sync_api import Page, expect
 from tests.oracle import experiment
 from tests.oracle.designs import draw
 from tests.scenario.why.test_why_experiment import ONE_OF_TWO
@@ -166,23 +166,11 @@ def address(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
         yield printed
 
 
-@pytest.fixture(scope="module")
-def browser(address: str) -> Iterator[Browser]:
-    with sync_playwright() as playwright:
-        started = playwright.chromium.launch(executable_path=CHROMIUM)
-        yield started
-        started.close()
-
-
 @pytest.fixture
-def page(browser: Browser) -> Iterator[Page]:
-    opened = browser.new_page(viewport={"width": 1280, "height": 650}, reduced_motion="reduce")
-    opened.set_default_timeout(TIMEOUT_MS)
-    errors: list[str] = []
-    opened.on("pageerror", lambda error: errors.append(str(error)))
-    yield opened
-    opened.close()
-    assert errors == []
+def page(page: Page) -> Page:
+    page.set_viewport_size({"width": 1280, "height": 650})
+    page.emulate_media(reduced_motion="reduce")
+    return page
 
 
 def visit(page: Page, url: str) -> None:

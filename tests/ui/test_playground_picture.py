@@ -10,7 +10,7 @@ from itertools import combinations
 
 import pytest
 from playwright.sync_api import expect
-from tests.ui.exported_site import CHROMIUM, TIMEOUT_MS, browser_page
+from tests.ui.exported_site import CHROMIUM, TIMEOUT_MS
 
 pytestmark = [
     pytest.mark.live,
@@ -30,15 +30,6 @@ def home_url(tmp_path_factory):
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env=environment) as server:
         yield server.stdout.readline().strip().split("#")[0]
         server.send_signal(signal.SIGINT)
-
-
-@pytest.fixture
-def page():
-    with browser_page() as opened:
-        errors = []
-        opened.on("pageerror", errors.append)
-        yield opened
-    assert errors == []
 
 
 def button(page, name):

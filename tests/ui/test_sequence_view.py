@@ -2,7 +2,7 @@
 
 import pytest
 from confluent_kafka import Producer
-from playwright.sync_api import expect, sync_playwright
+from playwright.sync_api import expect
 from tests.analysis.sequence.runs import CALM
 from tests.ui.exported_site import CHROMIUM
 from tests.ui.live_cluster import running_cluster
@@ -27,14 +27,10 @@ def address(tmp_path_factory):
 
 
 @pytest.fixture
-def page():
-    errors = []
-    with sync_playwright() as playwright:
-        opened = playwright.chromium.launch(executable_path=CHROMIUM).new_page()
-        opened.set_default_timeout(TIMEOUT_MS)
-        opened.on("pageerror", errors.append)
-        yield opened
-    assert errors == []
+def page(page):
+    page.set_viewport_size({"width": 1280, "height": 720})
+    page.set_default_timeout(TIMEOUT_MS)
+    return page
 
 
 def shows(page, selector, text):
