@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import re
+import shlex
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from playwright.sync_api import Browser, Page, expect
+from playwright.sync_api import Page, expect
 from tests.analysis.report.test_lower_bounds import PAUSED_LEADER
+from tests.cli.in_process import run_in_process
 from tests.ui.experiment_page import Experimenter, figures
-from tests.ui.exported_site import CHROMIUM, launched_browser, new_page
-from tests.ui.test_experiment_jobs import OWN, csv_of_command
+from tests.ui.exported_site import CHROMIUM
+from tests.ui.test_experiment_jobs import OWN
 from tests.ui.test_page_in_browser import AXE, served
 
 from fencepost.ui.runs.sources import Source
@@ -48,20 +50,18 @@ def home(folder: Path) -> Iterator[str]:
         yield url
 
 
-@pytest.fixture(scope="module")
-def browser() -> Iterator[Browser]:
-    with launched_browser() as launched:
-        yield launched
-
-
 @pytest.fixture
-def page(browser: Browser) -> Iterator[Page]:
-    with new_page(browser) as opened:
-        opened.set_viewport_size({"width": 1280, "height": 720})
-        errors: list[str] = []
-        opened.on("pageerror", lambda error: errors.append(str(error)))
-        yield opened
-        assert not errors
+def page(page: Page) -> Page:
+    page.set_viewport_size({"width": 1280, "height": 720})
+    return page
+
+
+def csv_of_command(command: str, folder: Path) -> str:
+    """Run a printed command. `test_experiment_jobs` tests its quoting with a shell."""
+    _, *words = shlex.split(command)
+    done = run_in_process(*words, "--csv", "--jobs", 1, directory=folder)
+    assert done.stdout, done.stderr
+    return done.stdout
 
 
 def opened(page: Page, url: str, link: str = "", *, has_mouse: bool = True) -> Experimenter:
@@ -228,8 +228,10 @@ def test_row_opens_the_run_of_its_sweep_after_the_file_has_changed(page: Page, h
     expect(page.locator("#result")).to_contain_text("kill b2")
 
 
-def test_editor_says_what_overrides_a_long_text(page: Page, home: str) -> None:
-    opened(page, f"{home}&scenario=leader-crash-acks-all&variant=acks-1").press("Edit as YAML")
+def test_editor_says_what_overrides_a_long_text(page: Page, home: str, folder: Path) -> None:
+    variants = "variants: {acks-1: {patch: {clients: {p1: {acks: 1}}}}}\n"
+    (folder / "long.yaml").write_text(OWN + variants + "# more than fits on a screen\n" * 100)
+    opened(page, f"{home}&scenario=long.yaml&variant=acks-1").press("Edit as YAML")
     expect(page.get_by_text("Applied on top of this text: variant acks-1")).to_be_in_viewport()
 
 

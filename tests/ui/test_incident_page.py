@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 from playwright.sync_api import expect
+from tests.cli.in_process import run_in_process
 from tests.ui.exported_site import CHROMIUM, browser_page
 from tests.ui.test_page_in_browser import served
 
@@ -64,8 +65,7 @@ def page():
 
 def run_all_variants(here: Path, name: str) -> tuple[list[str], Path]:
     """Return the printed lines and the report."""
-    command = [sys.executable, "-m", "fencepost", "run", f"{name}.yaml", "--all-variants", "--jobs", "1"]
-    printed = subprocess.run(command, cwd=here, stdout=subprocess.PIPE, text=True, check=False).stdout
+    printed = run_in_process("run", f"{name}.yaml", "--all-variants", "--jobs", 1, directory=here).stdout
     return printed.splitlines(), next(here.glob(f"runs/{name}/*/report.html"))
 
 

@@ -3,11 +3,10 @@
 import json
 import re
 import shutil
-import subprocess
-import sys
 
 import pytest
 from playwright.sync_api import expect
+from tests.cli.in_process import run_in_process
 from tests.ui.exported_site import CHROMIUM, browser_page
 from tests.ui.test_page_in_browser import AXE, click, download, served
 
@@ -58,8 +57,7 @@ def here(tmp_path_factory):
     here = tmp_path_factory.mktemp("results")
     (here / "fails.yaml").write_text(FAILS)
     for folder, arguments in COMMANDS.items():
-        command = [sys.executable, "-m", "fencepost", "run", *arguments, "--jobs", "1", "--report", folder]
-        done = subprocess.run(command, cwd=here, check=False, capture_output=True, text=True)
+        done = run_in_process("run", *arguments, "--jobs", 1, "--report", folder, directory=here)
         assert done.returncode in (0, 1), done.stderr
         (here / folder / "printed").write_text(" ".join(done.stdout.split()))
     return here

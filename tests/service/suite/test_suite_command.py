@@ -9,6 +9,7 @@ import sys
 from pathlib import Path
 
 import pytest
+from tests.cli.in_process import run_in_process
 from tests.service.suite.recorded_runs import AVRO, JOIN, PROTOBUF, SERVICES, SUM, SUM_CONTRACT
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough, pytest.mark.timeout(900)]
@@ -60,13 +61,14 @@ def test_the_guide_scenario_runs(shell, tmp_path):
     assert [check["outcome"] for check in checks if check["id"] == "billing"] == ["holds"]
 
 
-def test_program_is_not_executed_without_allow_exec(shell, tmp_path):
+def test_program_is_not_executed_without_allow_exec(tmp_path):
     (tmp_path / "s.yaml").write_text(
         "{lab: v1, name: s, cluster: {topics: {t: {}}}, clients: {app: {run: [touch, executed]}}}"
     )
-    shell("fencepost validate s.yaml")
+    assert run_in_process("validate", "s.yaml", directory=tmp_path).returncode == 0
     for command in ("run s.yaml", "run s.yaml --on local", "explore s.yaml --seeds 1"):
-        assert "--allow-exec" in shell(f"fencepost {command}", 2).stderr
+        rejected = run_in_process(*command.split(), directory=tmp_path)
+        assert rejected.returncode == 2 and "--allow-exec" in rejected.stderr
     assert not (tmp_path / "executed").exists()
 
 
