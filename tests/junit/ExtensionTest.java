@@ -37,7 +37,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs with the examples, and covers what they do not show. */
-@FencepostTest(topics = "lossy:1:3", profile = "steady")
+@FencepostTest(
+        topics = "lossy:1:3",
+        profile = "steady",
+        config = "offsets.topic.num.partitions=1",
+        arguments = {"--controllers", "1"})
 class ExtensionTest {
     private final Cluster cluster;
 

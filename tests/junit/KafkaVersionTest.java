@@ -8,7 +8,7 @@ import java.util.Map;
 import org.apache.kafka.clients.admin.Admin;
 import org.junit.jupiter.api.Test;
 
-@FencepostTest(brokers = 1, kafkaVersion = "3.9", config = "num.network.threads=9")
+@FencepostTest(brokers = 1, kafkaVersion = "3.9", config = "num.network.threads=9", schemaRegistry = true)
 class KafkaVersionTest {
     @Test
     void clusterHasTheFeatureLevelsOfItsRelease(Cluster cluster) throws Exception {

@@ -9,7 +9,8 @@ import java.net.Proxy;
 import java.net.URI;
 import org.junit.jupiter.api.Test;
 
-@FencepostTest(brokers = 1, schemaRegistry = true)
+/** Has the settings of KafkaVersionTest, so that both use one cluster. */
+@FencepostTest(brokers = 1, kafkaVersion = "3.9", config = "num.network.threads=9", schemaRegistry = true)
 class SchemaRegistryTest {
     @Test
     void registryStartsWithTheCluster(Cluster cluster) throws Exception {

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 
 /** Ends while a send waits. test_junit_extension.py reads the warning. */
-@FencepostTest(topics = "held:1:3", profile = "kafka")
+@FencepostTest(topics = "held:1:3", profile = "kafka", arguments = {"--controllers", "1"})
 class WaitingSendTest {
     private static KafkaProducer<String, String> producer;
 
