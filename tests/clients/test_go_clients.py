@@ -14,9 +14,14 @@ from fencepost.base.ids import TopicPartition
 pytestmark = [pytest.mark.live, pytest.mark.thorough, NEEDS_GO]
 
 
+@pytest.fixture(scope="module", autouse=True)
+def built_program() -> None:
+    """Build before the cluster starts, because idle brokers use CPU time too."""
+    go_client()
+
+
 @pytest.fixture(params=GO_LIBRARIES, ids=lambda library: library.name)
 def client(request: pytest.FixtureRequest) -> Client:
-    go_client()
     return request.param
 
 
