@@ -14,7 +14,7 @@ from confluent_kafka.admin import AdminClient
 from kafka.admin import KafkaAdminClient
 from tests.cli.command_line import eventually
 from tests.parity.broker_connection import BrokerConnection
-from three_brokers import ThreeBrokers
+from three_brokers import COORDINATOR_PARTITIONS, ThreeBrokers
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
@@ -109,7 +109,8 @@ def has_loaded_groups(address: str) -> bool:
 
 def change_coordinator(cluster: ThreeBrokers, group: str) -> str:
     """Kill the group's coordinator, wait for failover and fencing, and return the remaining bootstrap servers."""
-    state, witness = TopicPartition("__consumer_offsets", key_hash(group) % 50), TopicPartition(cluster.new_topic(), 0)
+    state = TopicPartition("__consumer_offsets", key_hash(group) % COORDINATOR_PARTITIONS)
+    witness = TopicPartition(cluster.new_topic(), 0)
     old = cluster.leader(state)
     cluster.kill(old)
     cluster.new_leader(state, old)

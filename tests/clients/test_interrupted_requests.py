@@ -14,13 +14,15 @@ from typing import Any
 
 import pytest
 from tests.parity.broker_connection import BrokerConnection, NoReply
-from three_brokers import SOON_S, ThreeBrokers, has_uncommitted, replica_states
+from three_brokers import COORDINATOR_PARTITIONS, SOON_S, ThreeBrokers, has_uncommitted, replica_states
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
 from fencepost.protocol.records import build_batch
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
+
+BROKER_CONFIGS = {"transaction.state.log.num.partitions": str(COORDINATOR_PARTITIONS)}
 
 GROUP, TRANSACTION = 0, 1
 RETRIABLE = {

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 from confluent_kafka import Producer
 from java_tools import JavaTools
-from three_brokers import SOON_S, ThreeBrokers, leader_high_watermark
+from three_brokers import COORDINATOR_PARTITIONS, SOON_S, ThreeBrokers, leader_high_watermark
 
 from fencepost.base.ids import TopicPartition
 from fencepost.server.broker.coordinator import key_hash
@@ -54,7 +54,7 @@ def test_consumer_survives_coordinator_and_leader_crashes(kafka: Tools, protocol
     named = ("--topic", topic, "--group", group, "--from-beginning", "--max-messages", str(3 * RECORDS))
     options = ("--command-property", f"group.protocol={protocol}", "--timeout-ms", "60000")
     reading = kafka.pool.submit(kafka, "console-consumer", *named, *options)
-    offsets = TopicPartition("__consumer_offsets", key_hash(group) % 50)
+    offsets = TopicPartition("__consumer_offsets", key_hash(group) % COORDINATOR_PARTITIONS)
     kafka.cluster.until("the group has a coordinator", lambda now: offsets.topic in now.topics())
     for turn, partition in enumerate((offsets, TopicPartition(topic, 0)), start=1):
         old = kafka.cluster.leader(partition)

@@ -27,14 +27,21 @@ T = TypeVar("T")
 SOON_S = 20.0
 """The timeout for expected events. It is generous, because the machine may be busy."""
 
+COORDINATOR_PARTITIONS = 3
+"""One for each broker. At the default of 50, most of a restart's work is for internal partitions that no test uses."""
+
 PROPERTIES = {
+    "offsets.topic.num.partitions": str(COORDINATOR_PARTITIONS),
+    "share.coordinator.state.topic.num.partitions": str(COORDINATOR_PARTITIONS),
     "min.insync.replicas": "2",
     "default.replication.factor": "3",
     "num.partitions": "2",
     "log.retention.hours": "-1",  # some records have old timestamps, so a retention check would delete them mid-test
 }
 
-_POLL_INTERVAL_S = 0.02
+_POLL_INTERVAL_MIN_S, _POLL_INTERVAL_MAX_S = 0.02, 0.2
+"""In between, the interval is a tenth of the wait so far, because a poll costs more than idle brokers do."""
+
 _LINES_SHOWN = 25
 _LINKS = "links"  # the rule ID: one link fault is active at a time
 _WATCHED = ("one-leader-per-epoch", "one-active-controller-per-epoch", "high-watermark-monotonic-per-epoch")
@@ -228,14 +235,15 @@ class ThreeBrokers:
                 await self.target.start_node(name)
 
     async def _until(self, what: str, claim: Callable[[Observation], T], timeout_s: float) -> T:
-        deadline_s = self._loop.time() + timeout_s
+        start_s = self._loop.time()
         while True:
             now = await self.target.observe()
             if outcome := claim(now):
                 return outcome
-            if self._loop.time() > deadline_s:
+            waited_s = self._loop.time() - start_s
+            if waited_s > timeout_s:
                 raise AssertionError(f"after {timeout_s:g} s it is not so that {what}: {summary(now)}")
-            await asyncio.sleep(_POLL_INTERVAL_S)
+            await asyncio.sleep(min(max(waited_s / 10, _POLL_INTERVAL_MIN_S), _POLL_INTERVAL_MAX_S))
 
     def _do(self, work: Coroutine[Any, Any, T], timeout_s: float = SOON_S) -> T:
         return asyncio.run_coroutine_threadsafe(work, self._loop).result(timeout_s)
