@@ -101,6 +101,8 @@ def alarms(schedule: str, seed: int) -> tuple[str, ...]:
             names += [violation.partition(":")[0] for violation in check.violations]
         elif check.id == "contract":
             names += [f"contract: {violation.partition(':')[0]}" for violation in check.violations]
+        elif check.outcome == "unknown":
+            names.append(f"{check.id}: unknown")  # an undecided check catches no mutant
         else:
             names.append(check.id)
     return tuple(dict.fromkeys(names))
