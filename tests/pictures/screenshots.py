@@ -58,7 +58,7 @@ def web_ui_result(page, url):
 
 def web_ui_compare(page, url):
     page.goto(f"{url}&scenario=leader-crash-acks-all&variant=acks-1&seed=1#view=partition")
-    page.wait_for_function("() => session.player.isComplete")
+    page.wait_for_function("() => globalThis.session?.player.isComplete")
     page.locator("[data-target=p1]").click()
     page.get_by_role("menuitem", name="Wait for all").click()
     page.wait_for_selector("#figures")

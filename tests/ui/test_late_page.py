@@ -100,7 +100,7 @@ def opened(page, directory):
 
 
 def seen(page, screens):
-    page.wait_for_function("() => session.player.latest('metrics')")
+    page.wait_for_function("() => globalThis.session?.player.latest('metrics')")
     headlines = {" ".join(("headline", *screen)): page.evaluate(HEADLINE, list(screen)) for screen in screens}
     return page.evaluate(STATE) | headlines
 

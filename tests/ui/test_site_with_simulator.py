@@ -131,7 +131,7 @@ def test_recorded_run_plays_while_the_simulator_loads_and_after_it_fails(page, u
         held = []
         other.route("**/engine/worker-*.js", lambda route: held.append(route))  # noqa: PLW0108 - needs a function
         other.goto(f"{url}?scenario=task")
-        other.wait_for_function("session.player.end")
+        other.wait_for_function("globalThis.session?.player.end")
         expect(other.locator("#engine progress")).to_be_visible()
         held[0].fulfill(status=404)
         expect(other.get_by_role("region", name="Experiment")).to_contain_text("Recorded runs still play")
