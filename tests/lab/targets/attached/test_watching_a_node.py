@@ -206,6 +206,21 @@ async def test_overflowed_stream_accepts_one_more_request_before_it_ends(tmp_pat
 
 
 @in_event_loop
+async def test_watcher_that_ends_its_trace_is_gone_before_its_call_is_cancelled(tmp_path):
+    async with StubNode(tmp_path) as node, open_lab_channel("", HOST, node.port) as channel:
+        stub = watch_pb2_grpc.WatchStub(channel)
+        calls = {name: stub.Trace() for name in ("leaving", "staying")}
+        for name, call in calls.items():
+            await call.write(watch_pb2.TraceRequest(watcher=name, feed=name, detail=watch_pb2.DETAIL_COMPLETE))
+            await call.read()
+        await stub.EndTrace(watch_pb2.EndTraceRequest(watcher="leaving"))
+        assert (await stub.Identify(watch_pb2.IdentifyRequest())).watchers == ["staying"]
+        assert await calls["leaving"].code() == grpc.StatusCode.OK
+        node.tracer.emit(NodeReady(1))
+        assert b"NodeReady" in (await calls["staying"].read()).events
+
+
+@in_event_loop
 async def test_node_stops_tracing_for_a_watcher_that_does_not_read(tmp_path):
     async with StubNode(tmp_path) as node, open_lab_channel("", HOST, node.port) as channel:
         call = watch_pb2_grpc.WatchStub(channel).Trace()

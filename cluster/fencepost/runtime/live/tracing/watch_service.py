@@ -120,9 +120,13 @@ class WatchService(watch_pb2_grpc.WatchServicer):
                 self._end_stream(sender, request.feed)
 
     async def EndTrace(self, request: watch_pb2.EndTraceRequest, _context: object) -> watch_pb2.EndTraceReply:
-        """Discard what was kept for a watcher."""
+        """End a watcher's stream, and discard what was kept for it."""
         for feed in [feed for feed, trace in self._resumable.items() if trace.watcher == request.watcher]:
             self._discard(feed)
+        # The cancellation of its call can arrive later. Until then, no other watcher could take over its faults.
+        for sender in [sender for sender in self._senders if sender.trace.watcher == request.watcher]:
+            sender.cancel()
+            self._end_stream(sender, feed="")
         return watch_pb2.EndTraceReply()
 
     async def ReadLog(self, request: watch_pb2.ReadLogRequest, _context: object) -> watch_pb2.LogLines:
