@@ -128,7 +128,8 @@ def test_question_what_one_slow_broker_does(user: Experimenter, folder: Path) ->
     usual_ms, slow_ms = figures(rows, "p50_ms")
     assert slow_ms > usual_ms + 200
     assert figures(rows, "lost") == [0, 0]
-    user.page.get_by_role("button", name="more figure").click()
+    user.activate(user.page.get_by_role("button", name="more figure"))
+    user.settle()
     assert user.shown("Median latency")[0] == f"{usual_ms:.0f} ms"
 
 
