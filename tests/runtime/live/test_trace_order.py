@@ -8,13 +8,14 @@ import json
 import os
 import threading
 import time
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from fencepost.base.trace.events import BatchAppended, FollowerProgressed, HighWatermarkAdvanced, Traced, TraceEvent
-from fencepost.base.trace_lines import decode_lines
+from fencepost.base.trace_lines import decode_lines, encode_lines
 from fencepost.lab.targets.trace_merge import TraceMerge
 from fencepost.runtime.live.tracing.trace_file import TraceFile, TraceFileReader
 
@@ -85,6 +86,30 @@ def test_reader_follows_segments_and_restarts_and_deletes_what_it_has_read(tmp_p
     reader.close()
     assert [traced.event.base_offset for traced in found] == list(range(150))
     assert list(tmp_path.iterdir()) == [path]
+
+
+@pytest.mark.parametrize("reads_before_restart", [False, True])
+def test_line_that_a_kill_cut_short_is_discarded(tmp_path, reads_before_restart):
+    path = tmp_path / "trace.jsonl"
+    path.write_bytes(encode_lines([Traced(1, "b1", APPENDED), Traced(2, "b1", COUNTED)])[:-20])
+    with closing(TraceFileReader(path)) as reader:
+        lines = reader.read_lines() if reads_before_restart else b""
+        with closing(TraceFile(path, "b1")) as restarted:
+            restarted.emit(COMMITTED)
+        lines += reader.read_lines()
+    assert [traced.event for traced in decode_lines(lines)] == [APPENDED, COMMITTED]
+
+
+def test_line_that_a_full_disk_cut_short_is_an_error(tmp_path, monkeypatch):
+    path = tmp_path / "trace.jsonl"
+    with monkeypatch.context() as patch, closing(TraceFile(path, "b1")) as killed:
+        patch.setattr(os, "write", FullDisk(room_bytes=30).write)
+        killed.emit(APPENDED)
+    merge = TraceMerge([path])
+    merge.writer_exited(path)
+    TraceFile(path, "b1").close()
+    with pytest.raises(json.JSONDecodeError):
+        asyncio.run(merge.close())
 
 
 @pytest.mark.thorough
