@@ -16,6 +16,7 @@ import pytest
 
 from fencepost.base.trace.events import BatchAppended, FollowerProgressed, HighWatermarkAdvanced, Traced, TraceEvent
 from fencepost.base.trace_lines import decode_lines, encode_lines
+from fencepost.lab.errors import LabError
 from fencepost.lab.targets.trace_merge import TraceMerge
 from fencepost.runtime.live.tracing.trace_file import TraceFile, TraceFileReader
 
@@ -100,15 +101,18 @@ def test_line_that_a_kill_cut_short_is_discarded(tmp_path, reads_before_restart)
     assert [traced.event for traced in decode_lines(lines)] == [APPENDED, COMMITTED]
 
 
-def test_line_that_a_full_disk_cut_short_is_an_error(tmp_path, monkeypatch):
+@pytest.mark.parametrize("room_bytes", [0, 30])
+@pytest.mark.parametrize("restarts", [False, True])
+def test_events_lost_to_a_full_disk_are_an_error(tmp_path, monkeypatch, room_bytes, restarts):
     path = tmp_path / "trace.jsonl"
     with monkeypatch.context() as patch, closing(TraceFile(path, "b1")) as killed:
-        patch.setattr(os, "write", FullDisk(room_bytes=30).write)
+        patch.setattr(os, "write", FullDisk(room_bytes).write)
         killed.emit(APPENDED)
     merge = TraceMerge([path])
     merge.writer_exited(path)
-    TraceFile(path, "b1").close()
-    with pytest.raises(json.JSONDecodeError):
+    if restarts:
+        TraceFile(path, "b1").close()
+    with pytest.raises(LabError, match="could not write its last events"):
         asyncio.run(merge.close())
 
 

@@ -22,6 +22,7 @@ from typing import Protocol
 
 from fencepost.base.trace.events import Traced, TraceEvent
 from fencepost.base.trace_lines import decode_lines
+from fencepost.lab.errors import LabError
 from fencepost.lab.targets.trace_recording import TraceGap, TraceRecording
 from fencepost.runtime.live.tracing.trace_file import TraceFileReader, monotonic_us
 
@@ -49,12 +50,14 @@ class TraceMerge:
         self._files = [TraceFileReader(path) for path in paths]
         self.streams: Collection[StreamedSource] = ()
         self._delayed: set[TraceFileReader] = set()
+        self._incomplete: Path | None = None
+        """A file whose node exited with unwritten events."""
         self.gap: TraceGap | None = None
         """The latest gap in the trace, if any."""
         self.recording: TraceRecording | None = None
         """Set it if checks are evaluated afterwards. An event that is only late then leaves no gap."""
         self.tolerates_gaps = False
-        """Skip invalid lines instead of failing. The subscribers must then consult `gap`."""
+        """Skip invalid lines and lost events instead of failing. The subscribers must then consult `gap`."""
         self._pending: list[Traced] = []
         self._delivered_until_us = 0
         self._delivered = asyncio.Event()
@@ -125,6 +128,7 @@ class TraceMerge:
         for file in self._files:
             if file.path == path and file.is_delayed:
                 self._delayed.add(file)
+                self._incomplete = path
                 file.writer_exited()
 
     def start(self) -> None:
@@ -179,6 +183,9 @@ class TraceMerge:
             self._deliver(min([until_us, *complete_us]))
 
     def _read(self) -> None:
+        if self._incomplete is not None and not self.tolerates_gaps:
+            cause = f"A node could not write its last events to {self._incomplete}, so the trace is incomplete."
+            raise LabError(cause, "Free some space on that disk, and run again.")
         delayed = {file for file in self._files if file.is_delayed}
         for file in self._files:
             lines = file.read_lines()

@@ -154,7 +154,6 @@ class TraceFileReader:
         self._marker = _delay_marker(path)
         self._descriptor: int | None = None
         self._partial = b""
-        self._has_lost_events = False
 
     @property
     def is_delayed(self) -> bool:
@@ -163,12 +162,14 @@ class TraceFileReader:
 
     def writer_exited(self) -> None:
         """Stop waiting for the events that a node had buffered when its process ended."""
-        self._has_lost_events = True
         with suppress(OSError):
             self._marker.unlink()
 
     def read_lines(self) -> bytes:
-        """Return the lines since the last call."""
+        """Return the lines since the last call, without a line that its writer never finished.
+
+        A kill can cut a write short. That event has caused no message, so the trace is complete without it.
+        """
         chunks = [self._partial]
         while (descriptor := self._descriptor or self._open()) is not None:
             is_full = self._is_rolled(descriptor)  # before reading: a full segment does not grow any more
@@ -177,7 +178,8 @@ class TraceFileReader:
             if not is_full:
                 break
             if chunks[-1] and not chunks[-1].endswith(b"\n"):
-                chunks = [self._end_unfinished_line(b"".join(chunks))]
+                finished, newline, _ = b"".join(chunks).rpartition(b"\n")
+                chunks = [finished + newline]
             for oldest in _full_segments(self.path)[:1]:
                 if os.path.samestat(os.fstat(descriptor), oldest.stat()):
                     oldest.unlink()
@@ -190,16 +192,6 @@ class TraceFileReader:
         if self._descriptor is not None:
             os.close(self._descriptor)
             self._descriptor = None
-
-    def _end_unfinished_line(self, lines: bytes) -> bytes:
-        """Discard a last line whose write was interrupted by a kill. Its event cannot have caused any message.
-
-        A node with a full disk has kept running, so its line is returned as it is, and is invalid.
-        """
-        if self._has_lost_events:
-            return lines + b"\n"
-        complete, newline, _ = lines.rpartition(b"\n")
-        return complete + newline
 
     def _open(self) -> int | None:
         """Open the oldest segment. The active one is opened first, in case the node rolls it meanwhile."""
