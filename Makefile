@@ -9,7 +9,7 @@ LOCK := tests/requirements.lock
 # Python images often disable the bytecode cache, which makes every process recompile its imports.
 export PYTHONDONTWRITEBYTECODE :=
 
-.PHONY: demo help test axe-core thorough thorough-simulated thorough-real-time thorough-exclusive extended containers lowest newest wheels release-interface compare-releases check parity upstream library-bugs bench explore oracle pinned soak lessons lessons-on-kafka format generate coverage lock docs pictures clean
+.PHONY: demo help test axe-core thorough thorough-simulated thorough-real-time thorough-exclusive extended containers lowest newest wheels release-interface check parity upstream library-bugs bench explore oracle pinned soak lessons lessons-on-kafka format generate coverage lock docs pictures clean
 
 ##@ Start here
 
@@ -123,11 +123,8 @@ newest: $(READY) ## The same tests with the newest versions, which users get
 wheels: $(READY) ## Check that Linux and macOS install every dependency from a wheel, with each supported Python
 	$(BIN)/python -m tests.released.wheels
 
-release-interface: $(READY) ## Store this version's commands, routes, fields and names, which later versions must keep
+release-interface: $(READY) ## Store this version's commands, routes, fields and names, which the next version must keep
 	$(BIN)/python -m tests.released.interface
-
-compare-releases: $(READY) ## Run the same uses on the commits in RELEASES and on the checkout. ARGS=--help lists the options
-	$(BIN)/python -m tests.released.comparison $(RELEASES) $(ARGS)
 
 ##@ Compare with Apache Kafka
 

@@ -2,6 +2,7 @@
 
 import inspect
 import json
+import re
 from importlib import import_module
 
 import typer
@@ -14,6 +15,8 @@ from fencepost.tools.schemas import registry_server
 from fencepost.ui.web import http_api, server
 
 PUBLIC_MODULES = ("fencepost", "fencepost.scenario")
+PUBLIC_ROUTE = re.compile(r"\w+ /(api/v1/|metrics$|openapi.json$)")
+"""The other routes belong to the web UI."""
 
 
 def commands():
@@ -36,6 +39,7 @@ def _options(path, command):
 def routes():
     guard = server.make_app(0, "token", routes=http_api.api_routes(api=None))
     web = [f"{method} {route.path}" for route in guard._app.routes for method in getattr(route, "methods", ())]
+    web = [route for route in web if PUBLIC_ROUTE.match(route)]
     registry = [f"{method} {path}" for method, path, _ in registry_server._ROUTES]
     return {"web server": sorted(web), "schema registry": sorted(registry)}
 
@@ -56,8 +60,7 @@ def _properties(schemas):
 def python_names():
     """Return the members of each public class, the parameters of each function, and the pytest fixtures."""
     fixtures = [value.name for value in vars(pytest_plugin).values() if hasattr(value, "_fixture_function")]
-    first_module = [name for name in vars(import_module("cluster.scenario")) if not name.startswith("_")]
-    names = {"pytest fixtures": sorted(fixtures), "cluster.scenario": sorted(first_module)}
+    names = {"pytest fixtures": sorted(fixtures)}
     for path, value in _public_objects():
         if inspect.isclass(value):
             members = {*dir(value), *getattr(value, "__dataclass_fields__", ())}

@@ -1,6 +1,7 @@
 """The names that programs may rely on. `make release-interface` stores those of the current version."""
 
 import json
+import re
 import sys
 from pathlib import Path
 
@@ -8,6 +9,7 @@ from tests.released import declared, printed
 
 from fencepost import __version__
 
+ROOT = Path(__file__).parents[2]
 STORED = Path(__file__).with_name("interfaces")
 
 PARTS = {
@@ -26,6 +28,9 @@ PARTS = {
 ORDERED_PARTS = ("positional-parameters", "csv-columns")
 """Programs use these names by position, so new ones must follow the released ones."""
 
+PYTHON_PARTS = ("python-names", "positional-parameters")
+JSON_PARTS = ("result-fields", "command-fields", "cluster-fields")
+
 
 def breaking_changes(part, released, current):
     """Yield a sentence for each released name that is gone or has moved."""
@@ -38,12 +43,36 @@ def breaking_changes(part, released, current):
             yield f"{subject} no longer begins with {', '.join(names)}"
 
 
-def add_release():
+def words_in_manual():
+    """Return the identifiers in the manual's examples and code spans."""
+    manual = "\n".join(path.read_text() for path in [ROOT / "README.md", *(ROOT / "docs").rglob("*.md")])
+    return set(re.findall(r"\w+", " ".join(re.findall(r"```.*?```|`[^`\n]+`", manual, re.DOTALL))))
+
+
+def documented(rows, words):
+    """Yield the rows with only the names that the manual shows. `--help` and the schemas show the other parts."""
+
+    def is_shown(path):
+        return words.issuperset(re.findall(r"\w+", path.replace(".__init__", "")))
+
+    for part, subject, names in rows:
+        is_module_member = part in PYTHON_PARTS and subject != "pytest fixtures"
+        if is_module_member and not is_shown(subject):
+            continue
+        if part == "python-names" or part in JSON_PARTS:
+            yield part, subject, list(filter(is_shown, names))
+        else:
+            yield part, subject, names
+
+
+def store_release():
     path = STORED / f"{__version__}.jsonl"
     if path.exists():
         sys.exit(f"{path} exists, and a release does not change. Set a new version first.")
-    rows = [[part, subject, names] for part, read in PARTS.items() for subject, names in read().items()]
-    path.write_text("".join(json.dumps(row) + "\n" for row in rows))
+    rows = [(part, subject, names) for part, read in PARTS.items() for subject, names in read().items()]
+    (previous,) = STORED.glob("*.jsonl")
+    path.write_text("".join(json.dumps(row) + "\n" for row in documented(rows, words_in_manual())))
+    previous.unlink()
     print(f"Wrote {path}.")
 
 
@@ -53,4 +82,4 @@ def released_names(path, part):
 
 
 if __name__ == "__main__":
-    add_release()
+    store_release()

@@ -1,10 +1,9 @@
-"""No command, option, route, JSON field, CSV column or Python name of a release is gone."""
+"""No command, option, route, JSON field, CSV column or Python name in the last release's manual is gone."""
 
 import pytest
-from tests.released.interface import PARTS, STORED, breaking_changes, released_names
+from tests.released.interface import PARTS, STORED, breaking_changes, documented, released_names
 
 MARKS = {
-    "python-names": [pytest.mark.filterwarnings("ignore:cluster.scenario is now:DeprecationWarning")],
     "scenario-keys": [pytest.mark.thorough],
     "command-fields": [pytest.mark.thorough],
     "csv-columns": [pytest.mark.thorough],
@@ -14,11 +13,24 @@ MARKS = {
 
 @pytest.mark.parametrize("part", [pytest.param(part, marks=MARKS.get(part, ())) for part in PARTS])
 def test_released_names_still_exist(part):
-    current = PARTS[part]()
-    releases = {path.stem: released_names(path, part) for path in STORED.glob("*.jsonl")}
-    assert any(releases.values())
-    for version, released in releases.items():
-        assert list(breaking_changes(part, released, current)) == [], f"This breaks programs written for {version}."
+    (stored,) = STORED.glob("*.jsonl")
+    released = released_names(stored, part)
+    assert released
+    assert list(breaking_changes(part, released, PARTS[part]())) == [], f"This breaks programs for {stored.stem}."
+
+
+def test_only_documented_names_are_stored():
+    rows = [
+        ("commands", "fencepost run", ["--seed"]),
+        ("python-names", "fencepost.Cluster", ["kill", "warn_of_misses"]),
+        ("python-names", "fencepost.Internal", ["kill"]),
+        ("result-fields", "scenarios", ["checks[].id", "story", "story.id"]),
+    ]
+    assert [names for _, _, names in documented(rows, {"fencepost", "Cluster", "kill", "checks", "id"})] == [
+        ["--seed"],
+        ["kill"],
+        ["checks[].id"],
+    ]
 
 
 @pytest.mark.parametrize(

@@ -110,14 +110,9 @@ def _known(path: Path, folder: Path) -> KnownScenario:
 def scenario_file(given: Path) -> Path:
     """Resolve a user's argument, a path or the name of a bundled scenario, to a file.
 
-    An existing file takes precedence over a name. A lesson is also found by its file name from before lessons were
-    renumbered. Raises ScenarioError for an unknown name.
+    An existing file takes precedence over a name. Raises ScenarioError for an unknown name.
     """
-    former = _FILE.fullmatch(given.name)
     exists = os.path.exists(given)  # Path.exists raises for a name that is too long
-    if former is not None and former["number"] and not exists:
-        renumbered = [scenario.path for scenario in known_scenarios() if scenario.name == former["stem"]]
-        return renumbered[0] if renumbered else given
     has_extension = given.suffix and not _POSITION.fullmatch(given.name)
     if exists or has_extension or len(given.parts) != 1:
         return given

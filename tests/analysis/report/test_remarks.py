@@ -80,7 +80,6 @@ OUTPUTS = {
     "report": lambda run: render_report(DOCUMENT, run),
     "browser": lambda run: [run_summary(run.result)[name] for name in ("warnings", "checks")],
     "browser-variants": lambda run: comparison_summary([run_summary(run.result)["compared"]], [{}])["warnings"],
-    "older-json-fields": lambda run: [run.result.to_json()[name] for name in ("unfired", "warnings", "checks")],
     "junit.xml": lambda run: junit_xml([run.result]),
     "sweep": lambda run: repr(Sweep(sweep_of(run))),
     "browser-sweep": lambda run: sweep_summary(sweep_of(run))["warnings"],

@@ -23,8 +23,7 @@ def without_overtime(length_s, *delays):
 
 
 def with_overtime(length_s, *delays, from_s=10.0, load_until_s=10.0):
-    counts = {"unacknowledged": 0, "lost": 0, "duplicates": 0}
-    overtime = Overtime(from_s=from_s, load_until_s=load_until_s, until_s=length_s, backlog_s=0.0, **counts)
+    overtime = Overtime(from_s=from_s, load_until_s=load_until_s, until_s=length_s, backlog_s=0.0)
     return replace(without_overtime(length_s, *delays), overtime=overtime)
 
 

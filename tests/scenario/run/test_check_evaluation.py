@@ -17,7 +17,6 @@ from fencepost.analysis.report import (
     CheckResult,
     Outcome,
     RunResult,
-    Story,
     ViolationLocation,
     build_story,
     terminal_text,
@@ -308,8 +307,9 @@ def test_story_of_lost_record_lists_every_event() -> None:
         seconds(31.2, LogTruncated("orders", 0, 500, 486, 4), "b1"),
     ]
     story = build_story(trace, TopicPartition("orders", 0), [486], "p1-000486", 0)
-    assert story.text == (
-        "story of orders-0@486 (p1-000486): p1 sends it 9.700 · "
+    assert story.subject == "orders-0@486 (p1-000486)"
+    assert " · ".join(f"{entry.text} {entry.at_s:.3f}" for entry in story.entries) == (
+        "p1 sends it 9.700 · "
         "b1 appends it at offset 486 as leader (leader epoch 3) 9.720 · p1 receives the acknowledgement 9.721 · "
         "b1 is killed before any follower has fetched it 10.000 · "
         "b2 becomes leader without it (leader epoch 4) 19.400 · "
@@ -317,9 +317,8 @@ def test_story_of_lost_record_lists_every_event() -> None:
     )
 
 
-def events(story: Story) -> str:
-    assert story.record is not None
-    return ", ".join(f"{entry.kind} {entry.node} {entry.at_s:g}" for entry in story.record.entries)
+def events(story) -> str:
+    return ", ".join(f"{entry.kind} {entry.node} {entry.at_s:g}" for entry in story.entries)
 
 
 def stored(epoch: int, *nodes: str) -> list[Traced]:
@@ -373,7 +372,7 @@ def test_story_of_duplicated_record_lists_both_offsets() -> None:
     again = seconds(6, BatchAppended("orders", 0, "leader", 7, 7, 1), "b2")
     read = seconds(7, RecordConsumed("orders", 0, 5, "v", final=True), "reader")
     story = build_story([*stored(0, "b1"), again, read, read], TopicPartition("orders", 0), [5, 7], "v", 0)
-    assert story.text.startswith("story of orders-0@5 and @7 (v): ")
+    assert story.subject == "orders-0@5 and @7 (v)"
     assert events(story) == "sent p1 1, appended b1 2, acknowledged p1 3, appended b2 6, consumed reader 7"
 
 

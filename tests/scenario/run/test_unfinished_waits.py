@@ -364,7 +364,6 @@ def test_cluster_that_the_healing_cannot_restore_gets_no_longer_duration():
     steps = "{at: 1s, wipe: controllers, for: 1s}, {at: 4s, restart: b1}"
     result = run(SHOP, steps, {"finally: outage(orders) < 1h": "unknown"})
     assert [check.outcome for check in result.checks if check.id == "recovered"] == ["violated"]
-    assert result.suggested_duration_s is None
     assert "duration" not in " ".join([result.checks[0].detail, *harm.summary(result)])
 
 

@@ -377,11 +377,11 @@ def test_chosen_figures_get_no_other_plot():
     assert not plots.plots_of(measured(planned("acks=1,all", figures=[LOST]), values))
 
 
-def test_backlog_of_a_reader_has_files_even_if_it_is_always_zero(tmp_path):
+def test_figure_that_is_always_zero_has_no_plot(tmp_path):
     backlogs = Figure("pending"), Figure("pending", "r1", "consumer"), Figure("pending", "p1", "producer")
     results = measured(planned("acks=1,all"), [dict.fromkeys(backlogs, 0)] * 2)
     assert "pending" not in save_sweep(results, tmp_path).read_text()
-    assert {file.name for file in tmp_path.glob("*.svg")} == {"pending.svg", "pending-consumer-r1.svg"}
+    assert list(tmp_path.glob("*.svg")) == []
 
 
 def test_equal_columns_have_one_plot_and_a_file_each(tmp_path):

@@ -27,7 +27,7 @@ from fencepost.analysis.report.result import (
     ViolationLocation,
     verdict_of,
 )
-from fencepost.analysis.report.story import Story, build_story
+from fencepost.analysis.report.story import build_story
 from fencepost.analysis.report.terminal import summary, terminal_text
 from fencepost.analysis.report.unacknowledged import UnacknowledgedRecords, given_up
 from fencepost.analysis.report.variants import variants_text
@@ -41,7 +41,6 @@ __all__ = [
     "Outcome",
     "RecordStory",
     "RunResult",
-    "Story",
     "StoryEntry",
     "TopicResult",
     "UnacknowledgedRecords",

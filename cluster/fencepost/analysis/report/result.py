@@ -233,9 +233,6 @@ class Overtime:
     backlogs: tuple[Backlog, ...] = ()
     lost: int = 0
     """The acknowledged probes that were lost. The result's own counts have no probes."""
-    unacknowledged: int = 0
-    duplicates: int = 0
-    """No run sets these two. They remain because the JSON of released versions has them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -256,7 +253,6 @@ class RunResult:
     lost: int
     duplicates: int
     leaderless_s: float
-    story: str
     replay: str
     trace_hash: str | None = None
     virtual_s: float = 0.0
@@ -273,7 +269,9 @@ class RunResult:
     """The longest time that a broker took from starting to serving during the fault phase."""
 
     history: RecordStory | None = None
-    """The story of the first record that was lost, duplicated or reordered. `story` is the same as one line."""
+    """The story of the first record that was lost, duplicated or reordered."""
+    story: str = ""
+    """That story as one line. Only a saved result without `history` has it."""
 
     topics: tuple[TopicResult, ...] = ()
     records: tuple[TopicRecords, ...] = ()
@@ -302,8 +300,6 @@ class RunResult:
     """The run's own topics, if it shared the cluster with others that it did not check."""
     healing_s: float | None = None
     """When the final healing began. A running cluster has none."""
-    suggested_duration_s: int | None = None
-    """No run sets it. It remains because the JSON of released versions has it."""
     has_outlasted_timeouts: bool = False
     """Whether something still waited after the faults had stayed for the longest timeout."""
     overtime: Overtime | None = None
@@ -391,10 +387,10 @@ RESULT_FIELDS = JsonFields(
     {
         RunResult: """
             scenario variant target seed verdict checks sent acked failed unknown consumed lost duplicates leaderless_s
-            story replay trace_hash virtual_s wall_s anomalies changes unfired given_up slowest_start_s history topics
-            warnings records groups obstacles outages clients delays healing_s suggested_duration_s
+            replay trace_hash virtual_s wall_s anomalies changes given_up slowest_start_s history topics
+            warnings records groups obstacles outages clients delays healing_s
             has_outlasted_timeouts overtime remarks""",
-        Overtime: "from_s load_until_s until_s loaded_checks backlog_s backlogs unacknowledged lost duplicates",
+        Overtime: "from_s load_until_s until_s loaded_checks backlog_s backlogs lost",
         Backlog: "kind name records",
         Remark: "kind text subject limits_the_pass",
         CheckResult: """

@@ -44,20 +44,6 @@ _StepEvent = StepFired | StepEnded
 _KINDS = get_args(_ProducerEvent | _StepEvent | RecordConsumed | PartitionMetadataApplied)
 
 
-class Story(Struct, frozen=True):
-    """A record's story, if there is one to show."""
-
-    record: RecordStory | None
-
-    @property
-    def text(self) -> str:
-        """The story on one line."""
-        if self.record is None:
-            return ""
-        entries = " · ".join(f"{entry.text} {entry.at_s:.3f}" for entry in self.record.entries)
-        return f"story of {self.record.subject}: {entries}"
-
-
 class ObservedAppend(Struct, frozen=True):
     """Identifies a record from an external producer by its client ID and the time of the leader's append."""
 
@@ -75,7 +61,7 @@ def build_story(
     observed: ObservedAppend | None = None,
     epochs: Mapping[int, int] | None = None,
     incarnation: int | None = None,
-) -> Story:
+) -> RecordStory:
     """Return the story of a value that was seen at the given offsets, in seconds since `start_us`.
 
     The leader epoch of the append distinguishes the record's copies from another record that reuses its offset.
@@ -98,7 +84,7 @@ def build_story(
     builder = _StoryBuilder(partition, in_logs, value, start_us, observed)
     for traced in _select(trace, incarnation, *_KINDS, *(type(entry.traced.event) for entry in in_logs)):
         builder.on_event(traced)
-    return Story(RecordStory(str(partition), tuple(offsets), value, builder.entries()))
+    return RecordStory(str(partition), tuple(offsets), value, builder.entries())
 
 
 def _select(trace: Sequence[Traced], incarnation: int | None, *kinds: type[TraceEvent]) -> Iterable[Traced]:

@@ -77,10 +77,8 @@ def view_json(conversation: Conversation, text: str) -> dict[str, Any]:
     """Return the start of a query's diagram, or the `problem` with it. `next` is the query for the rest."""
     suggested = suggestions(conversation)
     shared = {"choices": _choices(suggested), "limitation": conversation.limitation}
-    # A link without a selection keeps the diagram that it had in earlier releases. The harm is one of the choices.
-    opening = next(query for query in suggested if query.kind != "harm")
     try:
-        diagram = draw(conversation, parse_query(text) if text else opening)
+        diagram = draw(conversation, parse_query(text) if text else suggested[0])
     except QueryError as error:
         return {**shared, "query": text, "problem": str(error), "lanes": [], "rows": []}
     rows = list(diagram.rows(_VIEW_ROWS_MAX + 1))

@@ -19,7 +19,6 @@ from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.lab.selectors import did_you_mean
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.default_ids import default_id, with_default_ids
-from fencepost.scenario.language.former_ids import with_current_ids
 
 Document = dict[str, Any]
 
@@ -325,5 +324,5 @@ def with_override(document: Document, assignment: str) -> Document:
     patch: Any = read_value(value)
     for part in reversed(path.strip("/").split("/")):
         patch = {part: patch}
-    result: Document = patched(document, with_current_ids(document, patch))
+    result: Document = patched(document, patch)
     return result

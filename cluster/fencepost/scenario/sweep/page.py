@@ -24,7 +24,6 @@ if TYPE_CHECKING:
     from jinja2 import Template
 
 _NAME_LENGTH_MAX = 80
-_BACKLOG = Figure("pending")
 
 
 def save_sweep(results: SweepResults, folder: Path) -> Path:
@@ -56,16 +55,10 @@ def save_sweep(results: SweepResults, folder: Path) -> Path:
 
 
 def _figures_with_files(results: SweepResults) -> list[Figure]:
-    """Return each figure that differs, even if the page omits it, because scripts read these files by name.
-
-    They also rely on the files of the readers' backlogs, which are often 0 in every run.
-    """
+    """Return each figure that differs between the combinations, even if the page omits it."""
     table = results.table()
     figures = [*results.wide_table().columns, *table.columns, *table.others, *table.totals]
-    backlogs = [figure for figure in figures if figure.kind == _BACKLOG.kind and figure.role != "producer"]
-    if backlogs:
-        backlogs.append(_BACKLOG)
-    return list(dict.fromkeys([*filter(table.differs, figures), *filter(table.values, backlogs)]))
+    return list(dict.fromkeys(filter(table.differs, figures)))
 
 
 def plot_svg(plot: plots.Plot, *, is_in_page: bool = False) -> Markup:

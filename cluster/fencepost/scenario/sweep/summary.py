@@ -44,7 +44,6 @@ def sweep_summary(results: SweepResults, titles: Collection[str] = ()) -> dict[s
         "notes": results.notes(),
         "worst_row": plan.combinations.index(worst.combination) if worst else 0,
         "plots": list(map(_plot, plots.plots_of(results, table))),
-        "suggested_duration_s": None,  # a released field
         "backend": results.backend,
         "rerun_note": "" if results.backend == "sim" else rerun_note(f"on {results.backend}"),
         "experiment": _options(plan),

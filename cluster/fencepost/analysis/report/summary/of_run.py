@@ -44,7 +44,6 @@ def run_summary(result: RunResult) -> dict[str, Any]:
     summary = overview(result)._asdict() | {
         "counts": [counts_line(result), *jitter, *releases],
         "recovery": _recovery_sentence(result),
-        "suggested_duration_s": None,  # a released field
         "throughput": steady_state_sentences(result),
         "warnings": result.remarks_beside_checks,
         "outcomes": list(record_sentences(result)),

@@ -10,7 +10,7 @@ from fencepost.analysis.causes.loss_causes import LossCauses
 from fencepost.analysis.causes.summary import AnomalySummary
 from fencepost.analysis.invariants.invariant_set import InvariantSet
 from fencepost.analysis.invariants.registry import white_box_of
-from fencepost.analysis.report import Anomaly, CheckResult, Story, build_story
+from fencepost.analysis.report import Anomaly, CheckResult, RecordStory, build_story
 from fencepost.analysis.report.result import ProvenFact
 from fencepost.analysis.report.story import ObservedAppend
 from fencepost.base.trace.event import Traced
@@ -114,11 +114,11 @@ def anomalies_of(summaries: Iterable[AnomalySummary], trace: Sequence[Traced]) -
     )
 
 
-def story_of(invariants: InvariantSet, start_us: int) -> Story:
+def story_of(invariants: InvariantSet, start_us: int) -> RecordStory | None:
     """Return the history of the first record that was lost, else duplicated, else reordered. Bugs come first."""
     candidates = [summary for summary in invariants.summaries if summary.anomaly in _WITH_STORY]
     if not candidates:
-        return Story(None)
+        return None
     finding = min(candidates, key=lambda summary: (summary.permitted, _WITH_STORY.index(summary.anomaly))).first_finding
     offsets = [offset for offset in (finding.offset, finding.again_at) if offset >= 0]
     batch = finding.batch

@@ -102,8 +102,6 @@ def checked_values(
 
 
 def _is_decided_by_lowest(check: PlannedCheck, term: Term) -> bool:
-    if term.function in ("lag", "consumed"):  # scripts read their highest values by name
-        return False
     return term.limit == ("lower" if check.kind == "always" else "upper")
 
 

@@ -273,7 +273,6 @@ class Evaluation:
         explanation = Explanation(self.outages, observer.trace, evidence.since_us, evidence.time_us)
         outages = explanation.outages()
         delays = delays_of(self.outages, evidence.time_us, self._join_delay_us, self.warm_up_us, self._unfinished)
-        story = story_of(invariants, start_us)
         counts, stop = result_totals(observer.view), self.end.load_stop
         result = RunResult(
             scenario="",
@@ -290,8 +289,7 @@ class Evaluation:
             lost=invariants.by_name[_TOTALS["lost"]].count,
             duplicates=invariants.by_name[_TOTALS["duplicates"]].count,
             leaderless_s=_seconds(observer.leader_gaps.total_us(end_us)),
-            story=story.text,
-            history=story.record,
+            history=story_of(invariants, start_us),
             replay="",
             anomalies=anomalies_of(invariants.summaries, observer.trace),
             given_up=given_up(self.ledger.clients.failures, start_us),

@@ -94,8 +94,6 @@ class Run:
     """The checks that more time under the faults could change when overtime began."""
     was_waiting: bool = False
     """Whether a client or a user's partition was waiting when overtime began."""
-    second_trace: None = field(default=None, repr=False)
-    """No run sets it. It remains because released versions have it."""
 
 
 async def run_plan(

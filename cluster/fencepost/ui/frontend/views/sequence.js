@@ -18,6 +18,7 @@ const CHOICES_HEIGHT = 64;
 const REM = 14;
 /** @type {Record<string, string>} */
 const LABELS = {
+  harm: "the worst harm",
   record: "record",
   election: "a controller election",
   failover: "a failover of",
