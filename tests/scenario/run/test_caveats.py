@@ -38,14 +38,6 @@ expect: [{{always: no-lost-acks, within: 60s, of: step-1}}, {{always: no-lost-ac
     assert caveats(text) == {"check-1": "Its scope was cut short at 5.0s. Raise `duration`."}
 
 
-def test_scope_between_two_repeated_steps_says_that_it_covers_one_round():
-    text = f"""{PRODUCER}
-steps: [{{at: 1s, every: 2.5s, pause: b2}}, {{at: 2s, every: 2.5s, resume: b2}}]
-expect: [{{always: acked(shop) < 12, between: [step-1, step-2]}}]
-"""
-    assert caveats(text) == {"check-1": "Its scope follows only the first of the 2 firings of step-1."}
-
-
 def test_consumer_without_a_group_is_named_if_it_read_aborted_records():
     text = """
 clients:

@@ -116,10 +116,6 @@ def test_paused_controller_is_not_active():
     assert_outcomes(6, ["pause: c1"], {within(3, "active-controller != none"): "unknown"})
 
 
-def test_pass_says_that_it_covers_only_the_first_firing_of_a_step():
-    assert_outcomes(6, ["every: 1s, pause: b2, for: 100ms"], {within(1, "acked(shop) > 10"): "caveat"})
-
-
 @pytest.mark.parametrize("fault", ["kill: b2, for: 1s", "pause: b2, for: 12s"])
 def test_step_waits_for_the_replica_to_rejoin(fault):
     waits = [f"id: w{number}, after: fault, when: {condition}" for number, condition in enumerate((LED, *IN_SYNC))]

@@ -69,6 +69,22 @@ def total(state: ClusterState, counter: str) -> int:
     return max(counted, unidentified)
 
 
+def unsuccessful_sends(state: ClusterState, name: str, *, reported_only: bool) -> int:
+    """Return the sends that failed or have an unknown outcome, of one client, or of all if `name` is empty.
+
+    `reported_only` leaves out the unknown outcomes that only brokers saw, because their producer may have had no error.
+    """
+    count = 0
+    for source in _sources(state, name) if name else (*_workloads(state), *_applications(state)):
+        if isinstance(source, WorkloadReport):
+            count += source.failed + source.unknown
+        else:
+            at_brokers = source.failed if reported_only else source.failed + source.unknown
+            count += max(at_brokers, source.send_errors["failed"] + source.send_errors["unknown"])
+    unidentified = () if name else state.unidentified_errors.values()
+    return max(count, sum(errors["failed"] + errors["unknown"] for errors in unidentified))
+
+
 def result_totals(state: ClusterState) -> dict[str, int]:
     """Return the totals of a result, in which a send is unknown if its producer's history says so.
 

@@ -1,6 +1,6 @@
 """The one record of a run's steps: when each fired and ended, whether it was rejected, and what it hit.
 
-A repeated step fires as `crash`, `crash/2` and so on. Queries take the base ID, `crash`, and cover all its executions.
+A repeated step fires as `crash`, `crash/2` and so on. Queries take the base ID, `crash`. Their `firing` counts from 0.
 """
 
 from __future__ import annotations
@@ -21,6 +21,8 @@ class StepExecution(Struct):
     event: StepFired
     fired_us: int
     ended_us: int | None = None
+    healing_us: int | None = None
+    """When the healing of its fault began."""
 
 
 class Steps:
@@ -39,7 +41,6 @@ class Steps:
         """The most hits that an execution of each step has reported so far."""
         self._by_step: dict[str, list[StepExecution]] = {}
         self._ended_us: dict[str, int] = {}
-        self._healing_us: dict[str, int] = {}
         self._final_hits: list[tuple[int, FaultHits]] = []
         self.handlers: Handlers = {
             StepFired.kind: self._on_fired,
@@ -67,9 +68,9 @@ class Steps:
             self._final_hits.append((traced.time_us, event))
 
     def _on_healing(self, traced: Traced, event: HealingBegan) -> None:
-        step = base_step(event.step)
-        if step not in self._ended_us:  # an earlier execution may have ended without healing, as by a `start` step
-            self._healing_us.setdefault(step, traced.time_us)
+        execution = self.executions.get(event.step)
+        if execution is not None and execution.ended_us is None and execution.healing_us is None:
+            execution.healing_us = traced.time_us
 
     def _on_ended(self, traced: Traced, event: StepEnded) -> None:
         time_us = traced.time_us
@@ -83,17 +84,29 @@ class Steps:
         if event.outcome.startswith(REFUSED):
             self.refused.setdefault(base_step(event.step), event.outcome)
 
-    def fired_us(self, step: str) -> int | None:
-        """Return when a step first fired."""
-        return self._by_step[step][0].fired_us if step in self._by_step else None
+    def execution(self, step: str, firing: int = 0) -> StepExecution | None:
+        """Return an execution of a step, if it has fired."""
+        executions = self._by_step.get(step, ())
+        return executions[firing] if firing < len(executions) else None
 
-    def ended_us(self, step: str) -> int | None:
-        """Return when an execution of a step first ended. A timeout is not an end."""
-        return self._ended_us.get(step)
+    def fired_us(self, step: str, firing: int = 0) -> int | None:
+        """Return when a step fired."""
+        execution = self.execution(step, firing)
+        return None if execution is None else execution.fired_us
 
-    def active_until_us(self, step: str) -> int | None:
-        """Return until when a step's first fault was in effect on every node, if that time has come."""
-        return self._healing_us.get(step, self.ended_us(step))
+    def ended_us(self, step: str, firing: int = 0) -> int | None:
+        """Return when an execution of a step ended. A timeout is not an end."""
+        if not firing:  # a rejected step ends without having fired
+            return self._ended_us.get(step)
+        execution = self.execution(step, firing)
+        return None if execution is None else execution.ended_us
+
+    def active_until_us(self, step: str, firing: int = 0) -> int | None:
+        """Return until when a step's fault was in effect on every node, if that time has come."""
+        execution = self.execution(step, firing)
+        if execution is None or execution.healing_us is None:
+            return self.ended_us(step, firing)
+        return execution.healing_us
 
     def times_fired(self, step: str) -> int:
         """Return how often a step has fired."""

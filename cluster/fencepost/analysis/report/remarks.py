@@ -49,10 +49,6 @@ NOT_IN_TESTS: frozenset[Kind] = NOT_IN_TEXT | {"unfired", "missed", "overlap", "
 A required step without effect does not pass, and an overlap only makes a fault worse.
 """
 
-UNCOUNTED_SENDS = (
-    "does not count sends that timed out or had another unknown outcome, and this run had some. `unknown` counts them"
-)
-
 
 @dataclass(frozen=True, slots=True)
 class Remark:

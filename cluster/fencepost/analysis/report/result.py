@@ -16,7 +16,7 @@ from fencepost.analysis.report.fault_duration import FaultDuration
 from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.analysis.report.figures.steady_state import OfferedLoad, SteadyState
 from fencepost.analysis.report.incident import IncidentStory
-from fencepost.analysis.report.remarks import NOT_BESIDE_CHECKS, UNCOUNTED_SENDS, Remark, sentences
+from fencepost.analysis.report.remarks import NOT_BESIDE_CHECKS, Remark, sentences
 from fencepost.analysis.report.timeline import Timeline
 from fencepost.analysis.report.unacknowledged import UnacknowledgedRecords
 from fencepost.base.json_objects import JsonFields
@@ -78,7 +78,6 @@ class CheckResult:
     """The values that violated a condition over time, such as `lag(r1) was 71`."""
     term_values: tuple[tuple[Figure, float], ...] = ()
     """The value of each term that no figure of the run measures, such as `highest lag(r1)`."""
-    omits_unknown_sends: bool = False
     detects_incident: bool = False
     """It holds while an incident's metric shows the problem, so a fix is expected to violate it."""
 
@@ -328,13 +327,8 @@ class RunResult:
 
     @property
     def warnings(self) -> tuple[str, ...]:
-        """The JSON field for the remarks that are not in `unfired`. Scripts also expect one of the caveats here."""
-        uncounted = (
-            f"check {check.id} {UNCOUNTED_SENDS}"
-            for check in self.checks
-            if check.outcome == "holds" and check.omits_unknown_sends
-        )
-        return *sentences(self.remarks, omit=NOT_BESIDE_CHECKS | {"unfired"}), *uncounted
+        """The JSON field for the remarks that are not about a check or an unfired step."""
+        return tuple(sentences(self.remarks, omit=NOT_BESIDE_CHECKS | {"unfired"}))
 
     @property
     def remarks_beside_checks(self) -> list[str]:

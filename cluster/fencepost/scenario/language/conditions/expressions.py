@@ -92,6 +92,8 @@ class Scope:
     """Whether an outage or a delay counts as long as it may have been, instead of as long as was measured."""
     assumes_least: bool = False
     """Whether a reader's delay leaves out uncommitted records, which an election may yet drop."""
+    unknown_as_failed: Literal["", "reported", "all"] = ""
+    """Which sends with an unknown outcome `failed` includes: those that their producer reported, or all."""
     clients: Clients | None = None
     """The source of the sends that are still pending, and of the latencies in histories."""
     window: Window = WHOLE_RUN
@@ -293,12 +295,27 @@ class Expression:
         """Whether the scope's window has nothing yet for one of its outages, delays or latencies to measure."""
         return not self.tests_absence and any(read(scope) is None for read in self.waits)
 
-    def omits_unknown_sends(self, scope: Scope) -> bool:
-        """Whether it reads `failed`, which leaves out some sends because their outcome is unknown."""
-        return any(
-            client_values.count(scope.view, name, "unknown") if name else client_values.total(scope.view, "unknown")
-            for name in self.subjects_of("failed")
-        )
+    def with_timeouts_as_failures(self, *, wanted: bool) -> Expression:
+        """Return the condition of a check that passes if it is `wanted`.
+
+        A send that timed out may be stored, so `failed` leaves it out. Its application got an error all the same, so
+        the check must pass both with and without such sends.
+        """
+        if not self.subjects_of("failed"):
+            return self
+
+        def is_true(scope: Scope) -> bool:
+            if self.is_true(scope) != wanted:
+                return not wanted
+            return self.is_true(replace(scope, unknown_as_failed="reported"))
+
+        return replace(self, is_true=is_true, kinds=self.kinds.union(COUNTERS["unknown"]))
+
+    def depends_on_unknown_sends(self, scope: Scope) -> bool:
+        """Whether it would change if every send with an unknown outcome had failed."""
+        if not self.subjects_of("failed"):
+            return False
+        return self.is_true(scope) != self.is_true(replace(scope, unknown_as_failed="all"))
 
     def is_vacuous(self, scope: Scope) -> bool:
         """Whether the condition counts record outcomes, as `failed == 0` does, and there were no records."""
@@ -458,8 +475,16 @@ def _defined(definition: ValueDefinition, *arguments: object) -> _Operand:
     subject = str(arguments[0]).removeprefix("group:") if arguments else ""
     if wait_term is not None:
         wait_term = wait_term._replace(name=subject)
+
+    def read_failed(scope: Scope) -> Value:
+        failed = read(scope.view, *arguments)
+        if not (scope.unknown_as_failed and isinstance(failed, int)):
+            return failed
+        reported_only = scope.unknown_as_failed == "reported"
+        return max(failed, client_values.unsuccessful_sends(scope.view, subject, reported_only=reported_only))
+
     return _Operand(
-        lambda scope: read(scope.view, *arguments),
+        read_failed if definition.name == "failed" else lambda scope: read(scope.view, *arguments),
         definition.kinds,
         is_number=definition.is_number,
         needs_insight=definition.needs_insight,

@@ -26,7 +26,9 @@ def plan_check(
     is_invariant = statement in INVARIANTS
     if is_invariant and kind not in ("always", "finally"):
         raise ValueError(f"{statement} is an invariant: use always or finally, not {kind}")
-    expression = None if is_invariant else _condition(statement, steps)
+    expression = None
+    if not is_invariant:
+        expression = _condition(statement, steps).with_timeouts_as_failures(wanted=kind != "never")
     if expression is not None and expression.at_end_only and kind != "finally":
         raise ValueError(f"{statement!r} is known at the end only: use finally")
     if expression is not None and expression.of_running_clients and kind == "finally" and not is_running:

@@ -26,6 +26,8 @@ class StepTime:
     step: str
     is_end: bool = False
     plus_us: int = 0
+    firing: int = 0
+    """Which firing of a repeated step it counts from. The first is 0."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,6 +74,11 @@ class PlannedStep:
     note: str
 
     @property
+    def ends_by_itself(self) -> bool:
+        """Whether it ends without another step or the final healing."""
+        return self.lasts_us is not None or isinstance(self.action, OperationAction)
+
+    @property
     def prolongs_run(self) -> bool:
         """Whether the fault phase waits for this step: a single roll whose length depends on the brokers."""
         return isinstance(self.action, FaultAction) and "rejoin" in self.action.settings and self.every is None
@@ -93,6 +100,8 @@ class PlannedCheck:
     expected: VerdictWord
     is_optional: bool = False
     scope: CheckScope = field(default_factory=CheckScope)
+    repeats: str = ""
+    """The ID of the stated check that this one repeats for a later firing of its step."""
 
     @property
     def moments(self) -> tuple[StepTime, ...]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from math import inf
 
@@ -12,6 +12,7 @@ from fencepost.base.units import US_PER_SECOND
 from fencepost.scenario.language.conditions.comparisons import Value
 from fencepost.scenario.language.conditions.expressions import Expression, Scope, Term
 from fencepost.scenario.language.planning.plan import PlannedCheck
+from fencepost.scenario.run.checks.verdicts import CheckEvaluator
 from fencepost.scenario.run.checks.watches import MomentTimes, Watch, measured_terms, scope_of, window_of
 
 _OF_INVARIANT = {
@@ -32,15 +33,16 @@ _OF_REBALANCES = ("group-state", "generation")
 _SEND_ERRORS = ("failed", "unknown")
 
 
-def with_figures(result: CheckResult, check: PlannedCheck | None, moments: MomentTimes, zero_us: int) -> CheckResult:
-    """Add the figures and the window of a stated check to its result. The faults began at `zero_us`."""
-    if check is None:
+def with_window(result: CheckResult, check: PlannedCheck | None, evaluator: CheckEvaluator) -> CheckResult:
+    """Add the window of a stated check to its result."""
+    if check is None or not check.moments:
         return result
-    start_us, end_us = scope_of(check, moments)
-    window_s = None
-    if check.moments and start_us is not None:
-        window_s = (start_us - zero_us) / US_PER_SECOND, inf if end_us is None else (end_us - zero_us) / US_PER_SECOND
-    return replace(with_subjects(result, check), window_s=window_s)
+    start_us, end_us = scope_of(check, evaluator.moments)
+    if start_us is None:
+        return result
+    start_s = (start_us - evaluator.start_us) / US_PER_SECOND
+    end_s = inf if end_us is None else (end_us - evaluator.start_us) / US_PER_SECOND
+    return replace(result, window_s=(start_s, end_s))
 
 
 def with_subjects(result: CheckResult, check: PlannedCheck) -> CheckResult:
@@ -85,7 +87,6 @@ def checked_values(
     """
     assert check.expression is not None
     scope = replace(scope, window=window_of(check, moments))
-    window = f" during {check.id}" if check.moments or check.within_us is not None else ""
     for term in measured_terms(check.expression):
         if term.function in ("outage", "delay"):
             title, value = term.text, term.read(scope)
@@ -98,7 +99,23 @@ def checked_values(
         else:
             title, value = f"highest {term.text}", _highest(term, watch, scope)
         if isinstance(value, int | float):
-            yield Figure(_figure_kind(term), title + window), value
+            yield _term_figure(check, term, title), value
+
+
+def worst_values(check: PlannedCheck, firings: Sequence[CheckResult]) -> tuple[tuple[Figure, float], ...]:
+    """Return the extreme of each measured term among a check's results for the firings of its step."""
+    terms = () if check.expression is None else check.expression.terms
+    lowest = {_term_figure(check, term, f"lowest {term.text}") for term in terms}
+    values: dict[Figure, float] = {}
+    for figure, value in (pair for result in firings for pair in result.term_values):
+        extreme = min if figure in lowest else max
+        values[figure] = extreme(value, values.get(figure, value))
+    return tuple(values.items())
+
+
+def _term_figure(check: PlannedCheck, term: Term, title: str) -> Figure:
+    window = f" during {check.repeats or check.id}" if check.moments or check.within_us is not None else ""
+    return Figure(_figure_kind(term), title + window)
 
 
 def _is_decided_by_lowest(check: PlannedCheck, term: Term) -> bool:
@@ -137,9 +154,9 @@ def _of_terms(condition: Expression) -> Iterator[Figure]:
     """Yield the figures behind a condition's counts and leaders. `acked(p) == sent(p)` is about p's failed sends."""
     for term in condition.terms:
         name, argument = term.function, term.subject
-        if name in ("lost", "duplicates", *_SEND_ERRORS):
+        if name in ("lost", "duplicates", "unknown"):
             yield Figure(name, argument)
-        elif name == "acked" and argument in condition.subjects_of("sent"):
+        elif name == "failed" or (name == "acked" and argument in condition.subjects_of("sent")):
             yield from (Figure(kind, argument) for kind in _SEND_ERRORS)
         elif name in ("leader", "all-partitions-led", "electable-partitions-led"):
             yield Figure("offline", argument.rpartition("-")[0])

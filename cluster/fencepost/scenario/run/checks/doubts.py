@@ -14,7 +14,6 @@ from fencepost.analysis.invariants.registry import INVARIANTS
 from fencepost.analysis.outages.queries.limits import latency_caveat
 from fencepost.analysis.outages.queries.unfinished import UnfinishedWait
 from fencepost.analysis.report import CheckResult, Outcome
-from fencepost.analysis.report.remarks import UNCOUNTED_SENDS
 from fencepost.scenario.language.conditions.expressions import Expression, Scope
 from fencepost.scenario.language.conditions.values import TOTALS
 from fencepost.scenario.language.planning.plan import PlannedCheck
@@ -235,9 +234,14 @@ def uncertain_clocks(found: Found) -> Doubt | None:
     return Doubt(f"{reason}. In this order: {found.result.detail}") if compares_nodes else None
 
 
-def uncounted_sends(found: Found) -> Doubt | None:
-    """`failed` leaves out the sends whose outcome is unknown."""
-    return Doubt(f"It {UNCOUNTED_SENDS}.", None) if found.result.omits_unknown_sends else None
+def unseen_send_outcome(found: Found) -> Doubt | None:
+    """Only brokers saw a producer, and its unacknowledged sends could break a limit on `failed`."""
+    if not found.holds or found.condition is None or not found.condition.depends_on_unknown_sends(found.scope):
+        return None
+    if found.watch is not None and found.watch.is_decided:
+        return None
+    reason = "no evidence: some sends got no acknowledgement, and may have failed. Record their producer's history"
+    return Doubt(reason, is_pending=found.run.longer.heal_us is None)
 
 
 def partial_latency(found: Found) -> Doubt | None:
@@ -273,7 +277,7 @@ DOUBTS: Sequence[Callable[[Found], Doubt | None]] = (
     missed_step,
     runner_stall,
     uncertain_clocks,
-    uncounted_sends,
+    unseen_send_outcome,
     partial_latency,
     narrow_scope,
     untried_fault,

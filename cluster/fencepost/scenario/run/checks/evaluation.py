@@ -39,6 +39,7 @@ from fencepost.base.trace.events import (
     PhaseBegan,
     StepFired,
     Traced,
+    base_step,
 )
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab import LAB, ClusterSpec
@@ -50,6 +51,7 @@ from fencepost.scenario.language.planning.plan import PlannedCheck, PlannedStep
 from fencepost.scenario.run.checks.built_in_checks import anomalies_of, check_contract, check_invariants, story_of
 from fencepost.scenario.run.checks.checked_figures import checked_values
 from fencepost.scenario.run.checks.doubts import CAPACITY_LIFTED, CLIENTS_RECOVER, Found, Limits, RunFacts, settle
+from fencepost.scenario.run.checks.firings import for_firing, settle_firings
 from fencepost.scenario.run.checks.guarantees import cluster_setting
 from fencepost.scenario.run.checks.kafka_notes import kafka_notes
 from fencepost.scenario.run.checks.lower_bounds import LongerWaits
@@ -190,6 +192,7 @@ class Evaluation:
         self.watches: dict[str, Watch] = {}
         self.end = RunEnd(self.observer, self.outages, self.checks, self.watches, steps)
         self.end.subscribe()
+        self.observer.model.subscribe({StepFired.kind: self._on_step})
         self._unfinished: Sequence[UnfinishedWait] = ()
         self._stall_causes: Mapping[str, str] = {}
         for check in checks:
@@ -214,6 +217,27 @@ class Evaluation:
         """Add a check. An invariant also covers the past. Raises ScenarioError for an ID that is in use."""
         if any(existing.id == check.id for existing in self.checks):
             raise ScenarioError([f"check {check.id}: the check id {check.id!r} appears twice"])
+        self._add(check, now_us)
+        if check.moments:
+            for firing in range(1, self.observer.moments.times_fired(check.moments[0].step)):
+                self._add_firing(check, firing, now_us)
+
+    def _on_step(self, traced: Traced, event: StepFired) -> None:
+        """Apply the checks of a repeated step to its new firing. One in overtime has no load, and so tests nothing."""
+        step = base_step(event.step)
+        firing = self.observer.moments.times_fired(step) - 1
+        if not firing or self.end.overtime is not None:
+            return
+        for check in [check for check in self.checks if check.moments and not check.repeats]:
+            if check.moments[0].step == step:
+                self.observer.drop_finished_watches()
+                self._add_firing(check, firing, None)
+
+    def _add_firing(self, check: PlannedCheck, firing: int, now_us: int | None) -> None:
+        if (copy := for_firing(check, firing, self.observer.moments, self._steps)) is not None:
+            self._add(copy, now_us)
+
+    def _add(self, check: PlannedCheck, now_us: int | None) -> None:
         self.checks.append(check)
         if check.invariant is not None and check.invariant not in self.invariants.by_name:
             if self._sees(INVARIANTS[check.invariant]):
@@ -261,10 +285,11 @@ class Evaluation:
         """Apply the doubts to what the checks saw, and return the result. The caller adds the run's name and seed."""
         invariants, observer, evidence, run = self.invariants, self.observer, self.invariants.evidence, found[-1].run
         start_us, end_us = observer.phases["faults"], observer.phases.get("heal", evidence.time_us)
-        settled = list(map(settle, found))
+        settled = settle_firings(found, self._steps)
+        stated_count = sum(not check.repeats for check in self.checks)
         checks = (
-            *require_one_observable(settled[: len(self.checks)]),
-            *settled[len(self.checks) :],
+            *require_one_observable(settled[:stated_count]),
+            *settled[stated_count:],
             *checks_of_steps(*self._missed_steps(evidence.since_us)),
             *run.limits.stalls.checks(end_us),
             *certain,
@@ -417,17 +442,16 @@ class Evaluation:
             if result.outcome != "violated" and is_throughout and condition.counts_losses:
                 result = evaluator.at_end(check, scope, totals)  # a loss may show only after the next election
         values = tuple(checked_values(check, watch, self.observer.moments, scope, compared_counts))
-        omits_unknown_sends = result.outcome == "holds" and condition.omits_unknown_sends(scope)
-        return replace(result, term_values=values, omits_unknown_sends=omits_unknown_sends)
+        return replace(result, term_values=values)
 
 
 def evaluate_now(statement: str, expression: Expression, scope: Scope) -> CheckResult:
     """Evaluate a condition on the current state, by the rules for a `finally` check of a running cluster."""
     assert scope.outages is not None
+    expression = expression.with_timeouts_as_failures(wanted=True)
     holds, now_us = expression.is_true(scope), scope.now_us
     check = PlannedCheck(statement, "finally", statement, None, expression, None, None, None, "holds")
     result = CheckResult(statement, "finally", statement, "holds" if holds else "violated", "holds")
-    result = replace(result, omits_unknown_sends=holds and expression.omits_unknown_sends(scope))
     waits = [*unfinished_waits(scope.outages, now_us), *growing_lags(scope.outages, now_us)]
     evaluator = CheckEvaluator(StepTimes(), scope.began_us, now_us, Evidence(now_us, is_running=True))
     return settle(Found(result, check, None, evaluator, RunFacts(LongerWaits(waits, scope))))

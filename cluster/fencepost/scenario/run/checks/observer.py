@@ -43,8 +43,10 @@ class StepTimes(Steps):
     def time_us(self, moment: StepTime) -> int | None:
         """Return the time of a moment, or None if it has not occurred."""
         base_us = self.origin_us
-        if moment.step:
-            base_us = self.ended_us(moment.step) if moment.is_end else self.fired_us(moment.step)
+        if moment.is_end:
+            base_us = self.ended_us(moment.step, moment.firing)
+        elif moment.step:
+            base_us = self.fired_us(moment.step, moment.firing)
         return None if base_us is None else base_us + moment.plus_us
 
 
@@ -71,6 +73,7 @@ class Observer:
         panel.model.subscribe(dict.fromkeys(_SCHEDULE_KINDS, self._on_schedule))
         panel.model.subscribe_first(dict.fromkeys((StepFired.kind, PhaseBegan.kind), self._before_step))
         self._watches: list[Watch] = []
+        self._watches_by_kind: dict[str, list[Watch]] = {}
         for watch in watches:
             self.watch(watch)
         self._waiters: list[_ConditionWaiter] = []
@@ -100,8 +103,17 @@ class Observer:
             self.scope.now_us = self.view.now_us
             watch.evaluate(self.scope, self.moments)
         self._watches.append(watch)
-        kinds = watch.expression.kinds.difference(_SCHEDULE_KINDS)
-        self._panel.model.subscribe(dict.fromkeys(kinds, partial(self._evaluate, watch)))
+        for kind in watch.expression.kinds.difference(_SCHEDULE_KINDS):
+            if kind not in self._watches_by_kind:
+                self._watches_by_kind[kind] = []
+                self._panel.model.subscribe({kind: partial(self._evaluate, self._watches_by_kind[kind])})
+            self._watches_by_kind[kind].append(watch)
+
+    def drop_finished_watches(self) -> None:
+        """Stop evaluating the watches that no event can change. A step that repeats often leaves many behind."""
+        finished = {watch for watch in self._watches if watch.is_finished(self.view.now_us, self.moments)}
+        for watches in (self._watches, *self._watches_by_kind.values()):
+            watches[:] = [watch for watch in watches if watch not in finished]
 
     @contextmanager
     def batching(self) -> Iterator[None]:
@@ -157,10 +169,11 @@ class Observer:
         if rest := backlog[start:]:
             self._panel.on_events(rest)
 
-    def _evaluate(self, watch: Watch, traced: Traced, event: object) -> None:
+    def _evaluate(self, watches: list[Watch], traced: Traced, event: object) -> None:
         if self.phase == "faults":
             self.scope.now_us = traced.time_us
-            watch.evaluate(self.scope, self.moments)
+            for watch in watches:
+                watch.evaluate(self.scope, self.moments)
 
     def sample(self, now_us: int) -> None:
         """Periodically evaluate time-dependent conditions, and those whose window opens without an event."""

@@ -90,7 +90,17 @@ class OpenChecks:
 
     def _before_deadline(self) -> list[RecoveryWatch]:
         watched = (own for own in self._watches.values() if isinstance(own, RecoveryWatch) and own.ended_us is None)
-        return [watch for watch in watched if (scope_of(watch.check, self._moments)[1] or 0) >= self._now_us]
+        return [watch for watch in watched if self._has_time_left(watch.check)]
+
+    def _has_time_left(self, check: PlannedCheck) -> bool:
+        """Whether a check's deadline is still to come. It may count from the end of a step that is in progress."""
+        _, deadline_us = scope_of(check, self._moments)
+        if deadline_us is not None:
+            return deadline_us >= self._now_us
+        moment = check.of if check.between is None else check.between[1]
+        if moment is None or not moment.is_end or self._moments.execution(moment.step, moment.firing) is None:
+            return False
+        return any(step.id == moment.step and step.ends_by_itself for step in self._evaluation.end.steps)
 
     def _undecided(self) -> set[str]:
         """Return the `eventually` checks with time left that are unknown so far, or have seen only a dip of a lag."""

@@ -67,6 +67,11 @@ class RecoveryWatch(Watch):
         """Whether the condition was true in its scope, and has not been false."""
         return self.first_true_us is not None and self.first_false_us is None
 
+    def is_finished(self, now_us: int, moments: MomentTimes) -> bool:
+        """Whether its deadline has passed, and it is not followed beyond that."""
+        is_followed = self.is_undisturbed or self.may_have_only_dipped
+        return super().is_finished(now_us, moments) and not is_followed
+
     def evaluate(self, scope: Scope, moments: MomentTimes) -> None:
         """Take note of new faults, and evaluate an `eventually` condition if that can change the verdict.
 

@@ -38,7 +38,8 @@ class Reevaluation:
         actions: list[_Action] = [
             (at_us, partial(evaluation.bindings.update, names)) for at_us, names in self._bindings
         ]
-        for check in live.checks[len(evaluation.checks) :]:
+        stated = [check for check in live.checks if not check.repeats]
+        for check in stated[len(evaluation.checks) :]:
             added_us = live.watches[check.id].added_us if check.id in live.watches else None
             actions.append((added_us or 0, partial(evaluation.expect, check, added_us)))
         for gap in gaps:

@@ -135,7 +135,7 @@ def _is_delayed_by_skip(moment: StepTime, moments: MomentTimes, scope: Scope) ->
 
 def _earliest_skip_us(moment: StepTime, moments: MomentTimes) -> float:
     """Return from when a skip follows a moment. The moment of a `skip-time` step is the end of its skip."""
-    time_us, step = moments.time_us(moment), moments.executions.get(moment.step)
+    time_us, step = moments.time_us(moment), moments.execution(moment.step, moment.firing)
     is_skip = step is not None and step.event.action == "skip-time"
     return inf if time_us is None else time_us + int(is_skip)
 

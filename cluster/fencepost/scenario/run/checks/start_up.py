@@ -50,7 +50,8 @@ def with_start_up_advice(
 ) -> RunResult:
     """Add the advice to the details of such checks. `evaluate_again` evaluates other checks on the same trace."""
     violated = {check.id for check in result.checks if check.outcome == "violated" and check.expected != "any"}
-    failed = [check for check in evaluation.checks if check.id in violated]
+    repeated = {check.repeats for check in evaluation.checks}  # one window cannot replace those of several firings
+    failed = [check for check in evaluation.checks if check.id in violated and check.id not in repeated]
     advice = {check.id: text for check in failed if (text := _error_advice(check, evaluation))}
     if proposals := [proposal for check in failed if (proposal := _propose(check, evaluation))]:
         outcomes = {check.id: check.outcome for check in evaluate_again([check for check, _ in proposals]).checks}

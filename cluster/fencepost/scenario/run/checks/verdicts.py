@@ -90,9 +90,6 @@ class CheckEvaluator:
     def scope_caveat(self, check: PlannedCheck) -> str:
         """Return a caveat if the check's time window covers less than it may seem to."""
         caveats = []
-        firings = [self.moments.times_fired(moment.step) for moment in check.moments]
-        if min(firings, default=0) > 1 and check.kind != "sometimes":
-            caveats.append(f"Its scope follows only the first of the {firings[0]} firings of {check.moments[0].step}.")
         if check.invariant is not None and self._is_cut_short(check):
             caveats.append(f"Its scope was cut short at {self._when(self.faults_end_us)}. Raise `duration`.")
         return " ".join(caveats)

@@ -24,8 +24,11 @@ class MomentTimes(Protocol):
     def time_us(self, moment: StepTime) -> int | None:
         """Return the time of a moment, or None if it has not occurred."""
 
-    def active_until_us(self, step: str) -> int | None:
-        """Return until when a step's first fault was in effect on every node, if that time has come."""
+    def execution(self, step: str, firing: int = 0) -> StepExecution | None:
+        """Return an execution of a step, if it has fired."""
+
+    def active_until_us(self, step: str, firing: int = 0) -> int | None:
+        """Return until when a step's fault was in effect on every node, if that time has come."""
 
     def times_fired(self, step: str) -> int:
         """Return how often a step has fired."""
@@ -45,11 +48,16 @@ class SeenValues:
         self._terms = expression.terms
         self._names: list[dict[str, None]] = [{} for _ in self._terms]
         self._numbers: list[list[float]] = [[] for _ in self._terms]
+        self._unknown_sends: dict[str, int] = {}  # by the text of each `failed`
 
     def note(self, scope: Scope) -> None:
         """Record the current value of each term."""
         for place, term in enumerate(self._terms):
             value, numbers = term.read(scope), self._numbers[place]
+            if term.function == "failed" and isinstance(value, int):
+                with_unknown = term.read(replace(scope, unknown_as_failed="reported"))
+                assert isinstance(with_unknown, int)
+                self._unknown_sends[term.text] = with_unknown - value
             if term.function in _TRUTH_VALUES and value is not None:
                 self._names[place]["true" if value else "false"] = None
             elif not isinstance(value, int | float):
@@ -70,6 +78,8 @@ class SeenValues:
             if numbers:
                 lowest, highest = (_duration(number) if term.is_duration else f"{number:g}" for number in numbers)
                 seen.append(lowest if lowest == highest else f"{lowest} to {highest}")
+            if unknown := self._unknown_sends.get(term.text):
+                seen.append(f"plus {unknown:,} with a timeout or another unknown outcome")
             if seen:
                 parts.append(f"{term.text} was {', '.join(seen)}")
         return "; ".join(parts)
@@ -175,6 +185,11 @@ class Watch:
         """Whether one observation has settled the check, whatever happened at other times."""
         return (self.first_false_us if self.check.kind == "always" else self.first_true_us) is not None
 
+    def is_finished(self, now_us: int, moments: MomentTimes) -> bool:
+        """Whether no later event can change what it saw."""
+        _, end_us = scope_of(self.check, moments)
+        return end_us is not None and end_us < now_us
+
     def _in_window(self, scope: Scope, moments: MomentTimes) -> Scope:
         return replace(scope, window=window_of(self.check, moments)) if self.expression.waits else scope
 
@@ -246,8 +261,9 @@ def scope_of(check: PlannedCheck, moments: MomentTimes) -> tuple[int | None, int
         if end is None:
             return moments.time_us(start), None
         # What happens while a fault is being healed is no evidence about the time under that fault.
-        ends_with_fault = end.is_end and end.plus_us == 0
-        return moments.time_us(start), moments.active_until_us(end.step) if ends_with_fault else moments.time_us(end)
+        if end.is_end and end.plus_us == 0:
+            return moments.time_us(start), moments.active_until_us(end.step, end.firing)
+        return moments.time_us(start), moments.time_us(end)
     if check.of is not None:
         start_us = moments.time_us(check.of)
         assert check.within_us is not None

@@ -1,0 +1,92 @@
+"""What a passing check states was true in that run. Each rule has a use that it catches, and one that it accepts."""
+
+import pytest
+
+from fencepost.scenario import make_plan, read_document, run_in_simulation
+
+pytestmark = pytest.mark.thorough
+
+
+def result_of(text, topic="{replicas: [[b1, b2, b3]]}", profile="fast"):
+    cluster = f"cluster: {{controllers: 1, profile: {profile}, topics: {{orders: {topic}}}}}"
+    return run_in_simulation(make_plan(read_document(f"lab: v2\nname: pass\n{cluster}\n{text}")), 1, "").result
+
+
+def outcomes(result, count):
+    return [check.outcome for check in result.checks[:count]]
+
+
+def test_send_that_timed_out_counts_against_a_limit_on_failed():
+    result = result_of("""
+duration: 4s
+clients: {shop: {produce: orders, rate: 5/s, config: {delivery.timeout.ms: 600, request.timeout.ms: 500}}}
+steps: [{id: hang, at: 1s, pause: b1, for: 1s}]
+expect:
+  - finally: failed(shop) == 0
+  - always: failed < 1
+  - never: failed(shop) > 0
+  - sometimes: failed(shop) > 0
+  - finally: failed(shop) < 50
+  - {always: failed(shop) == 0, between: [0s, hang]}
+""")
+    assert result.failed == 0
+    assert outcomes(result, 6) == [*["violated"] * 4, "holds", "holds"]
+    assert f"failed(shop) was 0, plus {result.unknown} with a timeout" in result.checks[0].detail
+
+
+def test_check_covers_each_firing_of_its_step():
+    result = result_of("""
+duration: 13s
+clients: {shop: {produce: orders, rate: 5/s}}
+steps:
+  - {id: hiccup, at: 1s, every: {period: 4s, count: 3}, pause: b2, for: 200ms}
+  - {id: mark, at: 3s, every: {period: 4s, count: 3}, note: two seconds later}
+  - {id: jam, at: 5500ms, slow: b3 -> b1, latency: 900ms, for: 1s}
+expect:
+  - {always: delay(shop) < 500ms, within: 2s, of: hiccup}
+  - {always: delay(shop) < 500ms, between: [hiccup, mark]}
+  - {always: delay(shop) < 500ms, between: [hiccup.end, hiccup + 2s]}
+  - {sometimes: acked(shop) < 20, within: 2s, of: hiccup}
+  - {always: delay(shop) < 5s, within: 2s, of: hiccup}
+  - {always: no-lost-acks, within: 2s, of: hiccup}
+  - {always: delay(shop) < 5s, within: 6s, of: hiccup}
+""")
+    assert outcomes(result, 7) == [*["violated"] * 4, "holds", "holds", "unknown"]
+    late, _, _, _, quick = result.checks[:5]
+    assert (late.id, late.window_s) == ("check-1", (5.0, 7.0))
+    assert late.detail.startswith("firing 2 of hiccup: ")
+    assert quick.detail == "for each of 3 firings of hiccup"
+    assert [value > 500 for _, value in quick.term_values] == [True]
+
+
+def test_last_window_of_an_endless_repetition_may_outlast_the_run():
+    result = result_of("""
+duration: 6s
+clients: {shop: {produce: orders, rate: 5/s}}
+steps: [{id: hiccup, at: 1s, every: 2s, pause: b2, for: 200ms}]
+expect: [{always: delay(shop) < 1s, within: 2s, of: hiccup}]
+""")
+    assert (result.verdict, result.checks[0].detail) == ("as-expected", "for each of 2 firings of hiccup")
+
+
+def test_each_firing_needs_a_recovery_of_its_own():
+    text = """
+duration: 17s
+clients: {shop: {produce: orders, rate: 5/s}}
+steps:
+  - {id: crash, at: 1s, every: {period: 8s, count: 2}, kill: b2, for: 4s}
+  - {at: 12s, isolate: b2, for: %s}
+expect: [{eventually: isr-full, within: 3s, of: crash.end}]
+"""
+    assert outcomes(result_of(text % "500ms"), 1) == ["holds"]
+    assert outcomes(result_of(text % "5s"), 1) == ["violated"]
+
+
+def test_deadline_after_a_fault_that_outlasts_the_duration_is_awaited():
+    result = result_of("""
+duration: 5s
+clients: {shop: {produce: orders, rate: 5/s}}
+steps: [{id: crash, at: 1s, kill: b2, for: 6s}]
+expect: [{eventually: isr-full, within: 3s, of: crash.end}, {eventually: isr-full, within: 1ms, of: crash.end}]
+""")
+    assert outcomes(result, 2) == ["holds", "violated"]
