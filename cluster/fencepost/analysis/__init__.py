@@ -8,6 +8,7 @@
     moments      What changed, and when?
     causes       Why did an anomaly happen?
     invariants   Does a guarantee hold?
+    account      Why did it take that long?
     views        What does the web UI draw?
     sequence     Which messages were sent?
     report       What is printed?

@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
+from fencepost.analysis.account.harm import Harm
+from fencepost.analysis.account.link import Account, Config, Link, Move
 from fencepost.analysis.logs.single_copies import SingleCopy
 from fencepost.analysis.moments.change import Moment
 from fencepost.analysis.outages.amount import Amount
@@ -305,7 +307,8 @@ class RunResult:
     incident: IncidentStory | None = None
     moments: tuple[Moment, ...] = ()
     near_miss: SingleCopy | None = None
-    """Sweeps and searches print neither of these two, and do not measure them."""
+    accounts: tuple[Account, ...] = ()
+    """The headline's account, and then one for each other harm. Sweeps and searches measure none of these three."""
 
     @property
     def failed_checks(self) -> list[CheckResult]:
@@ -383,7 +386,12 @@ RESULT_FIELDS = JsonFields(
             scenario variant target seed verdict checks sent acked failed unknown consumed lost duplicates leaderless_s
             replay trace_hash virtual_s wall_s anomalies changes given_up slowest_start_s history topics
             warnings records groups obstacles outages clients delays healing_s
-            has_outlasted_timeouts overtime remarks""",
+            has_outlasted_timeouts overtime remarks accounts""",
+        Account: "title harm wait_s unexplained_s steps configs links",
+        Harm: "kind summary client group partition offset value start_s end_s",
+        Link: "kind at_s wait_s text subject parties partitions moves steps configs events",
+        Config: "name value owner",
+        Move: "partition lost_by taken_by",
         Overtime: "from_s load_until_s until_s loaded_checks backlog_s backlogs lost",
         Backlog: "kind name records",
         Remark: "kind text subject limits_the_pass",

@@ -21,6 +21,7 @@ from dataclasses import replace
 from itertools import chain
 from math import inf
 
+from fencepost.analysis.account.harm import Harm, HarmKind
 from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.outages.outage import Outage
 from fencepost.analysis.report.figures.definitions import LOST, Figure, wait_text
@@ -35,7 +36,6 @@ from fencepost.analysis.report.harm import LOSSES, wait_clause
 from fencepost.analysis.report.leading_check import failure_sentence, leading_check
 from fencepost.analysis.report.result import CheckResult, RunResult
 from fencepost.analysis.report.timeline import Interruption
-from fencepost.analysis.sequence.harm import Harm, HarmKind
 
 _SKIPS = ("group-skip", "share-archived", "share-skip", "share-removed", "share-unprocessed")
 _REPEATS = ("group-repeat", "share-repeat")

@@ -7,7 +7,7 @@ from functools import cached_property
 from itertools import takewhile
 from typing import Any, Protocol
 
-from fencepost.analysis.sequence.harm import Harm
+from fencepost.analysis.account.harm import Harm
 from fencepost.analysis.sequence.sends import Sends
 from fencepost.base.fault_catalogue import BY_VERB, kind_of
 from fencepost.base.trace.events import NodeFaulted, NodeStarted, PhaseBegan, StepFired, Traced, TraceEvent

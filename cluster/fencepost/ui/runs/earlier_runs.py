@@ -31,7 +31,18 @@ from fencepost.scenario.run.checks.observer import Observer
 from fencepost.scenario.run.phases.incident_chart import ChartRecorder
 from fencepost.scenario.run.phases.incidents import with_incident
 
-_MEASURED = ("outages", "downtimes", "elections", "clients", "delays", "timeline", "healing_s", "moments", "near_miss")
+_MEASURED = (
+    "outages",
+    "downtimes",
+    "elections",
+    "clients",
+    "delays",
+    "timeline",
+    "healing_s",
+    "moments",
+    "near_miss",
+    "accounts",
+)
 
 
 def restored_result(folder: Path) -> RunResult:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
+from fencepost.analysis.account.harm import Harm
 from fencepost.analysis.outages.outage import duration_text
 from fencepost.analysis.report.figures.measurement import client_outages, figures_of
 from fencepost.analysis.report.harm import harms
@@ -24,7 +25,6 @@ from fencepost.analysis.report.terminal import (
 )
 from fencepost.analysis.report.variants import ComparedRun
 from fencepost.analysis.report.worst_harm import worst_harm
-from fencepost.analysis.sequence.harm import Harm
 from fencepost.analysis.verdicts import FAIL, PASS
 from fencepost.base.json_objects import with_all_fields
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+from fencepost.analysis.account.harm import Harm
 from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.outages.outage import duration_text
 from fencepost.analysis.sequence.circumstances import Circumstances, latest
@@ -14,7 +15,6 @@ from fencepost.analysis.sequence.episodes.episode import Episode, Events, part_o
 from fencepost.analysis.sequence.episodes.record import Write
 from fencepost.analysis.sequence.faults import faults_in_the_way
 from fencepost.analysis.sequence.followed_record import FollowedRecord
-from fencepost.analysis.sequence.harm import Harm
 from fencepost.analysis.sequence.sends import value_of
 from fencepost.base.trace.events import PhaseBegan, RecordConsumed, RecordSent, Traced
 from fencepost.base.trace.faults import ClientFaulted

@@ -6,6 +6,7 @@ from collections import Counter
 from dataclasses import replace
 from math import inf
 
+from fencepost.analysis.account.harm import Harm
 from fencepost.analysis.clients.model import Send
 from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.sequence.circumstances import Circumstances
@@ -19,7 +20,6 @@ from fencepost.analysis.sequence.episodes.read import members_of, processed_by, 
 from fencepost.analysis.sequence.episodes.record import Write, offset_episode, write_episode
 from fencepost.analysis.sequence.faults import faults_in_the_way
 from fencepost.analysis.sequence.followed_record import FollowedRecord, record_of, records_at
-from fencepost.analysis.sequence.harm import Harm
 from fencepost.analysis.sequence.query import Query, QueryError
 from fencepost.analysis.sequence.sends import value_of
 from fencepost.base.ids import TopicPartition
