@@ -67,6 +67,38 @@ def test_broken_application_fails(name, bug, harm):
     assert name in notes_of(found.value)
 
 
+def beside_single_replica(application, bug="", **options):
+    @simulated(topics={"orders": 2, "invoices": 2}, config=CONFIG, **options)
+    async def test(sim):
+        await sim.create_topic("audit", 3, replication_factor=1)
+        await sim.feed("orders", [(f"order-{number}", "tea") for number in range(40)])
+        service = asyncio.create_task(sim.client("billing", application, args=[sim, bug, {}], restart=True))
+        await sim.verify(group="billing", input="orders", output="invoices")
+        service.cancel()
+
+    return test
+
+
+def test_unused_topic_with_one_replica_prevents_no_schedule():
+    assert not warnings_of(beside_single_replica(copier, **only("broker-gone")))
+    with pytest.raises(CheckFailed, match="lost"):
+        beside_single_replica(copier, "acks=1", **only("leader-loss"))()
+
+
+def test_broker_returns_if_the_application_begins_to_use_a_topic_with_one_replica():
+    async def audits_late(_sim, _bug, _table):
+        async with AIOKafkaConsumer("orders", **GROUP) as consumer, AIOKafkaProducer(acks="all") as producer:
+            async for orders in batches(consumer):
+                for order in orders:
+                    for partition in range(3 if order.key == b"order-20" else 0):
+                        await producer.send_and_wait("audit", order.value, partition=partition)
+                    await producer.send_and_wait("invoices", order.value, order.key)
+                await consumer.commit()
+
+    with pytest.raises(Inconclusive, match="a topic that the test uses has no more replicas"):
+        beside_single_replica(audits_late, **only("broker-gone"))()
+
+
 def dead_letter_test(invalid_numbers, ignored_errors=(), pause_s=0, *, attempts=1, acks="all", brokers=1, **options):
     is_in_background, retries = options.pop("is_in_background", False), []
 

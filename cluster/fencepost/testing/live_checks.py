@@ -147,7 +147,7 @@ class LiveChecks:
         }
         spec = self._target.spec
         cluster = {"brokers": len(spec.brokers), "controllers": len(spec.controllers), "topics": topics}
-        document = {"lab": "v1", "name": self._supervisor.name, "cluster": cluster | {"profile": spec.profile}}
+        document = {"lab": "v2", "name": self._supervisor.name, "cluster": cluster | {"profile": spec.profile}}
         index = bisect_left(run.trace, since_us, key=lambda traced: traced.time_us)
         began = Traced(since_us, LAB, PhaseBegan("faults"))  # time zero in the report
         trace = [*run.trace[:index], began, *run.trace[index:]]

@@ -184,7 +184,7 @@ def simulated(
     }
     if kafka_version:
         cluster["version"] = parse_version(kafka_version)
-    document = {"lab": "v1", "name": "application", "duration": limit, "cluster": cluster}
+    document = {"lab": "v2", "name": "application", "duration": limit, "cluster": cluster}
     if timer_phases is not None:
         document["timer-phases"] = timer_phases
 

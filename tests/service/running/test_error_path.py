@@ -24,10 +24,11 @@ def wait_for(error=DENIED, exits_s=(), *, has_left=False, commits_later_input=Fa
         has_moved_past=lambda *_: has_moved_past,
         has_only_values=False,
         activity=activity,
-        verify=Mock(guarantee=facts.get("guarantee", "at-least-once")),
+        verify=Mock(guarantee=facts.get("guarantee", "at-least-once"), needs=facts.get("needs", [])),
         tracker=Mock(inputs=unwritten, lacks_output=unwritten.__contains__),
     )
-    return GiveUpWait(seen, activity, Mock(injected_errors=lambda: {error: 1.5 * US_PER_SECOND}))
+    steps = Mock(injected_errors=lambda: {error: 1.5 * US_PER_SECOND}, faults=lambda: ["denial"])
+    return GiveUpWait(seen, activity, steps, facts.get("feeder"))
 
 
 @pytest.mark.parametrize(
@@ -36,6 +37,7 @@ def wait_for(error=DENIED, exits_s=(), *, has_left=False, commits_later_input=Fa
         {"error": "NOT_LEADER_OR_FOLLOWER"},
         {"exits_s": [5]},
         {"has_left": True},
+        {"feeder": Mock(failure="status 500")},
         {"commits_later_input": True},
         {"commits_later_input": True, "unwritten": ["a"], "guarantee": "at-most-once"},
     ],
@@ -50,6 +52,8 @@ def test_denial_ends_when_nothing_is_left_to_see(facts):
     [
         {},
         {"exits_s": [1]},
+        {"feeder": Mock(failure=None)},
+        {"feeder": Mock(failure="status 500"), "unwritten": ["a"]},
         {"commits_later_input": True, "has_moved_past": False},
         {"commits_later_input": True, "unwritten": ["a"]},
         {"other_rejections": [(1, DENIED), (1.8, "MESSAGE_TOO_LARGE")]},
@@ -58,6 +62,15 @@ def test_denial_ends_when_nothing_is_left_to_see(facts):
 def test_denial_lasts_until_its_limit_while_the_service_may_be_retrying(facts):
     wait = wait_for(**facts)
     assert (wait.is_over(31 * US_PER_SECOND), wait.is_over(32 * US_PER_SECOND), wait.expired_s) == (False, True, 30)
+
+
+@pytest.mark.parametrize(
+    ("facts", "silent_s"), [({}, 22), ({"other_rejections": [(31, DENIED)]}, 1), ({"needs": ["dead-letters"]}, 0)]
+)
+def test_longer_denial_shortens_the_wait_for_a_service_that_has_stopped_writing(facts, silent_s):
+    wait = wait_for(**facts)
+    assert (wait.is_over(10 * US_PER_SECOND), wait.is_over(32 * US_PER_SECOND)) == (False, True)
+    assert wait.silent_s == silent_s
 
 
 def test_denial_ends_once_the_inputs_that_were_passed_have_output():

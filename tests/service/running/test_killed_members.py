@@ -10,6 +10,7 @@ from fencepost import simulated
 from fencepost.analysis.cluster.setting import Setting
 from fencepost.analysis.invariants.invariant_set import InvariantSet
 from fencepost.base.own_clients import OWN_CLIENTS
+from fencepost.base.trace.clients import ClientConnected
 from fencepost.base.trace.programs import ProgramExited
 from fencepost.service.recording.live_activity import LiveActivity
 from fencepost.service.running.killed_members import KilledMembers
@@ -36,7 +37,8 @@ class Service:
         self.instances = [SimpleNamespace(state="down"), SimpleNamespace(state="down")]
         activity = LiveActivity("service", lambda client: client not in OWN_CLIENTS, InvariantSet([], Setting()).ledger)
         self._lab.target.subscribe(activity.on_event)
-        self.members = KilledMembers(self._lab.target, self._lab.faults, activity, self.instances)
+        self.ports = set()
+        self.members = KilledMembers(self._lab.target, self._lab.faults, activity, self.instances, lambda: self.ports)
 
     async def start(self, name, groups=GROUPS[:1], **config):
         self._tasks.append(asyncio.create_task(self._sim.client(name, consume, args=[groups, config])))
@@ -74,6 +76,15 @@ def test_members_of_a_killed_process_are_removed_from_all_its_groups():
         assert await service.signal("kill", "first") == 2
         await sim.wait("members(billing) == 0", "1s")
         await sim.wait("members(audit) == 0", "1s")
+
+    with_service(check)
+
+
+def test_member_is_removed_although_no_broker_has_noticed_that_its_connections_closed():
+    async def check(sim, service):
+        await service.start("first")
+        service.ports = {each.event.port for each in sim._lab.trace if isinstance(each.event, ClientConnected)}
+        assert await service.signal("pause", "first") == 1
 
     with_service(check)
 

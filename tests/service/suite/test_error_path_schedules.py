@@ -96,4 +96,10 @@ def test_copy_without_the_leader_loss_files_keeps_its_variants(tmp_path):
     assert (covers_error_path(STANDARD_SUITE), covers_error_path(tmp_path)) == (True, False)
     variants = output_schedules(load_suite(), ["invoices"], ["dead"], covers_error_path=False)
     assert [each.name for each in variants] == ["write-errors-invoices", "write-errors-dead", "malformed-input-dead"]
-    assert "gave-up" not in str([each.document for each in variants])
+
+
+def test_denial_of_any_topic_lasts_until_the_service_gives_up():
+    variants = output_schedules(load_suite(), ["invoices"], ["dead"])
+    denials = [each for each in variants if each.name.startswith("write-errors")]
+    outages = [step["when"] for each in denials for step in each.document["steps"] if step["id"] == "outage"]
+    assert outages == ["gave-up(service)"] * 2

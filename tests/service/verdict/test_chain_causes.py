@@ -162,6 +162,43 @@ def test_rejected_write_during_an_outage_is_the_cause_if_the_service_reads_that_
     assert {line.kind for line in cause.proof} == {"DependencyFailed", "WriteRejected", "Committed"}
 
 
+DENIED = rejected("TOPIC_AUTHORIZATION_FAILED")
+
+
+def middle_input_loss(events, denied_input, tracker, **keys):
+    """Explain the loss of input 1, which has no write of its own."""
+    activity = with_db(events)
+    received = BatchReceived("app", "out", 0, 0, -1)
+    activity.sightings.batches = [SentBatch(events.index(DENIED) + 1, "b2", received, [(denied_input,)])]
+    verify = Verify.model_validate({"input": "in", "output": ["out"]} | keys)
+    (finding,) = Comparison(verify, tracker, activity).findings(tracker.inputs[1:2])
+    return finding.cause.code
+
+
+@pytest.mark.parametrize(
+    ("events", "denied_input", "code"),
+    [
+        ([DOWN, FETCH, COMMIT, UP, DENIED], 2, "dependency-error"),
+        ([DOWN, FETCH, COMMIT, UP, DENIED], 0, "dependency-error"),
+        ([DOWN, FETCH, DENIED, COMMIT, UP], 0, "delivery-error"),
+        ([FETCH, COMMIT, DENIED], 2, "unknown"),
+        ([FETCH, COMMIT, DENIED], 0, "delivery-error"),
+        ([FETCH, DENIED, COMMIT], 2, "delivery-error"),
+    ],
+)
+def test_denied_write_of_a_neighbor_is_no_cause_of_an_earlier_loss(events, denied_input, code):
+    assert middle_input_loss(events, denied_input, tracker_of([])) == code
+
+
+@pytest.mark.parametrize(("topic", "code"), [("other", "delivery-error"), ("out", "unknown")])
+def test_denial_explains_later_losses_until_its_own_topic_has_output_again(topic, code):
+    tracker = tracker_of([])
+    tracker.add_output(ServiceRecord(None, b"1", (), topic, 0, 0), [1], 99)
+    activity = activity_of([FETCH, DENIED, COMMIT])
+    activity.sightings.batches = [SentBatch(2, "b2", BatchReceived("app", "out", 0, 0, -1), [(0,)])]
+    assert loss_cause(activity, tracker, input="in", output=["out", "other"]).code == code
+
+
 @pytest.mark.parametrize(("acks", "closed", "code"), [(0, 7, "acks"), (1, 7, "unknown"), (0, 8, "unknown")])
 def test_write_that_follows_a_closed_connection_is_lost_without_acks(acks, closed, code):
     writes = [appended(offset, acks, connection=7) for offset in range(2)]

@@ -35,7 +35,7 @@ from fencepost.base.trace.groups import (
     TxnOffsetCommitted,
     TxnOffsetResolved,
 )
-from fencepost.base.trace.programs import ProgramExited
+from fencepost.base.trace.programs import ProgramExited, ProgramStarted
 from fencepost.base.trace.transactions import TransactionEnded, TransactionStateChanged
 from fencepost.lab.errors import LabError
 from fencepost.scenario.language.programs.program import Program, Verify
@@ -236,12 +236,16 @@ def test_unsent_records_are_lost_if_consecutive_ids_have_a_gap_at_the_restart(be
 
 
 KILL, CONNECTED, CLOSED = StepFired("s", "kill", ("service",)), ClientConnected("app", 1), ClientDisconnected("app", 1)
+OF_SETUP = ClientConnected("app", 3, port=5000)
 
 
 @pytest.mark.parametrize(
     ("events", "has_survived"),
     [
         ([CONNECTED, KILL], True),
+        ([OF_SETUP, KILL], False),
+        ([OF_SETUP, CONNECTED, KILL], True),
+        ([CONNECTED, ProgramStarted("service-1"), KILL], False),
         ([CONNECTED, KILL, ClientConnected("app", 2), ClientDisconnected("app", 2)], True),
         ([CONNECTED, KILL, CLOSED], False),
         ([CONNECTED, CLOSED, KILL], False),
@@ -250,7 +254,7 @@ KILL, CONNECTED, CLOSED = StepFired("s", "kill", ("service",)), ClientConnected(
     ],
 )
 def test_kill_that_closes_no_connection_missed_the_service(events, has_survived):
-    assert activity_of(events).has_survived_kill() == has_survived
+    assert activity_of(events).has_survived_kill({OF_SETUP.port}) == has_survived
 
 
 def test_input_that_the_feed_repeated_may_have_an_output_for_each_attempt():

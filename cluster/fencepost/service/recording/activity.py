@@ -209,8 +209,11 @@ class Activity(ABC):
         names = self.target_names()
         return any(event.state == "killed" and event.client in names for event in self.events(ClientFaulted))
 
-    def has_survived_kill(self) -> bool:
-        """Whether all the connections that the program had at the first SIGKILL are still open."""
+    def has_survived_kill(self, other_ports: Collection[int] = ()) -> bool:
+        """Whether all the connections that the program had at the first SIGKILL are still open.
+
+        Those from `other_ports`, or from before the program's start, belong to another process.
+        """
         names = self.target_names()
         kills_us = [
             step.time_us
@@ -222,10 +225,11 @@ class Activity(ABC):
         closed_us = {
             (closed.node, closed.event.connection): closed.time_us for closed in self.select(ClientDisconnected)
         }
+        started_us = min((started.time_us for started in self.select(ProgramStarted)), default=0)
         earlier = {
             (opened.node, opened.event.connection)
             for opened in self.select(ClientConnected)
-            if opened.time_us < kills_us[0]
+            if started_us <= opened.time_us < kills_us[0] and opened.event.port not in other_ports
         }
         open_at_kill = {key for key in earlier if closed_us.get(key, kills_us[0]) >= kills_us[0]}
         return bool(open_at_kill) and open_at_kill.isdisjoint(closed_us)

@@ -6,6 +6,7 @@ import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import AsyncExitStack, suppress
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -28,6 +29,8 @@ _QUERY_TIMEOUT_S = 60.0
 _SETUP_TIMEOUT_S = 600.0
 _CONNECT_TIMEOUT_S = 15.0
 _CONNECT_RETRY_S = 0.2
+_SETUP_MARK = "FENCEPOST_SETUP"
+"""The processes that the set-up command starts inherit this variable, even if they detach."""
 
 
 class Control:
@@ -120,6 +123,7 @@ class Deployment:
         resources.push_async_callback(self._tear_down_after_error)
         if self.program.setup is not None:
             launch = self.surroundings.helper(self.program.setup)
+            launch = replace(launch, environment={**launch.environment, _SETUP_MARK: str(self.surroundings.scratch)})
             done = await run_command(launch, _SETUP_TIMEOUT_S, keep_until=background)
             done.checked("The set-up command", "It must exit with 0. It may leave a server in the background.")
         for name in self.program.dependencies:
@@ -173,6 +177,18 @@ class Deployment:
     def local_ports(self, status: str = psutil.CONN_ESTABLISHED) -> set[int]:
         """Return the local ports of the program's TCP sockets in one state."""
         return {connection.laddr.port for connection in self._sockets(status)}
+
+    def setup_ports(self) -> set[int]:
+        """Return the local ports of the connections of what the set-up command left running."""
+        if self.program.setup is None:
+            return set()
+        began_s, mark = psutil.Process().create_time(), str(self.surroundings.scratch)
+        started = []
+        for process in psutil.process_iter():
+            with suppress(psutil.Error):
+                if process.create_time() >= began_s and process.environ().get(_SETUP_MARK) == mark:
+                    started.append(process)
+        return {socket.laddr.port for socket in self._sockets(psutil.CONN_ESTABLISHED, started)}
 
     def process_names(self) -> dict[int, str]:
         """Return the instance and the part that have each connection, by its local port."""

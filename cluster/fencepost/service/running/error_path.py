@@ -7,6 +7,7 @@ from fencepost.client.errors import RETRIABLE
 from fencepost.service.recording.activity import NEVER_US, Activity, Write
 from fencepost.service.recording.live_activity import LiveActivity
 from fencepost.service.recording.tracker import TrackedInput
+from fencepost.service.running.feed import Feeder
 from fencepost.service.running.steps import StepProgress
 from fencepost.service.verdict.checks import dead_letters
 from fencepost.service.verdict.comparison.assessment import Assessment
@@ -20,40 +21,53 @@ _RETRIABLE_ERRORS = frozenset(code.name for code in RETRIABLE)
 class GiveUpWait:
     """The condition `gave-up`. If its limit ended the wait, `expired_s` is how long writes had been denied."""
 
-    def __init__(self, seen: Assessment, activity: LiveActivity, steps: StepProgress) -> None:
+    def __init__(self, seen: Assessment, activity: LiveActivity, steps: StepProgress, feeder: Feeder | None) -> None:
         self.expired_s = 0.0
+        self.silent_s = 0.0
+        """For how much of that wait the service had stopped writing. It counts toward the wait for it to move on."""
+        self._began_us: int | None = None
         self._seen = seen
         self._activity = activity
         self._steps = steps
+        self._feeder = feeder
         self._passed: list[TrackedInput] | None = None
         """The inputs that the service had fetched and committed when it was first seen to move on."""
 
     def is_over(self, now_us: int) -> bool:
         """Whether a longer denial would show nothing more, or has reached its limit."""
-        denied_us = self._first_denial_us()
-        if denied_us is None or self._has_given_up(denied_us, now_us):
+        denials_us = self._denials_us()
+        if not denials_us or self._has_given_up(min(denials_us), now_us):
             return True
-        denied_s = (now_us - denied_us) / US_PER_SECOND
+        self._began_us = self._began_us or now_us
+        denied_s = (now_us - min(denials_us)) / US_PER_SECOND
         if denied_s >= GIVE_UP_S:
             self.expired_s = denied_s
+            if not self._is_on_error_path():
+                self.silent_s = (now_us - max(self._began_us, *denials_us)) / US_PER_SECOND
         return bool(self.expired_s)
 
-    def _first_denial_us(self) -> int | None:
-        """Return when a fault first denied a write. Other rejections, as of an oversized record, do not count."""
+    def _denials_us(self) -> list[int]:
+        """Return when a fault denied writes. Other rejections, as of an oversized record, do not count."""
         starts_us = self._steps.injected_errors()
-        denials_us = (
+        return [
             time_us
             for time_us, event in self._activity.rejections()
             if event.error not in _RETRIABLE_ERRORS and time_us >= starts_us.get(event.error, NEVER_US)
-        )
-        return min(denials_us, default=None)
+        ]
+
+    def _is_on_error_path(self) -> bool:
+        """Whether the denied writes follow another failure: that of a dependency, or of an invalid input."""
+        verify = self._seen.verify
+        return len(self._steps.faults()) > 1 or "dead-letters" in verify.needs or verify.inject == "dead-letter"
 
     def _has_given_up(self, denied_us: int, now_us: int) -> bool:
         seen, activity = self._seen, self._activity
         has_exited = any(time_us > denied_us for time_us, _ in activity.exits())
         # An automatic commit can cover a record that a handler is still retrying, so only later input counts.
         has_committed = seen.is_consuming(denied_us) if seen.verify.input else bool(activity.commits)
-        has_moved_on = has_committed and seen.has_moved_past(denied_us, now_us)
+        # On the error path, the first failure may be why the service refuses input.
+        has_refused_input = bool(self._feeder and self._feeder.failure) and not self._is_on_error_path()
+        has_moved_on = (has_committed or has_refused_input) and seen.has_moved_past(denied_us, now_us)
         return has_exited or activity.has_left_groups() or (has_moved_on and not self._owes_output())
 
     def _owes_output(self) -> bool:

@@ -4,8 +4,9 @@ The requests are those of Kafka's admin client: describe the group, and send Lea
 in its group unless all of this is true:
 
 - No instance of the program is running or paused.
-- Brokers have seen its client ID's connections close since the signal, and have none left. A process that survived the
-  signal, or another program in the same group, still has one.
+- Its client ID's connections have closed since the signal, and none is left. A process that survived the signal, or
+  another program in the same group, still has one. A broker that holds a response may not read its socket, and so miss
+  the close. The connections of the ended processes are therefore also known by their ports.
 - It did not belong to an earlier process that exited by itself. That wait is the service's own doing.
 - It is not static. The next process takes a static member's place without a wait.
 """
@@ -14,7 +15,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from operator import attrgetter
 from typing import NamedTuple
 
@@ -47,18 +48,25 @@ class KilledMembers:
     """The members that one program's processes leave behind."""
 
     def __init__(
-        self, target: Target, faults: FaultInjector, activity: LiveActivity, instances: Sequence[Instance]
+        self,
+        target: Target,
+        faults: FaultInjector,
+        activity: LiveActivity,
+        instances: Sequence[Instance],
+        local_ports: Callable[[], set[int]],
     ) -> None:
         self.removed = 0
         self._target = target
         self._faults = faults
         self._activity = activity
         self._instances = instances
+        self._local_ports = local_ports
         self._signal_us: int | None = None
+        self._ports_at_signal: set[int] = set()
 
     def on_signal(self) -> None:
         """Note that a step is about to kill or stop instances."""
-        self._signal_us = self._target.now_us()
+        self._signal_us, self._ports_at_signal = self._target.now_us(), self._local_ports()
 
     async def remove(self) -> None:
         """Remove the members of the processes that the last signal ended. If that fails, their sessions expire."""
@@ -86,7 +94,9 @@ class KilledMembers:
                 break
             await asyncio.sleep(_POLL_S)
         closed = self._activity.select(ClientDisconnected)
-        ended = {traced.event.client for traced in closed if traced.time_us >= signal_us} - self._connected_clients()
+        ended = {traced.event.client for traced in closed if traced.time_us >= signal_us}
+        ended |= {own.client for own in self._activity.events(ClientConnected) if own.port in self._ports_at_signal}
+        ended -= self._connected_clients()
         return [member for member in candidates if member.client in ended]
 
     async def _members(self, router: Router, group: str) -> list[_Member]:
@@ -124,5 +134,5 @@ class KilledMembers:
             opened.event.client
             for opened in activity.select(ClientConnected)
             if closed_us.get((opened.node, opened.event.connection), -1) < opened.time_us
-            if self._target.is_running(opened.node)
+            if self._target.is_running(opened.node) and opened.event.port not in self._ports_at_signal
         }

@@ -228,8 +228,9 @@ class Programs:
             for sink in deployment.sinks:
                 self._faults.add_client(sink.name + ERRORS, sink.errors)
             if program.verify is not None and program.verify.remove_killed_members:
-                activity = self._activities[name]
-                self._killed_members[name] = KilledMembers(target, self._faults, activity, deployment.instances)
+                self._killed_members[name] = KilledMembers(
+                    target, self._faults, self._activities[name], deployment.instances, deployment.local_ports
+                )
             client_ids, killed_members = partial(self._client_ids, name), self._killed_members.get(name)
             self._faults.add_client(name, Control(deployment.instances, client_ids, killed_members))
             for instance in deployment.instances:

@@ -111,7 +111,7 @@ class Verifier:
         self._feed_failure = ""
         self._is_established = not verify.learned.committing_groups
         self._commit_timer = _IdleTimer()
-        self._give_up = GiveUpWait(self._seen, activity, steps)
+        self._give_up = GiveUpWait(self._seen, activity, steps, feeder)
         self._unsettled_s = 0.0
 
     def is_working(self) -> bool:
@@ -128,6 +128,7 @@ class Verifier:
         if has_moved_on or self._activity.has_left_groups():
             return True
         waited_s = (now_us - step_us) / US_PER_SECOND
+        waited_s += self._give_up.silent_s
         is_overdue = waited_s > self._stall_timeout_s()
         if is_overdue:
             self._unsettled_s = waited_s
@@ -271,9 +272,8 @@ class Verifier:
         )
 
     def _why_kill_proves_nothing(self) -> str:
-        program = self._deployment.program
-        may_have_other_clients = program.setup or program.compose
-        if may_have_other_clients or not self._activity.has_survived_kill():
+        is_container = self._deployment.program.compose is not None  # the signal reaches all of its processes
+        if is_container or not self._activity.has_survived_kill(self._deployment.setup_ports()):
             return ""
         return (
             "SIGKILL closed none of the service's connections, so it did not reach the process that uses Kafka. "

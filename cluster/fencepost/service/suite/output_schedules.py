@@ -38,7 +38,7 @@ def output_schedules(
 ) -> list[FaultSchedule]:
     """Return the variants for a service that writes to `topics`.
 
-    Without `covers_error_path`, a dead-letter topic loses no leader, and its writes are denied for a fixed time.
+    Without `covers_error_path`, a dead-letter topic loses no leader.
     """
     # A variant whose name is taken gets the number of schedules before it. Users save those names, so the variants
     # that kill a leader, which came later, must not count.
@@ -54,7 +54,7 @@ def output_schedules(
     if len(topics) > 1 and any(step.get("fail") == "brokers" for step in kill_steps):
         for topic in topics:
             add(_KILL, topic, f"SIGKILL while only writes to {topic} are blocked", _aimed_at_output(kill_steps))
-    dead_letter_steps = _rejection_steps(is_optional=True, outlasts_retries=covers_error_path)
+    dead_letter_steps = _rejection_steps(is_optional=True)
     if _WRITE_ERRORS in by_name:
         for topic in topics:
             description = f"Writes to {topic} fail with an error that is not retried"
@@ -101,13 +101,13 @@ def _stalled_until_failover(steps: Sequence[Document]) -> list[Document]:
     return [step | until_failover if step.get("heal") == "stall" else step for step in named]
 
 
-def _rejection_steps(*, is_optional: bool = False, outlasts_retries: bool = False) -> list[Document]:
+def _rejection_steps(*, is_optional: bool = False) -> list[Document]:
     """Return the steps that deny the writes to `output`, as a missing ACL does. It may get none if `is_optional`."""
     optional = {"optional": True} if is_optional else {}
     request = {"clients": [SERVICE], "apis": ["Produce"], "topics": ["output"], "error": "TOPIC_AUTHORIZATION_FAILED"}
     timeout = "30s" if is_optional else "90s"
     until_settled = {"when": f"settled({SERVICE})", "timeout": "30m"}
-    until_given_up = {"when": f"gave-up({SERVICE})", "timeout": "30m"} if outlasts_retries else {}
+    until_given_up = {"when": f"gave-up({SERVICE})", "timeout": "30m"}
     return [
         {"id": "started", "when": f"working({SERVICE})", "timeout": "10m"},
         {"id": "reject", "after": "started", "fail": "brokers", **request, **optional},

@@ -97,6 +97,8 @@ class Application:
         written = sorted(name.rpartition("-")[0] for machine in self.machines for name in machine.written)
         stated = self._goal.output_topics if self._goal else []
         others = [topic for topic in self._topics if topic not in (*self._inputs, *self.feeds.topics)]
+        # Faults are aimed at the first. One that has no spare replica is the least likely to be an output.
+        others.sort(key=self._topics_without_spare().__contains__)
         expected = stated or (others if self.options("producer") else [])
         return [topic for topic in dict.fromkeys([*expected, *written]) if topic not in self.dead_letters]
 
@@ -149,14 +151,25 @@ class Application:
 
     @property
     def has_spare_broker(self) -> bool:
-        """Whether every partition has more replicas than it needs for a write, including those of internal topics."""
+        """Whether the internal topics, and those that the test is known to use, stay writable without one broker."""
+        fragile = self._topics_without_spare()
+        return not any(topic.startswith("__") for topic in fragile) and fragile.isdisjoint(self._used_topics())
+
+    def _topics_without_spare(self) -> set[str]:
+        """Return the topics with a partition that needs all of its replicas for a write."""
         state = self.lab.state
         assignments = ((key.topic, state.replicas(key)) for key in state.partitions)
-        return all(
-            len(replicas) > state.min_isr(replicas[0], topic, len(replicas))
+        return {
+            topic
             for topic, replicas in assignments
-            if replicas
-        )
+            if replicas and len(replicas) <= state.min_isr(replicas[0], topic, len(replicas))
+        }
+
+    def _used_topics(self) -> set[str]:
+        """Return the goal's topics, or else the likeliest output, and those that any machine has read or written."""
+        partitions = (name for machine in self._machines.values() for name in (*machine.read, *machine.written))
+        stated = self._goal.topics if self._goal else self.outputs[:1]
+        return {*stated, *self._inputs, *self.feeds.topics, *(name.rpartition("-")[0] for name in partitions)}
 
     @property
     def is_running(self) -> bool:

@@ -25,7 +25,7 @@ from fencepost.service.running.error_path import GIVE_UP_S
 from fencepost.service.suite.schedules import NEXT_COMMIT, FaultSchedule
 from fencepost.testing.schedules.application import Application
 from fencepost.testing.schedules.binding import Binding
-from fencepost.testing.schedules.selection import IDLE_KILL, INPUT_GAPS, LONG_WAIT_S, STEADY_INPUT
+from fencepost.testing.schedules.selection import IDLE_KILL, INPUT_GAPS, LONG_WAIT_S, NO_SPARE_BROKER, STEADY_INPUT
 from fencepost.testing.schedules.steps import (
     ALL_BROKERS,
     SECOND_INSTANCE,
@@ -33,6 +33,7 @@ from fencepost.testing.schedules.steps import (
     awaits_traffic,
     faults_of,
     is_fault,
+    needs_spare_broker,
     strikes_broker,
     strikes_output,
     target_kind,
@@ -84,6 +85,7 @@ class Playback:
         self._standby = ""
         """The ID of the step that holds the second instance back."""
         self._has_started = False
+        self._has_restored_broker = False
         self._restarts: list[asyncio.Task[bool]] = []
 
     @property
@@ -156,6 +158,8 @@ class Playback:
             self._application.feeds.release()
 
     async def _conclude(self) -> None:
+        if self._has_restored_broker:
+            self.shortfall = NO_SPARE_BROKER
         if self.shared_identity:
             self.shortfall, self.stall = f"the instances share one {self.shared_identity}", ""
         if not self.schedule.verify.requires_progress:
@@ -343,6 +347,7 @@ class Playback:
         if needs_input and not application.feeds.is_supplying and not is_met():
             self._supply()
         while not is_met():
+            await self._restore_needed_broker()
             if now_us() - began_us >= limit_s * US_PER_SECOND or self.shared_identity:
                 return False
             busy_us = now_us() if application.is_busy else max(busy_us, application.last_work_us)
@@ -356,6 +361,12 @@ class Playback:
                 async with asyncio.timeout(_CHECK_S):
                     await application.changed.wait()
         return True
+
+    async def _restore_needed_broker(self) -> None:
+        """Heal the faults if the application has begun to use a topic that a missing broker makes unwritable."""
+        if self.active and needs_spare_broker(self.schedule) and not self._application.has_spare_broker:
+            self._has_restored_broker = True
+            await self.heal()
 
     def _supply(self, at_least: int = 1) -> bool:
         """Send one step's share of the input, and return whether there was any. One share is for after the schedule."""

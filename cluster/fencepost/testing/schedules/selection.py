@@ -14,11 +14,10 @@ from fencepost.service.suite.output_schedules import output_schedules
 from fencepost.service.suite.schedules import BASELINE, LACKING, SERVICE, FaultSchedule, load_suite
 from fencepost.testing.schedules.application import Application
 from fencepost.testing.schedules.steps import (
-    ALL_BROKERS,
     OUTPUT_PARTITION,
     awaits,
     faults_of,
-    strikes_broker,
+    needs_spare_broker,
     target_kind,
     targets_of,
 )
@@ -28,6 +27,8 @@ IDLE_KILL, STEADY_INPUT = "idle-kill", "steady-input"
 LONG_SCHEDULES = frozenset({IDLE_KILL, STEADY_INPUT})
 LONG_WAIT_S = 65
 """It outlasts a timer of one minute."""
+
+NO_SPARE_BROKER = "a topic that the test uses has no more replicas than min.insync.replicas"
 
 _SUITE_BROKERS = "b1", "b2", "b3"
 _BROKER_GONE = "broker-gone"
@@ -170,10 +171,10 @@ def _cluster_obstacle(schedule: FaultSchedule, application: Application) -> str:
     exist. A schedule that waits for the size of the output's ISR needs a min.insync.replicas above 1.
     """
     state = application.lab.state
+    if needs_spare_broker(schedule) and not application.has_spare_broker:
+        return NO_SPARE_BROKER
     for step in faults_of(schedule):
         targets = targets_of(step)
-        if strikes_broker(step) and targets != [ALL_BROKERS] and not application.has_spare_broker:
-            return "a topic has no more replicas than min.insync.replicas"
         if absent := [name for name in _SUITE_BROKERS if Name(name) in targets and name not in state.brokers]:
             return f"the cluster has no broker {absent[0]}"
     if any(awaits(step, f"isr({OUTPUT_PARTITION}).size") for step in schedule.steps):

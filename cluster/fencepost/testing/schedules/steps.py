@@ -63,6 +63,11 @@ def strikes_broker(fault: PlannedStep) -> bool:
     return target_kind(fault) in ("brokers", "coordinators")
 
 
+def needs_spare_broker(schedule: FaultSchedule) -> bool:
+    """Whether the application must keep writing while a broker is down. It cannot if a step strikes all of them."""
+    return any(strikes_broker(step) and targets_of(step) != [ALL_BROKERS] for step in faults_of(schedule))
+
+
 def strikes_output(fault: PlannedStep) -> bool:
     """Whether a fault is aimed at the replicas of the application's output."""
     return any(isinstance(target, RoleOf) and target.argument == OUTPUT_PARTITION for target in targets_of(fault))

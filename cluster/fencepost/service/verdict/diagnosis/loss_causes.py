@@ -510,7 +510,11 @@ class _Loss:
 
     def _rejected_without_ids(self) -> Cause | None:
         """A write failed that may have been the input's. It is named, but not as a proven cause."""
-        return causes.unproven(self._failures_without_ids[0]) if self._failures_without_ids else None
+        if not self._failures_without_ids:
+            return None
+        failure = self._failures_without_ids[0]
+        has_earlier_cause = failure.time_us > self._moved_on_us and self._dependency_outage() is not None
+        return None if has_earlier_cause else causes.unproven(failure)
 
     def _leader_down(self) -> Cause | None:
         """A partition's leader went down after it had received a write, and the output continued without this input.
@@ -713,15 +717,41 @@ class _Loss:
         A record that expires inside a producer reaches no broker, so only the writes of its neighbors show what held it
         up. For example, if inputs 3 and 7 have output and 4 to 6 have none, the result for input 6 is the rejected
         writes of inputs 4 and 5.
+
+        A rejection after the service had moved on counts only if the output may still have been queued behind that
+        write. That is not so if the write is for a later input, or if a dependency was failing before it.
         """
+        if self._failed_writes:
+            return []
         before, after = self._neighbors_with_output
-        others = self._timelines.tracker.inputs[before.number + 1 if before else 0 : after.number if after else None]
-        rejected = () if self._failed_writes else self._timelines.writes.rejected_and_never_stored(others)
+        inputs, writes, number = self._timelines.tracker.inputs, self._timelines.writes, self._entry.number
+        first = before.number + 1 if before else 0
+        in_gap = writes.rejected_and_never_stored(inputs[first : after.number if after else None])
+        earlier = writes.rejected_and_never_stored(inputs[first:number]) or self._rejections_in_alternatives()
         # What blocked an earlier attempt, or the producer of an earlier process, does not count.
         since_us = self._last_fetch_us if self._is_redelivered() else self._previous_exit_us()
-        return [
-            write for write in rejected if write.partition.topic in self._topics_on_way and write.last_us >= since_us
-        ]
+
+        def relevant(rejected: Iterable[facts.WriteRejected]) -> list[facts.WriteRejected]:
+            return [
+                each for each in rejected if each.partition.topic in self._topics_on_way and each.last_us >= since_us
+            ]
+
+        in_time = [write for write in relevant(in_gap) or relevant(earlier) if write.time_us <= self._moved_on_us]
+        return in_time if in_time or self._dependency_outage() else relevant(earlier)
+
+    def _rejections_in_alternatives(self) -> list[facts.WriteRejected]:
+        """Return the rejected writes of earlier inputs to each alternative destination, since that one's last output.
+
+        After a denial, librdkafka itself fails later sends to that topic, while the output in the others continues.
+        """
+        topics = self._timelines.alternatives(self._timeline.topic)
+        earlier = self._timelines.tracker.inputs[: self._entry.number]
+        rejected: list[facts.WriteRejected] = []
+        for topic in topics if len(topics) > 1 else ():
+            last_done = max((other.number for other in earlier if other.outputs_to(topic)), default=-1)
+            writes = self._timelines.writes.rejected_and_never_stored(earlier[last_done + 1 :])
+            rejected += [write for write in writes if write.partition.topic == topic]
+        return rejected
 
     def _previous_exit_us(self) -> int:
         """Return when the predecessor of the process that polled the input ended, or 0 if none is known."""
