@@ -37,6 +37,12 @@ class Mount:
 
 
 @dataclass(frozen=True)
+class _EnvFile:
+    path: Path
+    is_raw: bool
+
+
+@dataclass(frozen=True)
 class Service:
     """A service after interpolation and merging."""
 
@@ -93,7 +99,8 @@ class _Project:
             EXPANDED_BYTES_MAX, too_large(f"{path} expands to", EXPANDED_BYTES_MAX >> 20, "MiB", _REMEDY)
         )
         env_file = path.parent / ".env"
-        self._variables = read_env_file(env_file, {}) if env_file.is_file() else {}
+        assigned = read_env_file(env_file, {}, {}) if env_file.is_file() else {}
+        self._variables = {name: value for name, value in assigned.items() if value is not None}
 
     def is_extended_by(self, path: Path, document: Mapping[str, Any]) -> bool:
         """Whether a file overrides this project. One that gives a service another node ID describes another host."""
@@ -139,12 +146,7 @@ class _Project:
         return [self._service(name, service) for name, service in self._services.items()]
 
     def _service(self, name: str, service: Mapping[str, Any]) -> Service:
-        environment: dict[str, str] = {}
-        for path in service.get("env_file", ()):
-            if path.is_file():
-                environment |= read_env_file(path, self._variables)
-            else:
-                self._notes.cannot_apply("env_file not found", str(path), unknown="broker-configs")
+        environment = self._env_file_variables(service)
         replicas = mapping(service, "deploy").get("replicas", service.get("scale", 1))
         profiles = set(map(config_text, sequence(service.get("profiles"))))
         selected = self._variables.get("COMPOSE_PROFILES", "").split(",")
@@ -161,6 +163,20 @@ class _Project:
             is_global=mapping(service, "deploy").get("mode") == "global",
             grace_ms=service_grace_ms(self._notes, service),
         )
+
+    def _env_file_variables(self, service: Mapping[str, Any]) -> dict[str, str]:
+        """Read a service's env files in turn. They can refer to `.env`, to `environment` and to earlier files."""
+        variables = service.get("environment", {}) | self._variables
+        values: dict[str, str] = {}
+        passed_through: dict[str, str] = {}
+        for file in service.get("env_file", {}).values():
+            if file.path.is_file():
+                assigned = read_env_file(file.path, variables, values, is_raw=file.is_raw)
+                values |= {name: value for name, value in assigned.items() if value is not None}
+                passed_through |= {name: f"${name}" for name, value in assigned.items() if value is None}
+            else:
+                self._notes.cannot_apply("env_file not found", str(file.path), unknown="broker-configs")
+        return passed_through | values
 
     def _mounts(self, service: Mapping[str, Any]) -> dict[PurePosixPath, Mount]:
         mounts = {"/dev/shm": Mount(is_tmpfs=True)}  # in every container
@@ -202,7 +218,7 @@ class _Project:
         if key == "environment":
             return self._environment(value)
         if key == "env_file":
-            return [folder / config_text(mapping(entry).get("path", entry)) for entry in sequence(value)]
+            return dict(_env_file(entry, folder) for entry in sequence(value))
         if key == "volumes":
             return dict(_volume(entry, folder) for entry in sequence(value))
         return Replacement(value) if key in ("command", "entrypoint") else value
@@ -237,6 +253,12 @@ class _Project:
 
 def _load(path: Path) -> dict[str, Any]:
     return mapping(next(iter(load_documents(read_text(path), str(path))), None))
+
+
+def _env_file(entry: object, folder: Path) -> tuple[str, _EnvFile]:
+    """Return a key and the file. Compose reads a repeated file only in its first position, if it is spelled alike."""
+    written = config_text(mapping(entry).get("path", entry))
+    return f"{folder}/{written}", _EnvFile(folder / written, is_raw=mapping(entry).get("format") == "raw")
 
 
 def _volume(entry: object, folder: Path) -> tuple[str, Path | str | None]:
