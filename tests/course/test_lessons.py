@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import re
 from collections import Counter
@@ -15,7 +14,7 @@ from tests.course.lesson_claims import false_claims
 from fencepost.analysis.cluster.metrics.catalogue import METRICS
 from fencepost.course.chapters import chapters
 from fencepost.course.moments import locate_moments
-from fencepost.course.progress import former_choices, learned, note_learned
+from fencepost.course.progress import former_choices
 from fencepost.course.settings import changed_settings, variant_in_words
 from fencepost.scenario import Lesson, Plan, ScenarioError, make_all_plans, make_plan, read_document, run_in_simulation
 from fencepost.scenario.language.planning.lesson_planner import guided_variants
@@ -235,14 +234,3 @@ def test_predictions_saved_by_a_browser_keep_their_meaning() -> None:
             assert set(former_choices(known.name, lesson).values()) == set(lesson.choices)
     lesson = lesson_of(known_scenario("high-watermark").path)
     assert former_choices("high-watermark", lesson)["Every record two seconds late"] == lesson.answer
-
-
-def test_only_the_first_answer_counts_but_an_exercise_can_be_retried(tmp_path: Path, monkeypatch) -> None:
-    monkeypatch.setenv("FENCEPOST_HOME", str(tmp_path))
-    (tmp_path / "learned.json").write_text(json.dumps({"isr-of-one": True}))
-    for is_right in (False, True, False):
-        note_learned("isr-of-one", is_right=is_right)
-        note_learned("keep-up", is_right=is_right, is_exercise=True)
-    note_learned("batching", is_right=False)
-    note_learned("batching", is_right=True)
-    assert learned() == {"isr-of-one": True, "keep-up": True, "batching": False}

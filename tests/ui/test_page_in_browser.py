@@ -162,8 +162,10 @@ def address(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     """The URL of the UI, opened on a run that loses records."""
     here = tmp_path_factory.mktemp("page")
     (here / "loses.yaml").write_text(LOSES)
-    with served(here, "loses.yaml", "--seed", "1") as printed:
-        yield printed
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("FENCEPOST_HOME", str(here))
+        with served(here, "loses.yaml", "--seed", "1") as printed:
+            yield printed
 
 
 @pytest.fixture

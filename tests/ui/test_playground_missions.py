@@ -8,7 +8,6 @@ from tests.ui.playground_page import Page
 
 from fencepost.course.answers import handed_in, with_parts
 from fencepost.course.grading import grade
-from fencepost.course.progress import saved_answers
 from fencepost.course.review import review
 from fencepost.lab.errors import LabError
 from fencepost.scenario import ScenarioError, check_schema, make_plan, read_document
@@ -57,7 +56,6 @@ def own_mission(tmp_path, patch):
 def test_mission_is_solved_from_its_hints(name):
     page, hints = follow_hints(name)
     assert page.state["mission"] == {"reached": len(page.status["mission"]["goals"]), "hint": None}
-    assert saved_answers()["exercises"][name] == page.status["answer"]
     assert not any(hint.get("repairs") or "none" in hint["text"].split() for hint in hints)
     states = [frame.get("changes", {}).get("mission", {}) for frame in page.frames]
     assert [state for state in states if (state.get("hint") or {}).get("blocks")] == []

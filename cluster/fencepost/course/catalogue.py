@@ -8,7 +8,7 @@ from typing import Any
 
 from fencepost.course.assignments.catalogue import assignment_entries
 from fencepost.course.chapters import chapters
-from fencepost.course.progress import former_choices, learned, save_choice, saved_answers
+from fencepost.course.progress import former_choices, load_progress
 from fencepost.lab.errors import LabError
 from fencepost.lab.text_files import read_text
 from fencepost.scenario import Lesson, read_document
@@ -29,9 +29,16 @@ def catalogue() -> dict[str, Any]:
             for chapter in chapters()
         ],
         "assignments": assignment_entries(),
-        "progress": learned(),
-        "answers": saved_answers(),
+        **_progress(),
     }
+
+
+def _progress() -> dict[str, Any]:
+    """Return the learner's progress, or why it cannot be read. The rest of the web UI works without it."""
+    try:
+        return {"progress": load_progress().model_dump()}
+    except LabError as error:
+        return {"progress_problem": f"{error.cause} {error.remedy}"}
 
 
 @cache
@@ -58,11 +65,6 @@ def library_entry(name: str, path: Path, number: int) -> dict[str, Any]:
     }
 
 
-def save_prediction(name: str, choice: str) -> None:
-    """Add a prediction in a bundled lesson to the progress that `fencepost learn` shows. Raises LabError."""
-    for entry in _entries():
-        if entry["name"] == name and entry["kind"] == "lesson":
-            try:
-                save_choice(name, choice, is_right=choice == entry["answer"])
-            except OSError as error:
-                raise LabError(f"Your progress was not saved: {error}.", "Check FENCEPOST_HOME.") from error
+def bundled_entry(name: str, kind: str) -> dict[str, Any]:
+    """Return the entry of a bundled lesson or exercise. It is empty for a user's own."""
+    return next((entry for entry in _entries() if (entry["name"], entry["kind"]) == (name, kind)), {})

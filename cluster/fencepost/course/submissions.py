@@ -8,7 +8,7 @@ from typing import Literal
 
 from pydantic import BaseModel, ValidationError
 
-from fencepost.course.progress import learned, saved_answers
+from fencepost.course.progress import first_problem, load_progress
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.text_files import read_text
 
@@ -36,14 +36,15 @@ class Submission(BaseModel):
 
 def own_submission(student: str) -> Submission:
     """Return the answers that are stored on this machine. Raises LabError if they are damaged."""
-    answers = saved_answers()
-    unverified = [name for name in learned() if not any(name in section for section in answers.values())]
-    try:
-        return Submission.model_validate(
-            {"format": "fencepost-progress", "student": student, "unverified": unverified, **answers}
-        )
-    except ValidationError as error:
-        raise LabError(f"Your saved answers are damaged: {_first(error)}.", "Correct answers.json.") from None
+    progress = load_progress()
+    return Submission(
+        format="fencepost-progress",
+        student=student,
+        lessons=progress.lessons,
+        exercises=progress.exercises,
+        assignments=progress.assignments,
+        unverified=[name for name in progress.results if name not in progress.lessons | progress.exercises],
+    )
 
 
 def read_submission(path: Path) -> Submission:
@@ -58,9 +59,5 @@ def read_submission(path: Path) -> Submission:
     try:
         return Submission.model_validate(content)
     except ValidationError as error:
-        raise LabError(f"This is not a progress file of this release: {_first(error)}.", remedy, USAGE) from None
-
-
-def _first(error: ValidationError) -> str:
-    problem = error.errors()[0]
-    return f"{'/'.join(map(str, problem['loc']))}: {problem['msg']}".removeprefix(": ")
+        cause = f"This is not a progress file of this release: {first_problem(error)}."
+        raise LabError(cause, remedy, USAGE) from None

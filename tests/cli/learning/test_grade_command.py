@@ -13,7 +13,7 @@ from typer.testing import CliRunner
 
 from fencepost.cli.learning import grade, progress
 from fencepost.course.gradebook import Gradebook, as_csv
-from fencepost.course.progress import learned, save_attempt, save_choice
+from fencepost.course.progress import learned, save_answer, save_choice
 from fencepost.course.submissions import Submission, own_submission
 from fencepost.scenario import read_document
 from fencepost.scenario.library import known_scenario
@@ -44,7 +44,7 @@ def test_folder_is_regraded_and_a_bad_file_affects_only_its_row(tmp_path):
     folder = tmp_path / "class"
     folder.mkdir()
     save_choice("leader-crash", document_of("leader-crash")["lesson"]["answer"], is_right=True)
-    save_attempt("each-order-once", RIGHT, is_solved=True)
+    save_answer("exercises", "each-order-once", RIGHT, is_solved=True)
     assert fencepost("progress", folder / "a.json", "--name", "Zoë, 李").exit_code == 0
     claimed = {"format": "fencepost-progress", "student": "=1+1", "solved": ["each-order-once"]}
     exercises = {"each-order-once": WRONG, "keep-up": {"expect": "[]"}}
@@ -124,7 +124,7 @@ def test_first_prediction_and_last_correct_answer_are_exported():
     for choice in ("first", "second"):
         save_choice("leader-crash", choice, is_right=False)
     for parts in (WRONG, RIGHT, WRONG):
-        save_attempt("each-order-once", parts, is_solved=parts is RIGHT)
+        save_answer("exercises", "each-order-once", parts, is_solved=parts is RIGHT)
     submission = own_submission("")
     assert (submission.lessons, submission.exercises) == ({"leader-crash": "first"}, {"each-order-once": RIGHT})
 

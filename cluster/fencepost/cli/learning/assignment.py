@@ -71,13 +71,9 @@ def _test(chosen: ProgrammingAssignment, path: Path, seeds: int, timeout_s: int,
     from fencepost.course.assignments.catalogue import HINTS
     from fencepost.course.assignments.subprocess_grading import grade_in_subprocess
     from fencepost.course.assignments.terminal import explanation, outcome_line
-    from fencepost.course.progress import save_answer
 
     source = read_text(path)
-    try:
-        save_answer("assignments", chosen.name, source)
-    except OSError as error:
-        say(f"warning: the answer was not saved for `fencepost progress`: {error}")
+    _save_progress(chosen.name, source, is_solved=False)
     passed = 0
     for outcome in grade_in_subprocess(chosen, source, random_runs=seeds, timeout_s=timeout_s):
         typer.echo(outcome_line(outcome))
@@ -90,6 +86,17 @@ def _test(chosen: ProgrammingAssignment, path: Path, seeds: int, timeout_s: int,
                 ["", *(fitted(f"Hint: {hint}") for hint in hints)] if shows_hints else ["", "--hint shows hints."]
             )
     verdict = BY_NAME[outcome.verdict]
+    if verdict.exit_code == 0:
+        _save_progress(chosen.name, source, is_solved=True)
     typer.echo(f"\n{passed} of {len(chosen.titles)} tests pass.")
     typer.echo(verdict.closing_line(f"the assignment is {'not solved yet' if verdict.exit_code else 'solved'}."))
     return verdict.exit_code
+
+
+def _save_progress(name: str, source: str, *, is_solved: bool) -> None:
+    from fencepost.course.progress import save_answer
+
+    try:
+        save_answer("assignments", name, source, is_solved=is_solved)
+    except LabError as error:
+        say(f"Could not save your progress: {error}")

@@ -12,6 +12,7 @@ import typer
 from fencepost.cli.learning.lesson_pages import figures, wrapped
 from fencepost.cli.runs.saved_runs import SavedRuns
 from fencepost.cli.runs.scenario_files import exit_with_problems, load
+from fencepost.lab.errors import LabError
 
 if TYPE_CHECKING:
     from fencepost.course.grading import Grade
@@ -110,9 +111,9 @@ def _summary(document: Document, graded: Grade, report: Path | None) -> list[str
 
 
 def _save_progress(scenario: KnownScenario, parts: dict[str, str], *, is_solved: bool) -> None:
-    from fencepost.course.progress import save_attempt
+    from fencepost.course.progress import save_answer
 
     try:
-        save_attempt(scenario.name, parts, is_solved=is_solved, is_bundled=_is_bundled(scenario))
-    except OSError as error:
-        typer.echo(f"Could not save your progress: {error.strerror}: {error.filename}.", err=True)
+        save_answer("exercises", scenario.name, parts, is_solved=is_solved, is_bundled=_is_bundled(scenario))
+    except LabError as error:
+        typer.echo(f"Could not save your progress: {error}", err=True)

@@ -346,8 +346,8 @@ class _LessonSession:
         try:
             is_right = predicted == self._lesson.answer
             save_choice(self._file.name, predicted, is_right=is_right, is_bundled=bool(self._file.number))
-        except OSError as error:
-            typer.echo(f"Could not save your progress: {error.strerror}: {error.filename}.", err=True)
+        except LabError as error:
+            typer.echo(f"Could not save your progress: {error}", err=True)
 
     # --- running -----------------------------------------------------------------------------------
 

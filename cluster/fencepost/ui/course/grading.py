@@ -7,12 +7,10 @@ from pathlib import Path
 from typing import Any
 
 from fencepost.course import grading
-from fencepost.course.answers import editable_parts
-from fencepost.course.progress import save_attempt
 from fencepost.scenario.library import known_scenarios, scenario_file
 from fencepost.ui.runs.plans import planned
 from fencepost.ui.runs.sources import Source, parse_source
-from fencepost.ui.workers.job_table import IS_IN_BROWSER, Emit
+from fencepost.ui.workers.job_table import Emit
 
 
 def bundled_exercise(source: Source) -> str:
@@ -32,14 +30,6 @@ def grade(arguments: Mapping[str, Any], emit: Emit) -> dict[str, Any]:
         plan.document, exercise, lambda done: emit({"progress": {"done": done, "runs": exercise.runs}})
     )
     explains = lesson.explains if graded.solved else ""
-    if not IS_IN_BROWSER:  # an exported site stores progress itself
-        bundled, parts = bundled_exercise(source), editable_parts(plan.document, exercise.yours)
-        try:
-            save_attempt(
-                bundled or Path(source.scenario).stem, parts, is_solved=graded.solved, is_bundled=bool(bundled)
-            )
-        except OSError as error:
-            explains += f" Your progress was not saved: {error}."
     return {
         "solved": graded.solved,
         "seed": graded.seed,

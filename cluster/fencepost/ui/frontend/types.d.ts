@@ -153,11 +153,19 @@ type LibraryEntry = {
   former: Record<string, string>;
   variants: string[];
 };
+type SavedAnswer = {
+  section: "lessons" | "exercises" | "assignments" | "drafts";
+  name: string;
+  answer: unknown;
+  is_solved: boolean;
+  time_ms: number;
+};
 type Library = {
   scenarios: LibraryEntry[];
   chapters: { title: string; question: string; lessons: string[] }[];
-  progress?: Record<string, boolean>;
-  answers?: Record<"lessons" | "exercises" | "assignments", Json>;
+  /** See `Progress` in course/progress.py. */
+  progress?: { results: Record<string, boolean>; times_ms: Record<string, number> } & Record<string, Json>;
+  progress_problem?: string;
   assignments?: AssignmentEntry[];
   search?: import("./course/search.js").Index;
   runs?: Json[];

@@ -10,14 +10,12 @@ from typing import Any
 from fencepost.course.answers import editable_parts, step_problems
 from fencepost.course.grading import simulation_problems
 from fencepost.course.missions import MissionProgress, layout_problems
-from fencepost.course.progress import save_attempt
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.text_files import read_text
 from fencepost.scenario import Document, ScenarioError, make_plan, read_document
 from fencepost.scenario.library import known_scenarios, scenario_file
 from fencepost.ui.playground.experiment import ACTION_GAP_US, Experiment
 from fencepost.ui.playground.stage import ExperimentSetup, Stage
-from fencepost.ui.workers.job_table import IS_IN_BROWSER
 
 
 @cache
@@ -85,13 +83,3 @@ class MissionStage(Stage):
     def answer(self, experiment: Experiment, time_us: int) -> dict[str, str]:
         """Return the parts of the answer that repeats a run up to a time."""
         return editable_parts(experiment.until(time_us).document(time_us + ACTION_GAP_US), self._exercise.yours)
-
-    def save(self, answer: Mapping[str, str]) -> None:
-        """Add a correct answer to the learner's progress. Raises LabError."""
-        if IS_IN_BROWSER:
-            return  # an exported site stores progress itself
-        is_bundled = any(mission["name"] == self.source for mission in bundled_missions())
-        try:
-            save_attempt(Path(self.source).stem, answer, is_solved=True, is_bundled=is_bundled)
-        except OSError as error:
-            raise LabError(f"Your progress was not saved: {error}.", "Check FENCEPOST_HOME.") from error

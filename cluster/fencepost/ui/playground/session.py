@@ -141,7 +141,6 @@ class Playground:
         self._events.clear()
         if self._mission and self._progress and not self._progress.unmet and self._answer is None:
             self._answer = self._mission.answer(experiment, run.now_us)
-            self._mission.save(self._answer)
         actions = [
             {"at": action.at_us, "verb": action.verb, "arguments": action.arguments, "text": label}
             for action, label in zip(experiment.actions, experiment.labels, strict=True)

@@ -2,7 +2,7 @@
 
 GET  /                             the UI
 GET  /api/library                  the course, scenarios, saved runs, running clusters and faults
-POST /api/progress                 {"lesson": ..., "choice": ...}
+POST /api/progress                 see `progress_route`
 GET  /api/watch?SOURCE             the messages of a source as server-sent events, numbered for Last-Event-ID
 GET  /api/scenario?SOURCE          a changed run, or a cluster's faults, as a scenario file
 GET  /api/html?SOURCE              a run as one HTML file; parameters that start with b- add a run to compare
@@ -41,7 +41,6 @@ from starlette.types import ASGIApp
 
 from fencepost.analysis.report.player import ASSETS, pack, standalone_page
 from fencepost.analysis.report.summary.of_table import comparison_summary
-from fencepost.course.catalogue import save_prediction
 from fencepost.course.lookup.index import course_index
 from fencepost.course.lookup.search import for_browser
 from fencepost.lab.errors import USAGE, LabError
@@ -61,6 +60,7 @@ from fencepost.ui.web.cluster_start import start_default_cluster
 from fencepost.ui.web.guard import Guard
 from fencepost.ui.web.job_routes import job_routes
 from fencepost.ui.web.page import served_page
+from fencepost.ui.web.progress_route import save_progress
 from fencepost.ui.web.record_routes import read_records, search_records, send_record
 from fencepost.ui.web.streams import Streams
 from fencepost.ui.workers.worker import problem_of
@@ -89,11 +89,6 @@ class _SampleRequest(BaseModel, extra="forbid"):
     action: Literal["start", "change", "stop"]
     topic: str | None = Field(None, pattern=_TOPIC)
     acks: str | None = None
-
-
-class _Prediction(BaseModel):
-    lesson: str
-    choice: str
 
 
 class _RecordRange(BaseModel):
@@ -138,7 +133,7 @@ def make_app(
             *routes,
             Route("/", lambda _: HTMLResponse(served_page())),
             Route("/api/library", _library),
-            Route("/api/progress", _progress, methods=["POST"]),
+            Route("/api/progress", save_progress, methods=["POST"]),
             Route("/api/watch", _watch),
             Route("/api/scenario", _scenario),
             Route("/api/html", _html),
@@ -205,12 +200,6 @@ def _vendor(request: Request) -> Response:
     if name not in NPM_PACKAGES or file not in NPM_PACKAGES[name].files:
         return PlainTextResponse("Not Found", 404)
     return Response(npm_files(name)[file], media_type=guess_type(file)[0])
-
-
-async def _progress(request: Request) -> Response:
-    prediction = _Prediction.model_validate_json(await request.body())
-    await asyncio.to_thread(save_prediction, prediction.lesson, prediction.choice)
-    return JSONResponse({})
 
 
 async def _watch(request: Request) -> Response:

@@ -71,13 +71,13 @@ async function checkedFetch(path, body, signal) {
 /** @param {string} path @param {"json" | "text" | "blob"} format @returns {Promise<Json>} */
 const get = (path, format) => retrying(async () => (await checkedFetch(path))[format]().catch(throwAsLost));
 
-/** A request with a body may change something, so it is never repeated. @param {string} path @param {unknown} [body] @returns {Promise<Json>} */
-export async function request(path, body) {
+/** A request with a body may change something, so it is not repeated here. @param {string} path @param {unknown} [body] @returns {Promise<Json>} */
+export async function request(path, body, { isRepeatable = false } = {}) {
   if (body === undefined) return get(path, "json");
   try {
     return await (await checkedFetch(path, body)).json().catch(throwAsLost);
   } catch (error) {
-    if (!(error instanceof LostRequest)) throw error;
+    if (isRepeatable || !(error instanceof LostRequest)) throw error;
     throw new Error(`${LOST} Check whether the request took effect before you repeat it.`);
   }
 }

@@ -1,8 +1,8 @@
 // The state of an open assignment: the student's code, its test outcomes, and the position in the run that is shown.
-// Code comes only from the editor and this browser's storage, and runs only when the student asks.
+// Code comes only from the editor and the saved progress, and runs only when the student asks.
 
 import { startJob } from "../app/backend.js";
-import { course, isAssignmentSolved, saveAnswer, savedAssignment } from "../course/progress.js";
+import { course, saveAnswer, savedAssignment } from "../course/progress.js";
 import { clamp } from "../model/arrays.js";
 
 /** A run takes about a second. Only a loop that the grader cannot interrupt takes this long. */
@@ -75,7 +75,7 @@ export class Attempt {
     this.stop();
     Object.assign(this, { outcomes: [], shown: undefined, problem: "", isPlaying: false, gradedSource: this.source });
     const { name } = this.entry;
-    if (!isAssignmentSolved(name)) saveAnswer("assignments", name, this.source); // a solved answer stays handed in
+    saveAnswer("assignments", name, this.source);
     const options = { timeoutMs: TIMEOUT_MS };
     this.#cancel = startJob("assignment", { name, source: this.source }, (message) => this.#receive(message), options);
     this.update();
@@ -94,8 +94,7 @@ export class Attempt {
     if (error) this.problem = `${error.cause} ${error.remedy}`;
     if (error || end) this.#cancel = null;
     if (end && this.passed === this.entry.tests.length) {
-      saveAnswer("assignments", this.entry.name, this.gradedSource);
-      saveAnswer("passed", this.entry.name, true);
+      saveAnswer("assignments", this.entry.name, this.gradedSource, true);
       this.show(this.outcomes.findLast((one) => one.replay));
     }
     this.update();

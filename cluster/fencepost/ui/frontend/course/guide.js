@@ -9,7 +9,7 @@ import { SECOND } from "../format.js";
 import { clamp } from "../model/arrays.js";
 import { branchMenu, branchPrediction, isBranch, predictBranch } from "./branches.js";
 import { exercisePanel } from "./exercise.js";
-import { choiceIn, courseOrder, entryOf, recordChoice, resultOf } from "./progress.js";
+import { choiceIn, courseOrder, entryOf, resultOf, saveAnswer } from "./progress.js";
 import { answerPanel, questionOf } from "./question.js";
 
 /** @typedef {{kind: "predict" | "moment" | "watch" | "answer" | "change" | "branches" | "finish", moment?: Moment}} Step */
@@ -171,7 +171,8 @@ function question(session, lesson) {
   const choose = (choice) => {
     session.guideStep = 0;
     if (isBranch(session)) predictBranch(session, choice);
-    else session.report("Saving…", recordChoice(name, choice));
+    else saveAnswer("lessons", name, choice);
+    session.update();
   };
   return [
     sentences.length > 1 && h("p.asked", {}, sentences.slice(0, -1).join(" ")),

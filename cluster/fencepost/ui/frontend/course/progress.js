@@ -1,44 +1,94 @@
-// The course and the learner's progress. The server shares progress with `fencepost learn`; an export has only the browser's.
+// The course and the learner's progress. The server stores progress; an exported site stores it in the browser.
 
 import { embedded, explain, request } from "../app/backend.js";
+import { load, remove, store } from "./browser-storage.js";
+import { inTurn, send, sendUnsent, showProblem, unsentAnswers } from "./outbox.js";
 
 const STORE = embedded ? "fencepost-course" : "fencepost-lessons";
+const SECTIONS = /** @type {const} */ (["lessons", "exercises", "assignments", "drafts", "solved", "passed"]);
+/** The section that lists the correct answers of another. @type {Record<string, "solved" | "passed" | undefined>} */
+const CORRECT = { exercises: "solved", assignments: "passed" };
 
 export const course = { /** @type {Library | undefined} */ library: embedded?.library, problem: "" };
 
-/** @param {string} key @returns {Json} */
-function load(key) {
-  try {
-    return Object.assign(Object.create(null), JSON.parse(localStorage.getItem(key) ?? "{}"));
-  } catch {
-    return Object.create(null); // Browsers may deny storage to local files. Progress then lasts for this visit.
-  }
+/** @param {string} section */
+const keyOf = (section) => (section === "lessons" ? STORE : `${STORE}-${section}`);
+/** A user's own file is opened by its path, and graded by its name. @param {string} path */
+const stemOf = (path) => path.replace(/^.*\/|\.ya?ml$/g, "");
+
+/** The server's sections, with the answers that it has yet to receive. @type {Record<string, Json>} */
+const served = Object.fromEntries(SECTIONS.map((section) => [section, Object.create(null)]));
+
+/** Storage is read each time, because another tab may have changed it. @param {string} section @returns {Json} */
+const sectionOf = (section) => (embedded ? load(keyOf(section)) : served[section]);
+/** @param {string} section @param {string} name @returns {Json} */
+const saved = (section, name) => sectionOf(section)[embedded ? name : stemOf(name)];
+
+/** @param {string} section @param {string} name @param {unknown} value */
+function put(section, name, value) {
+  const values = sectionOf(section);
+  values[name] = value;
+  if (embedded) store(keyOf(section), values);
 }
 
-/** @param {string} key @param {unknown} value */
-function store(key, value) {
-  try {
-    localStorage.setItem(key, JSON.stringify(value));
-  } catch {
-    // See load.
-  }
+/** Keeps an answer, unless it follows a first prediction or would replace a correct answer. @param {SavedAnswer} given */
+function keep({ section, name, answer, is_solved }) {
+  const correct = CORRECT[section];
+  if (section === "lessons" && saved(section, name) !== undefined) return false;
+  if (correct && !is_solved && saved(correct, name)) return false;
+  put(section, name, answer);
+  if (correct && is_solved) put(correct, name, true);
+  return true;
 }
 
-/** The first choice in each lesson. @type {Record<string, string>} */
-const choices = load(STORE);
-/** Answers by name, the exercises and assignments whose stored answer passed, and the editor's text. */
-const answers = {
-  exercises: load(`${STORE}-exercises`),
-  assignments: load(`${STORE}-assignments`),
-  solved: load(`${STORE}-solved`),
-  drafts: load(`${STORE}-drafts`),
-  passed: load(`${STORE}-passed`),
-};
+/** The time of the latest answer. It never decreases, even if the clock does. */
+let latestMs = 0;
+
+/** @param {SavedAnswer["section"]} section @param {string} name @param {unknown} answer */
+export function saveAnswer(section, name, answer, isSolved = false) {
+  latestMs = Math.max(Date.now(), latestMs + 1);
+  const given = { section, name: embedded ? name : stemOf(name), answer, is_solved: isSolved, time_ms: latestMs };
+  if (keep(given) && !embedded) send(given);
+}
+
+/** Moves what an earlier release stored in this browser to the server. Any answer that the server has is later. */
+function takeOverBrowserAnswers() {
+  for (const section of /** @type {const} */ (["lessons", "exercises", "assignments", "drafts"])) {
+    const correct = CORRECT[section];
+    for (const [path, answer] of Object.entries(load(keyOf(section)))) {
+      const isSolved = Boolean(correct && load(keyOf(correct))[path]);
+      send({ section, name: stemOf(path), answer, is_solved: isSolved, time_ms: 0 });
+    }
+  }
+  for (const section of SECTIONS) remove(keyOf(section));
+}
+
+/** @param {Library} library */
+function useProgressOf({ progress }) {
+  for (const section of SECTIONS) {
+    const values = progress?.[section] ?? {};
+    const byName = Array.isArray(values) ? Object.fromEntries(values.map((name) => [name, true])) : values;
+    served[section] = Object.assign(Object.create(null), byName);
+  }
+  const timesMs = progress?.times_ms ?? {};
+  latestMs = Math.max(latestMs, ...Object.values(timesMs));
+  for (const given of unsentAnswers()) {
+    if (given.time_ms >= (timesMs[`${given.section}/${given.name}`] ?? 0)) keep(given);
+  }
+}
 
 export async function loadLibrary() {
   if (embedded) return;
+  takeOverBrowserAnswers();
+  sendUnsent();
   try {
-    Object.assign(course, { library: await request("api/library"), problem: "" });
+    // No answer is sent meanwhile, so each is either in the response or still unsent.
+    await inTurn(async () => {
+      /** @type {Library} */ const library = await request("api/library");
+      Object.assign(course, { library, problem: "" });
+      useProgressOf(library);
+      if (library.progress_problem) showProblem(library.progress_problem);
+    });
   } catch (error) {
     course.problem = explain(error);
   }
@@ -50,60 +100,41 @@ export const entryOf = (name) => course.library?.scenarios.find((entry) => entry
 export const courseOrder = () =>
   (course.library?.chapters ?? []).flatMap((chapter) => chapter.lessons).flatMap((name) => entryOf(name) ?? []);
 /** The saved choice, in its current wording. @param {string} name @returns {string | undefined} */
-export const choiceIn = (name) => entryOf(name)?.former[choices[name]] ?? choices[name];
+export const choiceIn = (name) => entryOf(name)?.former[saved("lessons", name)] ?? saved("lessons", name);
 
 /** Whether the first answer was right; undefined before there is one. @param {LibraryEntry} entry */
 export const resultOf = ({ name, answer }) =>
-  course.library?.progress?.[name] ??
-  (embedded ? answers.solved[name] : undefined) ??
-  (name in choices ? choiceIn(name) === answer : undefined);
+  saved("solved", name) ??
+  course.library?.progress?.results[name] ??
+  (choiceIn(name) === undefined ? undefined : choiceIn(name) === answer);
 /** @param {LibraryEntry} entry */
 export const isDone = (entry) => (entry.kind === "exercise" ? resultOf(entry) === true : resultOf(entry) !== undefined);
 
-/** Only the first answer counts. @param {string} name @param {string} choice */
-export async function recordChoice(name, choice) {
-  if (name in choices) return;
-  choices[name] = choice;
-  store(STORE, choices);
-  if (!embedded) await request("api/progress", { lesson: name, choice });
-}
-
-/** @param {keyof typeof answers} section @param {string} name @param {unknown} answer */
-export function saveAnswer(section, name, answer) {
-  answers[section][name] = answer;
-  store(`${STORE}-${section}`, answers[section]);
-}
-
-/** A wrong answer does not replace a correct one. @param {string} name @param {Record<string, string>} parts */
-export function saveAttempt(name, parts, isSolved = false) {
-  if (isSolved || !answers.solved[name]) saveAnswer("exercises", name, parts);
-  if (isSolved) saveAnswer("solved", name, true);
-}
+/** @param {string} name @param {Record<string, string>} parts */
+export const saveAttempt = (name, parts, isSolved = false) => saveAnswer("exercises", name, parts, isSolved);
 
 /** @param {string} name */
-export const isMissionSolved = (name) => Boolean(answers.solved[name] ?? course.library?.progress?.[name]);
+export const isMissionSolved = (name) => Boolean(saved("solved", name) ?? course.library?.progress?.results[name]);
 
 /** @param {string} name @returns {Record<string, string> | undefined} */
-export const savedAttempt = (name) => course.library?.answers?.exercises[name] ?? answers.exercises[name];
+export const savedAttempt = (name) => saved("exercises", name);
 
 /** @param {string} name @returns {string | undefined} */
-export const savedAssignment = (name) =>
-  answers.drafts[name] ?? answers.assignments[name] ?? course.library?.answers?.assignments[name];
+export const savedAssignment = (name) => saved("drafts", name) ?? saved("assignments", name);
 /** @param {string} name */
-export const isAssignmentSolved = (name) => answers.passed[name] === true;
+export const isAssignmentSolved = (name) => saved("passed", name) === true;
 
-/** A user's own file is opened by its path, and graded by its name. @param {Json} section */
+/** @param {string} section */
 const byName = (section) =>
-  Object.fromEntries(Object.entries(section).map(([path, value]) => [path.replace(/^.*\/|\.ya?ml$/g, ""), value]));
+  Object.fromEntries(Object.entries(sectionOf(section)).map(([path, value]) => [stemOf(path), value]));
 
-/** The progress file that `fencepost grade` reads. @param {string} student */
+/** The progress file that `fencepost grade` reads. It includes answers that the server could not save. @param {string} student */
 export async function submission(student) {
   await loadLibrary();
-  if (course.problem) throw new Error(course.problem);
-  const { answers: server, progress = {} } = course.library ?? {};
-  const lessons = { ...byName(choices), ...server?.lessons };
-  const exercises = { ...byName(answers.exercises), ...server?.exercises };
-  const assignments = { ...server?.assignments, ...answers.assignments };
-  const unverified = Object.keys(progress).filter((name) => !(name in { ...lessons, ...exercises, ...assignments }));
+  const problem = course.problem || course.library?.progress_problem;
+  if (problem) throw new Error(problem);
+  const [lessons, exercises, assignments] = ["lessons", "exercises", "assignments"].map(byName);
+  const attempted = Object.keys(course.library?.progress?.results ?? {});
+  const unverified = attempted.filter((name) => !(name in lessons || name in exercises));
   return { format: "fencepost-progress", version: 1, student, lessons, exercises, assignments, unverified };
 }

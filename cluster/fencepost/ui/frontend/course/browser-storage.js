@@ -1,0 +1,37 @@
+// Objects in localStorage. A browser may deny storage, or have no room. An object then lasts for this visit.
+
+/** What localStorage did not accept. @type {Map<string, string>} */
+const inMemory = new Map();
+
+/** Returns an empty object if none is stored. @param {string} key @returns {Json} */
+export function load(key) {
+  try {
+    return Object.assign(Object.create(null), JSON.parse(inMemory.get(key) ?? localStorage.getItem(key) ?? "{}"));
+  } catch {
+    return Object.create(null);
+  }
+}
+
+/** @param {string} key @param {unknown} value */
+export function store(key, value) {
+  try {
+    localStorage.setItem(key, JSON.stringify(value));
+    inMemory.delete(key);
+  } catch {
+    inMemory.set(key, JSON.stringify(value));
+  }
+}
+
+/** @param {string} key */
+export function remove(key) {
+  inMemory.delete(key);
+  if (storedKeys().includes(key)) localStorage.removeItem(key);
+}
+
+export function storedKeys() {
+  try {
+    return [...new Set([...Object.keys(localStorage), ...inMemory.keys()])];
+  } catch {
+    return [...inMemory.keys()];
+  }
+}

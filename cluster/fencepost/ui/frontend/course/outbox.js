@@ -1,0 +1,70 @@
+// Sends answers to the server. Each stays in the browser's storage, and is sent again, until the server has saved it.
+// The server ignores an answer that is not later than its own, so repeating one is safe.
+
+import { explain, request } from "../app/backend.js";
+import { load, remove, store, storedKeys } from "./browser-storage.js";
+
+/** Each answer has a key of its own, so that tabs do not overwrite each other's. */
+const PREFIX = "fencepost-unsent/";
+const RETRY_MS = 2000;
+
+/** @type {Promise<unknown>} */ let turn = Promise.resolve();
+let isSendWaiting = false;
+let retryTimer = 0;
+
+const unsentKeys = () => storedKeys().filter((key) => key.startsWith(PREFIX));
+
+/** @returns {SavedAnswer[]} */
+export const unsentAnswers = () => unsentKeys().map(load);
+
+/** Runs `work` after everything that was passed here earlier. @param {() => Promise<void>} work */
+export function inTurn(work) {
+  const result = turn.then(work, work);
+  turn = result;
+  return result;
+}
+
+/** @param {SavedAnswer} given */
+export function send(given) {
+  store(`${PREFIX}${given.section}/${given.name}`, given);
+  sendUnsent();
+}
+
+export function sendUnsent() {
+  if (isSendWaiting) return;
+  isSendWaiting = true;
+  inTurn(sendEach);
+}
+
+async function sendEach() {
+  isSendWaiting = false;
+  clearTimeout(retryTimer);
+  let problem = "";
+  for (const key of unsentKeys()) {
+    const given = load(key);
+    if (!given.section) continue; // another tab has sent it
+    try {
+      await request("api/progress", given, { isRepeatable: true });
+      if (load(key).time_ms === given.time_ms) remove(key);
+    } catch (error) {
+      problem = `Your latest work is not saved yet. Keep this page open, and it will try again. ${explain(error)}`;
+    }
+  }
+  showProblem(problem);
+  if (problem) retryTimer = setTimeout(sendUnsent, RETRY_MS);
+}
+
+/** Shows a message on every screen, or removes it if it is empty. @param {string} text */
+export function showProblem(text) {
+  const shown = document.getElementById("unsaved");
+  if (shown?.textContent === text) return;
+  shown?.remove();
+  if (!text) return;
+  const properties = { id: "unsaved", className: "loss", role: "alert", textContent: text };
+  document.body.append(Object.assign(document.createElement("p"), properties));
+}
+
+// The next server may have another port, whose pages cannot read this one's storage.
+addEventListener("beforeunload", (event) => {
+  if (document.getElementById("unsaved") && unsentKeys().length) event.preventDefault();
+});

@@ -1,0 +1,59 @@
+"""The route that saves an answer from the page. Repeating a request changes nothing.
+
+POST /api/progress    {"section": ..., "name": ..., "answer": ..., "is_solved": ..., "time_ms": ...}
+"""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Annotated, Literal
+
+from pydantic import BaseModel, Field, TypeAdapter
+from starlette.requests import Request
+from starlette.responses import JSONResponse, Response
+
+from fencepost.course.catalogue import bundled_entry
+from fencepost.course.progress import save_answer, save_choice
+
+
+class _Answer(BaseModel):
+    name: str
+    is_solved: bool = False
+    time_ms: int | None = Field(None, ge=0, lt=2**53)
+
+
+class _Prediction(_Answer):
+    section: Literal["lessons"]
+    answer: str
+
+
+class _Parts(_Answer):
+    section: Literal["exercises"]
+    answer: dict[str, str]
+
+
+class _Code(_Answer):
+    section: Literal["assignments", "drafts"]
+    answer: str
+
+
+_Body = _Prediction | _Parts | _Code
+_BODY: TypeAdapter[_Body] = TypeAdapter(Annotated[_Body, Field(discriminator="section")])
+
+
+async def save_progress(request: Request) -> Response:
+    """Save the answer in a request. Raises LabError or ValidationError."""
+    await asyncio.to_thread(_save, _BODY.validate_json(await request.body()))
+    return JSONResponse({})
+
+
+def _save(given: _Body) -> None:
+    if isinstance(given, _Prediction):
+        lesson = bundled_entry(given.name, "lesson")
+        choice = lesson.get("former", {}).get(given.answer, given.answer)
+        save_choice(given.name, choice, is_right=choice == lesson.get("answer"), is_bundled=bool(lesson))
+        return
+    is_bundled = bool(bundled_entry(given.name, "exercise"))
+    save_answer(
+        given.section, given.name, given.answer, is_solved=given.is_solved, is_bundled=is_bundled, time_ms=given.time_ms
+    )

@@ -1,0 +1,116 @@
+"""A student's work in the web UI outlasts the server, the port, other tabs and failed saves."""
+
+import json
+from pathlib import Path
+
+import pytest
+from playwright.sync_api import expect
+from tests.course.assignments.assignment_answers import CORRECT, source_of
+from tests.ui.exported_site import CHROMIUM, TIMEOUT_MS
+from tests.ui.test_page_in_browser import served
+
+from fencepost.course.progress import Progress, load_progress, save_answer
+from fencepost.course.submissions import own_submission
+
+pytestmark = [
+    pytest.mark.thorough,
+    pytest.mark.live,
+    pytest.mark.skipif(CHROMIUM is None, reason="no Chromium on PATH"),
+]
+
+
+@pytest.fixture(scope="module")
+def home(tmp_path_factory):
+    expect.set_options(timeout=TIMEOUT_MS)
+    folder = tmp_path_factory.mktemp("home")
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("FENCEPOST_HOME", str(folder))
+        yield folder
+
+
+@pytest.fixture(scope="module")
+def url(home):
+    with served(home) as printed:
+        yield printed.partition("&")[0]
+
+
+@pytest.fixture(autouse=True)
+def reset(home):
+    (home / "learned.json").unlink(missing_ok=True)
+
+
+def type_code(page, source):
+    page.click(".cm-content")
+    page.keyboard.press("ControlOrMeta+a")
+    page.keyboard.insert_text(source)
+    expect(page.locator(".cm-content")).to_contain_text(source.strip().splitlines()[-1].strip())
+
+
+def wait_until_saved(page):
+    page.wait_for_function("() => !Object.keys(localStorage).some((key) => key.startsWith('fencepost-unsent'))")
+
+
+def export(page):
+    page.get_by_role("button", name="Export progress").click()
+    page.get_by_label("Your name").fill("Ann")
+    with page.expect_download() as download:
+        page.get_by_role("button", name="Download").click()
+    return json.loads(Path(download.value.path()).read_text())
+
+
+def test_solved_assignment_is_exported_after_a_restart_on_another_port(page, home, url):
+    source = source_of("high-watermark", CORRECT["high-watermark"]["waits-for-unknown"])
+    with served(home) as first:  # `url` has its port meanwhile, so the two differ
+        page.goto(f"{first}&assignment=high-watermark")
+        type_code(page, source)
+        page.keyboard.press("Control+Enter")
+        expect(page.locator("#verdict")).to_have_text("Your code passes all 10 tests.")
+        wait_until_saved(page)
+    page.goto(f"{url}&assignment=")
+    expect(page.get_by_text("✓ solved")).to_have_count(1)
+    page.goto(url)
+    exported = export(page)
+    assert exported["assignments"] == {"high-watermark": source}
+    assert exported == own_submission("Ann").model_dump()
+
+
+def test_two_tabs_keep_both_drafts(page, url):
+    tabs = {"high-watermark": page, "election": page.context.new_page()}
+    for name, tab in tabs.items():
+        tab.goto(f"{url}&assignment={name}")
+    for name, tab in tabs.items():
+        type_code(tab, f"# {name}")
+    for tab in tabs.values():
+        wait_until_saved(tab)
+    assert load_progress().drafts == {name: f"# {name}" for name in tabs}
+
+
+def test_failed_save_is_shown_and_sent_again(page, url):
+    page.goto(f"{url}&assignment=election")
+    with page.route("**/api/progress", lambda route: route.abort()):
+        type_code(page, "# mine")
+        expect(page.locator("#unsaved")).to_contain_text("not saved yet")
+    expect(page.locator("#unsaved")).to_have_count(0)
+    assert load_progress().drafts == {"election": "# mine"}
+
+
+def test_work_in_the_browser_is_taken_over_once_and_a_reset_clears_it(page, home, url):
+    save_answer("drafts", "election", "# later")
+    earlier = {
+        "fencepost-lessons": {"one-record": "They request it from b1"},
+        "fencepost-lessons-drafts": {"high-watermark": "# draft", "election": "# earlier"},
+        "fencepost-lessons-assignments": {"high-watermark": "# solved"},
+        "fencepost-lessons-passed": {"high-watermark": True},
+    }
+    page.goto(url)
+    page.evaluate("(all) => { for (const key in all) localStorage[key] = JSON.stringify(all[key]); }", earlier)
+    page.reload()
+    expect(page.locator("#progress")).to_contain_text("1 correct")
+    progress = load_progress()
+    assert progress.drafts == {"high-watermark": "# draft", "election": "# later"}
+    assert (progress.assignments, progress.passed) == ({"high-watermark": "# solved"}, ["high-watermark"])
+
+    (home / "learned.json").unlink()
+    exported = export(page)
+    assert (exported["lessons"], exported["assignments"]) == ({}, {})
+    assert load_progress() == Progress()
