@@ -101,7 +101,7 @@ def test_make_demo_reports_its_progress_and_ends_with_a_small_table(run, tmp_pat
     assert "The cluster has 3 brokers (b1, b2, b3) and 3 controllers (c1, c2, c3)." in progress
     assert "is killed." in progress and "becomes the active controller" in progress
     assert "becomes the leader of orders-0" in progress
-    assert real.startswith("AS EXPECTED")
+    assert real.splitlines()[-1].startswith("PASS: ")
     assert "lost acked 0 · duplicates 0" in real
     # The timeline omits a short outage. A real one is short if its node had stalled before it was killed.
     simulated = run(commands[0].replace("--on local", "--on sim"))

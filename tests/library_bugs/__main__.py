@@ -15,8 +15,8 @@ def differences(labels: dict[str, str], schedules: list[str], must_fail: set[str
     """Return how the results of one release differ from bugs.yaml."""
     found = []
     for name in schedules:
-        label = labels.get(name, "????")
-        if label == "????":
+        label = labels.get(name, "INCONCLUSIVE")
+        if label == "INCONCLUSIVE":
             found.append(f"{name} has no verdict")
         elif name in must_fail and label != "FAIL":
             found.append(f"{name} did not find the bug")

@@ -9,7 +9,7 @@ from pathlib import Path
 from tests.library_bugs.releases import Release
 
 _TOPICS = ("--input", "orders", "--output", "invoices")
-_VERDICT_LINE = re.compile(r"(PASS|WARN|FAIL|SKIP|\?{4})  (\S+)")
+_VERDICT_LINE = re.compile(r"(PASS|WARN|FAIL|SKIP|INCONCLUSIVE)  (\S+)")
 
 
 class ReleaseRuns:
@@ -26,7 +26,7 @@ class ReleaseRuns:
 
     def run(self, fencepost_test: Sequence[str], schedules: Sequence[str]) -> None:
         """Run the schedules that have no verdict yet. Raises CalledProcessError."""
-        waiting = [name for name in schedules if self.labels.get(name, "????") == "????"]
+        waiting = [name for name in schedules if self.labels.get(name, "INCONCLUSIVE") == "INCONCLUSIVE"]
         if not waiting:
             return
         self._directory.mkdir(parents=True, exist_ok=True)

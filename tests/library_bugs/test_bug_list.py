@@ -37,7 +37,7 @@ def test_miss_unlisted_failure_and_missing_verdict_are_differences():
 
 def test_second_run_repeats_only_the_schedules_without_a_verdict(tmp_path, monkeypatch, capsys):
     monkeypatch.setattr(Release, "install", lambda _release: ["billing"])
-    lines = "PASS  baseline", "FAIL  leader-loss", "????  long-pause"
+    lines = "PASS  baseline", "FAIL  leader-loss", "INCONCLUSIVE  long-pause"
     fencepost_test = [sys.executable, "-c", f"import sys; print(*sys.argv); print(*{lines}, sep='\\n')"]
     for selected in ("leader-loss,long-pause", "long-pause"):
         ReleaseRuns(Release("kafkajs", "2.2.4"), tmp_path).run(fencepost_test, ["leader-loss", "long-pause"])

@@ -52,7 +52,7 @@ def _json_and_lanes_agree(result, named):
         wait_s = named.get(f"wait_s({prefix}{delay['name']})")
         assert wait_s == delay["longest_s"] or (not measured.unusual_s and wait_s < delay["longest_s"])  # its start-up
         if delay["longest_s"] is not None and (delay["name"], verb) in drawn:
-            assert drawn[delay["name"], verb] == Amount(delay["longest_s"], delay["is_lower_bound"]).text(wait_text)
+            assert drawn[delay["name"], verb] == Amount(wait_s, delay["is_lower_bound"]).text(wait_text)
 
 
 def _headline_agrees(result, figures):

@@ -64,7 +64,7 @@ def test_fresh_install_runs_plugin_scenario_lesson_and_ui(tmp_path: Path, kind: 
     options = ["-q", "-W", "error::pytest.PytestWarning", "-o", "markers=thorough", "-k", "not hour"]
     reported = run(application, bin_ / "python", "-m", "pytest", *options)
     assert "2 passed" in reported
-    assert "AS EXPECTED" in run(tmp_path, bin_ / "fencepost", "run", "leader-crash-acks-all", "--no-report")
+    assert "\nPASS: " in run(tmp_path, bin_ / "fencepost", "run", "leader-crash-acks-all", "--no-report")
     assert "✔ Correct" in run(tmp_path, bin_ / "fencepost", "learn", "acks-1-loses", "--answer", "b", "--no-report")
     with subprocess.Popen([bin_ / "fencepost", "ui"], cwd=tmp_path, stdout=subprocess.PIPE, text=True) as server:
         try:

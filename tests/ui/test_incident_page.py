@@ -93,7 +93,7 @@ def test_fix_joins_without_a_click_and_the_rest_opens_on_request(page, url):
 @pytest.mark.parametrize(("name", "picture"), [("chart", "p1's </script> wait"), ("drawing", "Partition view")])
 def test_saved_runs_start_with_the_symptom(page, url, here, name, picture):
     lines, report = run_all_variants(here, name)
-    assert lines[0].startswith("FAIL-AS-EXPECTED")
+    assert "  seed " in lines[0]
     assert lines[1] == f"  Symptom: {SYMPTOM}"
     for address in (report.as_uri(), f"{url}&run={report.parent}"):
         page.goto(address)

@@ -1,6 +1,6 @@
 """The three verdicts, with their exit codes and the words that each command has for them.
 
-Every command that gives a verdict ends with `closing_line`. The other words stay, because scripts match on them.
+Text for people has one verdict, in its `closing_line`. The other words are for JSON and CSV, which scripts read.
 Exit code 2 is a usage error, 4 a cluster that could not start, and 130 an interrupt.
 """
 
@@ -19,12 +19,6 @@ class VerdictWords(NamedTuple):
     check: str
     test: str
     assignment: str
-    test_label: str
-
-    @property
-    def run_title(self) -> str:
-        """The first words of a run's result."""
-        return self.run.replace("-", " ").upper()
 
     @property
     def label(self) -> str:
@@ -36,21 +30,18 @@ class VerdictWords(NamedTuple):
         return f"{self.word}: {reason}"
 
 
-PASS = VerdictWords("PASS", 0, "as-expected", "sound", "pass", "passed", "PASS")
-INCONCLUSIVE = VerdictWords("INCONCLUSIVE", 3, "inconclusive", "inconclusive", "inconclusive", "inconclusive", "????")
-FAIL = VerdictWords("FAIL", 1, "different", "broken", "fail", "failed", "FAIL")
+PASS = VerdictWords("PASS", 0, "as-expected", "sound", "pass", "passed")
+INCONCLUSIVE = VerdictWords("INCONCLUSIVE", 3, "inconclusive", "inconclusive", "inconclusive", "inconclusive")
+FAIL = VerdictWords("FAIL", 1, "different", "broken", "fail", "failed")
 
 VERDICTS = (PASS, INCONCLUSIVE, FAIL)
 """From best to worst."""
-
-FAILS_AS_EXPECTED = "FAIL-AS-EXPECTED"
-"""The title of a run that passes because it shows the failure that its scenario expects."""
 
 BY_EXIT_CODE = {words.exit_code: words for words in VERDICTS}
 BY_NAME = {name: words for words in VERDICTS for name in (words.run, words.check, words.test, words.assignment)}
 RUN_VERDICTS = tuple(words.run for words in VERDICTS)
 EXIT_CODES = {words.run: words.exit_code for words in VERDICTS}
-TEST_LABELS = {words.test: words.test_label for words in reversed(VERDICTS)} | {"warn": "WARN", "skip": "SKIP"}
+TEST_LABELS = {words.test: words.word for words in reversed(VERDICTS)} | {"warn": "WARN", "skip": "SKIP"}
 """The label of each schedule's status in `fencepost test`."""
 
 

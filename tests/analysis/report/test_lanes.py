@@ -186,16 +186,16 @@ def test_comparison_does_not_deny_a_loss_that_is_unknown():
     assert [row.cell(LOST) for row in comparison.table.rows] == ["0", "?"] and "not known" in comparison.headline[0]
 
 
-@pytest.mark.parametrize("lost", [0, 4])
-def test_long_result_fits_a_screen_and_a_lost_record_keeps_its_history(lost):
-    entries = tuple(StoryEntry(time_s, "elected", "b1", "becomes leader") for time_s in range(4 if lost else 9))
-    clients = [delay(f"p{n}", [0.1] * n + [3**n] * (10 - n)) for n in range(5)]
+@pytest.mark.parametrize(("events", "has_quiet_lane"), [(2, True), (14, False)])
+def test_only_a_long_result_omits_its_quiet_lanes(events, has_quiet_lane):
+    entries = tuple(StoryEntry(time_s, "elected", "b1", "becomes leader") for time_s in range(events))
+    clients = delay("slow", [81] * 10), delay("quick", [0.1] * 10)
     steps = [StepLane(f"s{n}", "kill b1", ((n, n + 1),)) for n in range(5)]
-    result = result_with(*clients, steps=steps, lost=lost, history=RecordStory("orders-0", (7,), "tea", entries))
+    result = result_with(*clients, steps=steps, lost=4, history=RecordStory("orders-0", (7,), "tea", entries))
     text = terminal_text(result)
-    assert len(text.splitlines()) <= 22 and "81 s" in text
-    assert ("History of" in text) == bool(lost)
-    assert "History of" in terminal_text(result, verbose=True)
+    assert "slow writes" in text and text.count("becomes leader") == events
+    assert ("quick writes" in text) == has_quiet_lane
+    assert "quick writes" in terminal_text(result, verbose=True)
 
 
 def test_wide_characters_count_twice_in_a_sentence():

@@ -53,9 +53,9 @@ def test_lines_are_coloured_and_wrapped_only_in_a_terminal(tmp_path: Path) -> No
     except OSError:
         pass  # how Linux reports that the other end is closed
     text = seen.decode()
-    assert "acknowledged\r" in text or "acknowledged" in text.split("AS EXPECTED")[0]
+    assert "acknowledged\r" in text or "acknowledged" in text.split("  seed ")[0]
     assert "\033[32mPASS: 4 checks hold" in text
-    plain = re.sub(r"\033\[[0-9;]*[mK]", "", text.split("AS EXPECTED")[1])
+    plain = re.sub(r"\033\[[0-9;]*[mK]", "", text.partition("  seed ")[2])
     assert all(len(line) <= 60 or " " not in line.strip() for line in plain.splitlines())
 
 

@@ -238,7 +238,7 @@ def test_summary_names_the_weak_topics_worst_first_and_the_plan_fixes_them(saved
 @pytest.mark.thorough
 def test_script_gets_the_verdict_counts_and_replay_command_of_every_run(saved):
     folder, out = saved
-    runs = re.findall(r"^AS EXPECTED  .*s\n  acked \d+ .* duplicates 0\n  replay: fencepost run ", out, re.MULTILINE)
+    runs = re.findall(r"^\S.*s\n  acked \d+ .* duplicates 0\n  replay: fencepost run .*\n  PASS", out, re.MULTILINE)
     assert len(runs) == len(list(folder.glob("*/result.json"))) > 9
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 
 import pytest
@@ -391,7 +392,7 @@ def test_history_includes_only_faults_active_before_last_append() -> None:
 def test_report_ends_with_replay_command() -> None:
     checks = (check_result("violated", "violated"), check_result("holds", "violated"))
     lines = terminal_text(crash_result(checks)).splitlines()
-    assert lines[0].startswith("DIFFERENT  crash [acks-1]  seed 42")
+    assert lines[0].startswith("crash [acks-1]  seed 42")
     assert lines[1] == "  2 of 9 acknowledged records were lost."
     assert closing_line([crash_result(checks)]) == "FAIL: check it held, but should have failed."
     assert "lost acked 2" in lines[2]
@@ -404,14 +405,14 @@ def test_report_ends_with_replay_command() -> None:
 
 def test_report_marks_check_that_accepts_any_verdict() -> None:
     lines = terminal_text(crash_result((check_result("violated", "any"), check_result("holds", "any")))).splitlines()
-    assert lines[0].startswith("AS EXPECTED")
     assert lines[-5].startswith("  · ") and lines[-5].endswith("→ violated; any verdict is accepted")
     assert lines[-4].startswith("  · ") and lines[-4].endswith("→ holds; any verdict is accepted")
 
 
-def test_report_labels_expected_failure() -> None:
-    lines = terminal_text(crash_result((check_result("violated", "violated"),))).splitlines()
-    assert lines[0].startswith("FAIL-AS-EXPECTED")
+def test_expected_failure_has_one_verdict_in_its_last_line() -> None:
+    result = crash_result((check_result("violated", "violated"),))
+    assert not re.search("PASS|FAIL|EXPECTED", terminal_text(result))
+    assert closing_line([result]).startswith("PASS: check it failed as expected")
 
 
 def crash_result(checks: tuple[CheckResult, ...]) -> RunResult:

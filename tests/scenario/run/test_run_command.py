@@ -159,7 +159,7 @@ def test_explore_shrinks_failure_to_file_that_reproduces_it(short: Path, tmp_pat
     too_small = ("--set", "cluster/config={message.max.bytes: 20}")
     run = in_new_process("explore", short, "--seeds", "3", "--jobs", "1", *too_small, directory=tmp_path)
     assert run.returncode == 1, run.stdout + run.stderr
-    assert run.stdout.count("DIFFERENT") == 1, "exploration should stop at the first failure"
+    assert run.stdout.count("lost acked") == 1, "exploration should stop at the first failure"
     found = tmp_path / "runs" / "found" / "short-1.yaml"
     assert "steps: []" in found.read_text(), "no fault is needed for this"
     again = fencepost("replay", found, directory=tmp_path)

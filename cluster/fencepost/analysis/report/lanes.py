@@ -20,6 +20,7 @@ from fencepost.analysis.outages.amount import AT_LEAST, Amount
 from fencepost.analysis.outages.delay import Delay
 from fencepost.analysis.outages.outage import Problem
 from fencepost.analysis.report.figures.definitions import wait_text
+from fencepost.analysis.report.figures.measurement import waited_longest_at_startup
 from fencepost.analysis.report.harm import arrival_text
 from fencepost.analysis.report.layout import WIDTH, columns_of, padded, shortened
 from fencepost.analysis.report.result import RunResult
@@ -56,6 +57,7 @@ _MEANINGS = {
     _COMPRESSED: "time compressed",
 }
 _SEVERITY = (" ", _IN_SYNC, _UNDER_REPLICATED, *_PROBLEM_MARKS.values(), *_WAIT_MARKS.values(), _UNKNOWN, _FAILED)
+_QUIET_MARKS = {" ", _IN_SYNC, _UNDER_REPLICATED, _WAIT_MARKS[0], _AT_BROKERS}
 
 ASCII_MARKS = dict(zip("·▂▄▆█━▲─╌┼░▓▒≥»", ".:+%#=^-~|O@o>/", strict=True))
 """The replacement of each mark, for a terminal that cannot show it."""
@@ -73,7 +75,6 @@ class _RowLimits(NamedTuple):
 
 
 _USUAL_LIMITS = _RowLimits(steps=5, states=3, clients=5)
-_COMPACT_LIMITS = _RowLimits(steps=3, states=2, clients=3)
 
 
 class _Row(NamedTuple):
@@ -103,10 +104,10 @@ class _Axis(NamedTuple):
         return range(first, min(max(ceil(self._place(end_s)), first + 1), self.columns))
 
 
-def lane_lines(result: RunResult, *, verbose: bool = False, is_compact: bool = False) -> list[str]:
+def lane_lines(result: RunResult, *, verbose: bool = False, omits_quiet: bool = False) -> list[str]:
     """Return the axis, the lanes and their legend.
 
-    With `verbose`, only lanes that look alike share a row. With `is_compact`, more lanes do than usual.
+    With `verbose`, only lanes that look alike share a row. A quiet lane shows no interruption, wait or error.
     """
     timeline = result.timeline
     labels = [step.name for step in (*timeline.steps, *load_lanes(result))] + [lane.name for lane in timeline.states]
@@ -118,18 +119,26 @@ def lane_lines(result: RunResult, *, verbose: bool = False, is_compact: bool = F
     heading = "  ".join(["LONGEST", *_error_counts(result.delays)])
     columns = WIDTH - label_width - max(len(heading), len(_FIGURES_HEADING)) - 6
     axis = _Axis(TimeAxis.of(result).in_columns(columns), columns)
-    limits = _RowLimits() if verbose else _COMPACT_LIMITS if is_compact else _USUAL_LIMITS
+    limits = _RowLimits() if verbose else _USUAL_LIMITS
     rows = [
         *_state_rows(timeline.states, axis, limits.states),
         *_client_rows(result.delays, axis, limits.clients, label_width),
     ]
+    if omits_quiet:
+        rows = [row for row in rows if not _is_quiet(row)]
     steps = [*_step_rows(timeline.steps, axis, limits.steps), *_step_rows(load_lanes(result), axis, None)]
     scale = _scale(axis, heading)
     lines = [
         f"  {padded(row.label, label_width)}  {row.cells.ljust(axis.columns)}  {row.figures}".rstrip()
         for row in (scale, *steps, *rows)
     ]
-    return [*lines, *_legend([scale, *rows], label_width + 4)]
+    notes = ["LONGEST omits the start-up"] if any(map(waited_longest_at_startup, result.delays)) else []
+    return [*lines, *_legend([scale, *rows], notes, label_width + 4)]
+
+
+def _is_quiet(row: _Row) -> bool:
+    """A row of text, such as that of a producer with acks=0, has no marks and always says something."""
+    return bool(row.marks) and set(row.marks) <= _QUIET_MARKS
 
 
 def _scale(axis: _Axis, heading: str) -> _Row:
@@ -243,7 +252,7 @@ def _client_rows(delays: Sequence[Delay], axis: _Axis, limit: int | None, label_
     rows = [_Row(_label([delay]), "", arrival_text(delay)) for delay in delays if delay.arrived is not None]
     for group in sorted(groups, key=lambda group: any(delay.kind != "producer" for delay, _ in group)):
         members, marks = [delay for delay, _ in group], _worst(marks for _, marks in group)
-        waits = [delay.longest for delay in members if delay.longest_s is not None]
+        waits = [delay.longest_after_startup for delay in members if delay.longest_s is not None]
         figures = f"{Amount.greatest(waits).text(wait_text) if waits else '-':>7}"
         for heading in _error_counts(delays):
             figures += "  " + _error_counts(members).get(heading, "").rjust(len(heading))
@@ -324,7 +333,7 @@ def _worst(lanes: Iterable[str]) -> str:
     return "".join(max(cells, key=_SEVERITY.index) for cells in zip(*lanes, strict=True))
 
 
-def _legend(rows: Sequence[_Row], indent: int) -> list[str]:
+def _legend(rows: Sequence[_Row], notes: Sequence[str], indent: int) -> list[str]:
     """Explain the marks that were used. The legend is aligned with the lanes if it fits there."""
     used = {mark for row in rows for mark in row.marks}
     used.update(_LEADER_CHANGE for row in rows if _LEADER_CHANGE in row.cells)
@@ -334,7 +343,7 @@ def _legend(rows: Sequence[_Row], indent: int) -> list[str]:
         entries[0] = f"waited {entries[0]}"
     entries += [f"{padded(row.label, _LABEL_WIDTH_MAX).rstrip()}: {row.note}" for row in rows if row.note]
     lines: list[str] = []
-    for entry in entries:
+    for entry in (*entries, *notes):
         if lines and len(f"  {lines[-1]}  {entry}") <= WIDTH:
             lines[-1] += f"  {entry}"
         else:

@@ -18,17 +18,17 @@ from fencepost.analysis.report.figures.definitions import DEFINITIONS
 from fencepost.analysis.report.lanes import lane_lines
 from fencepost.analysis.report.layout import WIDTH, shortened, wrapped
 from fencepost.analysis.report.leading_check import failure_sentence, leading_check
-from fencepost.analysis.report.narration import LINES_MAX, story_events, timed_lines
+from fencepost.analysis.report.narration import story_events, timed_lines
 from fencepost.analysis.report.result import Anomaly, CheckResult, RunResult, StoryEntry
-from fencepost.analysis.verdicts import BY_NAME, FAIL, FAILS_AS_EXPECTED, PASS, VerdictWords, worst
+from fencepost.analysis.verdicts import BY_NAME, FAIL, PASS, VerdictWords, worst
 from fencepost.base.own_clients import READER
 
 REPLAY_PREFIX = "  replay: "
 WHY_PREFIX = "  why:    "
 TRACE_PREFIX = "  trace:  "
 
-_LINES_MAX = 22
-"""With the path of the report and the closing line, a result fills a screen of 24 lines."""
+_LINES_MAX = 28
+"""With the path of the report and the closing line, an ordinary result has at most 30 lines."""
 
 _UNEXPECTED = {"violated": "failed", "holds": "held, but should have failed", "unknown": "could not be decided"}
 _MARKS = {"holds": "✔", "violated": "✖", "unknown": "?"}
@@ -45,84 +45,51 @@ class CheckText(NamedTuple):
     details: Sequence[str]
 
 
-class _Layout(NamedTuple):
-    """What a result leaves to `--verbose`. No figure of harm is among it, and a lost record keeps its story."""
-
-    is_dense: bool = False
-    """No blank line follows the lanes, and a check that went as expected does not count its evidence."""
-    has_compact_lanes: bool = False
-    omits_why: bool = False
-    """A failed run without a loss omits the `--why` command before it omits a record's history."""
-    omits_history: bool = False
-    story_lines_min: int = 0
-    """The story is shortened to fit on the screen, but not below this."""
-
-
-_COMPLETE = _Layout(story_lines_min=LINES_MAX)
-_LAYOUTS = (
-    _COMPLETE,
-    _Layout(is_dense=True, story_lines_min=3),
-    _Layout(is_dense=True, has_compact_lanes=True),
-    _Layout(is_dense=True, has_compact_lanes=True, omits_why=True),
-    _Layout(is_dense=True, has_compact_lanes=True, omits_history=True),
-)
-
-
 def terminal_text(result: RunResult, *, verbose: bool = False) -> str:
     """Return the report of one run, without a final newline and without `closing_line`.
 
-    It has the first layout that fits on a screen. If none does, it is complete.
+    A long result omits its quiet lanes, unless it is `verbose` or a test's message, which has no `--verbose`.
     """
-    if verbose or not result.replay:  # a test's message has no --verbose
-        return _text(result, _COMPLETE, verbose)
-    for layout in _LAYOUTS:
-        if _fits(shortest := _text(result, layout, verbose)):
-            return shortest
-    only_trace_overflows = trace_command(result) and len(shortest.splitlines()) == _LINES_MAX + 1
-    return shortest if only_trace_overflows else _text(result, _COMPLETE, verbose)
-
-
-def _fits(text: str) -> bool:
-    return len(text.splitlines()) <= _LINES_MAX
-
-
-def _text(result: RunResult, layout: _Layout, verbose: bool) -> str:
-    """Return a result in one layout. Blank lines are added only while it fits on a screen."""
-    if layout.omits_history and not result.lost:
-        result = replace(result, history=None, story="")
-    if layout.is_dense:
-        checks = (replace(check, evidence_count=0) if check.is_as_expected else check for check in result.checks)
-        result = replace(result, checks=tuple(checks))
-    head = [*wrapped(heading(result), 0), *wrapped(summary(result), 2, 2), *_change_lines(result, verbose)]
-    head += wrapped(f"Kafka release: {', '.join(result.kafka_versions)}") if result.kafka_versions else []
-    head += wrapped(f"step-jitter: {result.step_times_text}") if result.step_times else []
-    head += wrapped(counts_line(result))
-    for index, sentence in enumerate(steady_state_sentences(result)):
-        head += wrapped(sentence, 4) if index else wrapped(sentence)
-    lanes = lane_lines(result, verbose=verbose, is_compact=layout.has_compact_lanes)
-    body = [*_anomaly_lines(result, verbose), *_history_lines(result, verbose)]
-    body += [line for sentence in record_sentences(result, verbose=verbose) for line in wrapped(sentence)]
-    end = [*_check_lines(result, verbose), *_note_lines(result)]
-    if layout.omits_why and result.verdict == "different" and result.history and not result.lost:
-        end = [line for line in end if not line.startswith(WHY_PREFIX)]
-    if verbose:
-        return _joined([head, lanes, [*timed_lines(result.moments), *_outage_lines(result), *body], end], blank_lines=3)
-    body += [line for obstacle in result.obstacles for line in wrapped(obstacle)]
-    room = _LINES_MAX - sum(map(len, (head, lanes, body, end)))
-    story_room = min(max(room, layout.story_lines_min), LINES_MAX)
-    events = [] if _history_tells_failover(result) else timed_lines(story_events(result, story_room))
-    if layout.is_dense:
-        return "\n".join([*head, *lanes, *events, *body, *end])
-    return _joined([head, lanes, [*events, *body], end], blank_lines=room - len(events))
-
-
-def _joined(parts: Sequence[Sequence[str]], *, blank_lines: int) -> str:
-    """Join the parts with up to `blank_lines` between them. The one after the lanes is always there."""
-    head, lanes, body, end = parts
-    lines = [*head, *([""] if lanes and blank_lines >= 2 else []), *lanes]
-    lines += ["", *body] if body else []
-    lines += [*([""] if blank_lines >= 3 or not body else []), *end] if end else []
+    lines = _lines(result, verbose=verbose, is_long=False)
+    if len(lines) > _LINES_MAX and result.replay and not verbose:
+        lines = _lines(result, verbose=False, is_long=True)
     return "\n".join(lines)
+
+
+def _lines(result: RunResult, *, verbose: bool, is_long: bool) -> list[str]:
+    """Return the sections of a result, with a blank line between them."""
+    sections = (
+        list(_head_lines(result, verbose)),
+        lane_lines(result, verbose=verbose, omits_quiet=is_long),
+        list(_body_lines(result, verbose)),
+        [*_check_lines(result, verbose), *_note_lines(result)],
+    )
+    return [line for section in sections if section for line in ("", *section)][1:]
+
+
+def _head_lines(result: RunResult, verbose: bool) -> Iterator[str]:
+    yield from wrapped(heading(result), 0)
+    yield from wrapped(summary(result), 2, 2)
+    yield from _change_lines(result, verbose)
+    if result.kafka_versions:
+        yield from wrapped(f"Kafka release: {', '.join(result.kafka_versions)}")
+    if result.step_times:
+        yield from wrapped(f"step-jitter: {result.step_times_text}")
+    yield from wrapped(counts_line(result))
+    for index, sentence in enumerate(steady_state_sentences(result)):
+        yield from wrapped(sentence, 4) if index else wrapped(sentence)
+
+
+def _body_lines(result: RunResult, verbose: bool) -> Iterator[str]:
+    if verbose:
+        yield from timed_lines(result.moments)
+        yield from _outage_lines(result)
+    elif not _history_tells_failover(result):
+        yield from timed_lines(story_events(result))
+    yield from _anomaly_lines(result, verbose)
+    yield from _history_lines(result, verbose)
+    for sentence in (*record_sentences(result, verbose=verbose), *result.obstacles):
+        yield from wrapped(sentence)
 
 
 def _change_lines(result: RunResult, verbose: bool) -> list[str]:
@@ -207,15 +174,13 @@ def _history_tells_failover(result: RunResult) -> bool:
 
 
 def _outage_lines(result: RunResult) -> Iterator[str]:
-    """Describe every outage, peak and obstacle."""
+    """Describe every outage and peak."""
     for outage in result.outages:
         yield from wrapped(f"{outage.subject} {outage.harm}, from {outage.start_s:.1f}s {outage.until}")
         yield from timed_lines(outage.events)
     for client in result.clients:
         yield from wrapped(client.sentence)
         yield from timed_lines(client.events)
-    for obstacle in result.obstacles:
-        yield from wrapped(obstacle)
 
 
 def record_sentences(result: RunResult, *, verbose: bool = False) -> Iterator[str]:
@@ -254,11 +219,12 @@ def closing_line_of_several(verdicts: Sequence[VerdictWords], with_loss: int) ->
 
 def unchecked_loss(result: RunResult) -> str:
     """Return the sentence that must accompany the PASS of a run that lost records, unless a check failed on purpose."""
-    is_plain_pass = result.verdict == PASS.run and not _fails_on_purpose(result)
+    is_plain_pass = result.verdict == PASS.run and not fails_on_purpose(result)
     return harm.harms(result)[0] if is_plain_pass and harm.has_loss(result) else ""
 
 
-def _fails_on_purpose(result: RunResult) -> bool:
+def fails_on_purpose(result: RunResult) -> bool:
+    """Whether a check was violated, as its scenario expects."""
     return any(check.is_failure and check.expected == "violated" for check in result.checks)
 
 
@@ -288,7 +254,7 @@ def headline(result: RunResult) -> list[str]:
         return [*harm.harms(result), _capitalized(checks_text(result))]
     if check := leading_check(result):
         return [failure_sentence(check), *harm.summary(result)]
-    if harm.harms(result) or (result.verdict == "as-expected" and not _fails_on_purpose(result)):
+    if harm.harms(result) or (result.verdict == "as-expected" and not fails_on_purpose(result)):
         return harm.summary(result)
     return [_capitalized(checks_text(result)), *harm.summary(result)]
 
@@ -297,20 +263,14 @@ def _capitalized(text: str) -> str:
     return f"{text[0].upper()}{text[1:]}."
 
 
-def title(result: RunResult) -> str:
-    """Return the verdict label that starts a report."""
-    is_expected_failure = result.verdict == "as-expected" and _fails_on_purpose(result)
-    return FAILS_AS_EXPECTED if is_expected_failure else BY_NAME[result.verdict].run_title
-
-
 def heading(result: RunResult) -> str:
-    """Return the verdict line."""
-    unseen = sum(check.unseen for check in result.checks)
-    verdict = title(result) + (f" ({unseen} of {len(result.checks)} checks not observable)" if unseen else "")
+    """Return the first line, which names the run."""
     name = result.scenario if result.variant is None else f"{result.scenario} [{result.variant}]"
-    if not result.replay and result.target != "sim":  # a running cluster has no seed
-        return f"{verdict}  {name}  {result.target} {result.virtual_s:.1f}s"
-    return f"{verdict}  {name}  seed {result.seed}  {result.target} {result.virtual_s:.1f}s in {result.wall_s:.1f}s"
+    has_seed = bool(result.replay) or result.target == "sim"  # a running cluster has none
+    length = f"{result.target} {result.virtual_s:.1f}s"
+    line = f"{name}  seed {result.seed}  {length} in {result.wall_s:.1f}s" if has_seed else f"{name}  {length}"
+    unseen = sum(check.unseen for check in result.checks)
+    return f"{line}  ({unseen} of {len(result.checks)} checks not observable)" if unseen else line
 
 
 def counts_line(result: RunResult) -> str:

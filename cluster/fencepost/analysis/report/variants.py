@@ -18,8 +18,8 @@ from fencepost.analysis.report.harm import has_loss, wait_clause
 from fencepost.analysis.report.layout import wrapped
 from fencepost.analysis.report.remarks import sentences
 from fencepost.analysis.report.result import RunResult
-from fencepost.analysis.report.terminal import title, unchecked_loss
-from fencepost.analysis.verdicts import BY_NAME, FAILS_AS_EXPECTED, PASS
+from fencepost.analysis.report.terminal import fails_on_purpose, unchecked_loss
+from fencepost.analysis.verdicts import BY_NAME, PASS
 
 _SETTING_LENGTH_MAX = 40
 _HEADLINE_FIGURES_MAX = 2
@@ -102,7 +102,7 @@ def verdict_label(result: RunResult) -> str:
     """Return a run's verdict for a table. A pass says so if it lost records, or had another fault than stated."""
     if result.verdict != PASS.run:
         return BY_NAME[result.verdict].label
-    if title(result) == FAILS_AS_EXPECTED:
+    if fails_on_purpose(result):
         return "failed as expected"
     durations = [duration for duration in result.fault_durations if not duration.is_tried]
     remarks = ["loss permitted"] if has_loss(result) else []

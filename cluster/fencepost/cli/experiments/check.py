@@ -103,7 +103,7 @@ def check(
     if as_json:
         print(json.dumps(_to_json(file, report, summaries, verdict)))
     else:
-        print(_text(file, report, summaries, verdict))
+        print(_text(file, report, summaries))
         print(verdict.closing_line(reason))
     raise typer.Exit(verdict.exit_code)
 
@@ -159,9 +159,9 @@ def _exit_with_problem(file: Path, problem: str) -> None:
     raise typer.Exit(USAGE)
 
 
-def _text(file: Path, report: HistoryReport, summaries: tuple[AnomalySummary, ...], verdict: VerdictWords) -> str:
+def _text(file: Path, report: HistoryReport, summaries: tuple[AnomalySummary, ...]) -> str:
     lines = [
-        f"{verdict.check.upper()}  {file}  {report.operations} operations",
+        f"{file}  {report.operations} operations",
         f"  sent {report.sent} · acked {report.acked} · failed {report.failed} · unknown {report.unknown}"
         f"      read {report.read} · worst lag {report.worst_realtime_lag_us / 1e6:.3f}s",
     ]

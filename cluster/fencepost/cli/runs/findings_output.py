@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.report import RunResult
 from fencepost.analysis.report.layout import wrapped
-from fencepost.analysis.report.terminal import REPLAY_PREFIX, counts_line, heading, summary
+from fencepost.analysis.report.terminal import REPLAY_PREFIX, closing_line, counts_line, heading, summary
 from fencepost.analysis.verdicts import PASS
 from fencepost.cli.runs.result_output import ResultOutput
 from fencepost.cli.runs.saved_runs import SavedRuns
@@ -53,12 +53,13 @@ class FindingsOutput(ResultOutput):
         """A script gets the verdict, counts and replay command of every run. A terminal has the progress bar."""
         unexpected = _unexpected(result)
         is_new_problem = bool(unexpected) and unexpected not in map(_unexpected, self.results)
+        verdict = wrapped(closing_line([result]))
         if is_new_problem or not sys.stdout.isatty():
             outcome = wrapped(summary(result), 2, 2) if is_new_problem else []
-            lines = [heading(result), *outcome, *wrapped(counts_line(result)), REPLAY_PREFIX + result.replay]
+            lines = [heading(result), *outcome, *wrapped(counts_line(result)), REPLAY_PREFIX + result.replay, *verdict]
             print(shown("\n".join(lines)), flush=True)
         elif unexpected:
-            print(heading(result), flush=True)
+            print(shown("\n".join([heading(result), *verdict])), flush=True)
 
     def finish(self, saved: SavedRuns | None) -> None:
         if not self._is_brief:

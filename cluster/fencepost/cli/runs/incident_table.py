@@ -5,10 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from fencepost.analysis.outages.delay import Delay
 from fencepost.analysis.report import RunResult
 from fencepost.analysis.report.figures.definitions import LOST, Figure
-from fencepost.analysis.report.figures.measurement import NOTABLE_WAIT_S
+from fencepost.analysis.report.figures.measurement import waited_longest_at_startup
 from fencepost.analysis.report.figures.table import Table
 from fencepost.analysis.report.figures.text import TextRow, grid_lines, time_legend
 from fencepost.analysis.report.variants import compare
@@ -43,12 +42,8 @@ def _omissions(results: Sequence[RunResult], table: Table) -> Iterator[str]:
         yield f"The first figure ends with the duration, at {overtime.from_s:g} s. It omits overtime."
     delays = (delay for result in results for delay in result.delays)
     compared = (delay for delay in delays if Figure("wait", delay.name, delay.kind) in table.columns)
-    if any(map(_waited_longest_at_start_up, compared)):
+    if any(map(waited_longest_at_startup, compared)):
         yield "The longest wait omits the usual start-up, such as a group's first join."
-
-
-def _waited_longest_at_start_up(delay: Delay) -> bool:
-    return delay.after_startup_s is not None and delay.longest.value - delay.after_startup_s >= NOTABLE_WAIT_S
 
 
 def _other_figures(table: Table, *, leads_with_time: bool) -> list[Figure]:

@@ -33,7 +33,7 @@ class ResultOutput:
             print(shown(self._text(result)), end="\n\n" if self.runs > 1 else "\n", flush=True)
 
     def _text(self, result: RunResult) -> str:
-        """An incident begins with its symptom. Only the line with the verdict, which scripts read, comes before it."""
+        """An incident begins with its symptom. Only the line that names the run comes before it."""
         text = terminal_text(result, verbose=self.verbose)
         if result.incident is None or result.incident.is_fixed:
             return text

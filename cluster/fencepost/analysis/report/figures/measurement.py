@@ -295,6 +295,11 @@ def _of_groups(result: RunResult) -> Iterator[_Reading]:
             yield _Reading(Figure("unread", group.group), group.before_subscription)
 
 
+def waited_longest_at_startup(delay: Delay) -> bool:
+    """Whether a client's lane shows a wait that is notably longer than its figure."""
+    return delay.longest.value - delay.longest_after_startup.value >= NOTABLE_WAIT_S
+
+
 def _of_clients(result: RunResult) -> Iterator[_Reading]:
     slower = {(client.kind, client.name) for client in result.clients if client.is_degraded and client.unit == "ms"}
     stalls = client_outages(result)
@@ -304,8 +309,7 @@ def _of_clients(result: RunResult) -> Iterator[_Reading]:
         client = delay.kind, delay.name
         if delay.longest_s is not None:
             is_late = delay.unusual_s > 0 or client in slower
-            wait_s = delay.longest_s if delay.after_startup_s is None else delay.after_startup_s
-            yield _Reading(Figure("wait", delay.name, delay.kind), wait_s, is_late)
+            yield _Reading(Figure("wait", delay.name, delay.kind), delay.longest_after_startup.value, is_late)
         outage_s = max((outage.duration_s for outage in stalls[client]), default=0.0)
         if delay.records or outage_s:
             # A reader's longest wait misses an outage that is shorter than its first join, or whose records never came.

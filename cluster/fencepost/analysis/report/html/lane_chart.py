@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from fencepost.analysis.outages.delay import Delay, Lane
 from fencepost.analysis.report.figures.definitions import wait_text
-from fencepost.analysis.report.figures.measurement import NOTABLE_WAIT_S
+from fencepost.analysis.report.figures.measurement import NOTABLE_WAIT_S, waited_longest_at_startup
 from fencepost.analysis.report.harm import arrival_text
 from fencepost.analysis.report.html.chart_page import Tick, time_ticks
 from fencepost.analysis.report.lanes import PROBLEM_NAMES
@@ -152,7 +152,9 @@ def _client_rows(clients: Sequence[dict[int, Delay]], axis: TimeAxis) -> Iterato
     px_per_s = _HEIGHT_PX_MAX / max([3 * NOTABLE_WAIT_S, *longest_s])
     for by_run, own_longest_s in zip(clients, longest_s, strict=True):
         first = next(iter(by_run.values()))
-        note = "only the brokers' times are known" if first.source == "brokers" else ""
+        note = "longest omits the start-up" if any(map(waited_longest_at_startup, by_run.values())) else ""
+        if first.source == "brokers":
+            note = "only the brokers' times are known"
         yield ClientRow(
             first.name,
             "writes" if first.kind == "producer" else "reads",
@@ -166,7 +168,7 @@ def _curve(delay: Delay, run: int, axis: TimeAxis, px_per_s: float) -> Curve:
     errors = enumerate(zip_longest(delay.lane.failed, delay.lane.unknown))
     errors_s = (delay.lane.time_at(index + 0.5) for index, counts in errors if any(counts))
     failures = "".join(f"M{axis.percent(time_s):.2f} 0v12" for time_s in errors_s)
-    longest = "–" if delay.longest_s is None else delay.longest.text(wait_text)
+    longest = "–" if delay.longest_s is None else delay.longest_after_startup.text(wait_text)
     failed = f"{delay.certainly_failed:,}" if delay.kind == "producer" else ""
     waits = _outline(delay.lane, axis, px_per_s)
     return Curve(waits, failures, longest, failed, bool(delay.unusual_s), run, delay.unknown)
