@@ -287,6 +287,13 @@ def test_service_that_cannot_be_isolated_is_rejected_with_the_reason(app, more, 
         services_of(app, more=more)
 
 
+@pytest.mark.parametrize("entry", ["container:data", "container:data:rw"])
+def test_writable_volumes_of_a_container_outside_the_test_are_rejected(entry):
+    with pytest.raises(LabError, match="could write to data outside the test"):
+        services_of({"volumes_from": [entry]})
+    assert services_of({"volumes_from": [entry.replace("data", "shop-db")]})["app"]["volumes_from"][0].startswith("db")
+
+
 def test_container_outside_the_test_is_still_shared():
     keys = {"network_mode": "container:vpn", "pid": "container:agent", "volumes_from": ["container:data:ro"]}
     app = services_of(keys)["app"]

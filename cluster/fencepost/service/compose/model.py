@@ -150,6 +150,10 @@ class ComposeModel:
         if "links" in service:
             service["links"] = [link for link in service["links"] if link.split(":")[0] in self.tested + self.support]
         rename_references(service, partial(self._shared_service, name))
+        for entry in service.get("volumes_from", ()):
+            if entry.startswith("container:") and not entry.endswith(":ro"):
+                cause = f"The Compose service {name} could write to data outside the test: volumes_from has {entry}."
+                raise LabError(cause, "Make that entry end in `:ro`, or remove it in a second Compose file.", USAGE)
         if service.get("network_mode", "bridge") in ("bridge", "default"):
             service.pop("network_mode", None)
             service["networks"] = self._networks(name)
