@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import importlib
 import pkgutil
+from dataclasses import replace
 from functools import partial
 
 import grpc
@@ -13,7 +14,7 @@ from grpc_health.v1.health_pb2_grpc import HealthStub
 from tests.lab.targets.attached.test_watching_a_node import HOST, StubNode, in_event_loop
 
 from fencepost import rpc
-from fencepost.base.security.rpc_login import RpcLogin, password_token
+from fencepost.base.security.rpc_login import NO_LOGIN, RpcLogin, password_token
 from fencepost.lab.errors import LabError
 from fencepost.lab.security.certificates import make_authority, make_keystore
 from fencepost.lab.security.credentials import prepare_access
@@ -47,9 +48,9 @@ async def admitted(port, token="", names=SAMPLE):
     return {name for name, code in codes.items() if code is not grpc.StatusCode.UNAUTHENTICATED}
 
 
-def node_beside(peer, folder, *, is_broker=True):
-    """Return a node with LOGIN, whose cluster has `peer` as its other member."""
-    node = StubNode(folder, login=LOGIN)
+def node_beside(peer, folder, *, is_broker=True, login=LOGIN):
+    """Return a node with a login, whose cluster has `peer` as its other member."""
+    node = StubNode(folder, login=login)
     identity = node.runtime.watch.identity()
     identity.peers.append(Member(node_id=1, host=HOST, rpc_port=peer.port, is_broker=is_broker))
     node.runtime.watch.identity = lambda: identity
@@ -72,7 +73,7 @@ async def test_every_method_but_the_health_check_needs_the_token(tmp_path, caplo
 @pytest.mark.parametrize(
     ("peer_options", "is_broker", "token", "expected"),
     [
-        pytest.param({}, True, "", FOR_CONTROLLERS | FOR_BROKERS, id="broker-of-0.8.0"),
+        pytest.param({}, True, "", FOR_CONTROLLERS | FOR_BROKERS, id="open-broker"),
         pytest.param({}, False, "", FOR_CONTROLLERS, id="controller-without-credentials"),
         pytest.param({"login": OTHER_LOGIN}, True, OTHER_LOGIN.token, FOR_CONTROLLERS | FOR_BROKERS, id="other-user"),
         pytest.param({"login": OTHER_LOGIN}, True, "", set(), id="no-user"),
@@ -96,7 +97,35 @@ async def test_records_need_the_token_once_the_last_open_broker_has_stopped(tmp_
             with pytest.raises(LabError, match="requires a login"):
                 await find_target(node.address)
         assert await admitted(node.port, "", FOR_BROKERS) == set()
-    assert caplog.text.count("node 1 is unauthenticated") == 1
+    assert caplog.text.count("node 1 needs no login") == 1
+
+
+@in_event_loop
+async def test_node_that_admits_other_nodes_serves_no_watcher_without_a_login(tmp_path):
+    async with StubNode(tmp_path, login=replace(LOGIN, admits_nodes=True)) as node:
+        assert await admitted(node.port) == FOR_CONTROLLERS | FOR_BROKERS
+        assert await admitted(node.port, "", {"Watch.Trace", "Watch.SetFaultNote", "Lab.LosePower"}) == set()
+        with pytest.raises(LabError, match="requires a login"):
+            await find_target(node.address)
+
+
+@pytest.mark.parametrize("broker_login", [NO_LOGIN, LOGIN, replace(LOGIN, admits_nodes=True)])
+@in_event_loop
+async def test_controller_accepts_the_watchers_of_its_brokers_even_while_those_are_down(tmp_path, broker_login):
+    login, fault = replace(OTHER_LOGIN, admits_nodes=True, follows_brokers=True), {"Lab.SetLinkRules"}
+    of_strangers = set() if broker_login.is_required else fault
+    broker = StubNode(tmp_path, 1, login=broker_login)
+    async with node_beside(broker, tmp_path, login=login) as controller:
+        async with broker:
+            assert await admitted(controller.port, "", fault) == of_strangers
+            assert await admitted(controller.port, LOGIN.token, fault) == fault
+        assert await admitted(controller.port, "guessed", fault) == of_strangers
+        assert await admitted(controller.port, LOGIN.token, fault) == fault
+
+
+def test_open_listener_beside_a_login_does_not_open_the_port(tmp_path):
+    access = prepare_access(tmp_path, ["PLAINTEXT", "SASL_PLAINTEXT"], users_file=None, given={})
+    assert access.rpc_login == RpcLogin.of_users({"admin": access.users["admin"]})
 
 
 @in_event_loop

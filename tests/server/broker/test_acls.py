@@ -97,6 +97,19 @@ def test_allow_by_default_applies_only_to_resources_without_acls() -> None:
     assert not authorizer.may("User:bob", "h", Operation.READ, T, "orders")
 
 
+def test_protected_cluster_is_administered_only_by_super_users_and_by_its_acls() -> None:
+    def operations(user: str, acls: list[Acl], *, protects_cluster: bool = True) -> set[Operation]:
+        authorizer = Authorizer(acls, ("User:admin",), allows_by_default=True, protects_cluster=protects_cluster)
+        assert authorizer.may(user, "h", Operation.DELETE, T, "open")
+        return {each for each in Operation if authorizer.may(user, "h", each, Resource.CLUSTER, "kafka-cluster")}
+
+    harmless = {Operation.DESCRIBE, Operation.DESCRIBE_CONFIGS, Operation.CREATE, Operation.IDEMPOTENT_WRITE}
+    grant = Acl(Resource.CLUSTER, Pattern.LITERAL, "kafka-cluster", "User:bob", "*", Operation.ALTER, Permission.ALLOW)
+    assert operations("User:bob", []) == harmless
+    assert operations("User:admin", []) == operations("User:bob", [], protects_cluster=False) == {*Operation}
+    assert Operation.ALTER in operations("User:bob", [grant])
+
+
 def test_write_on_any_topic_allows_idempotent_produce() -> None:
     prefix = allow(Operation.WRITE, "orders-", pattern=Pattern.PREFIXED)
     denied = allow(Operation.WRITE, "ord", pattern=Pattern.PREFIXED, permission=Permission.DENY)

@@ -384,6 +384,8 @@ fencepost.shutdown.time.ms int 0 0..3600000
     Time that a stopping broker takes to close its logs, after it has handed off its leaderships
 fencepost.safeguards.enable boolean false
     Protect records from damaged files, and skip some waits, unlike Kafka; fencepost up and fencepost node enable it
+fencepost.authorizer.protect.cluster boolean false
+    While the cluster has no ACL, only super users may alter it, unlike in Kafka; --security enables it
 fencepost.controller.port int 0 0..65000
     First controller's port for --bootstrap-controller; the others follow it in the order of their IDs. 0 means none
 fencepost.initial.voters list ""

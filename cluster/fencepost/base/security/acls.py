@@ -12,6 +12,7 @@ WILDCARD = "*"
 EVERY_USER = "User:*"
 CLUSTER_NAME = "kafka-cluster"
 """The only name of a resource of the type CLUSTER."""
+PROTECTS_CLUSTER = "fencepost.authorizer.protect.cluster"
 
 
 class Resource(IntEnum):
@@ -68,6 +69,9 @@ _IMPLYING = {
     Operation.DESCRIBE_CONFIGS: (Operation.DESCRIBE_CONFIGS, Operation.ALTER_CONFIGS),
 }
 """Allowing any of the listed operations implies the key's operation. Denying one does not deny it."""
+
+_OF_APPLICATIONS = (Operation.DESCRIBE, Operation.DESCRIBE_CONFIGS, Operation.CREATE, Operation.IDEMPOTENT_WRITE)
+"""The operations on the cluster that can neither change an ACL or a login, nor bypass the ACLs of an existing topic."""
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -127,9 +131,15 @@ class AclFilter(Struct, frozen=True):
 
 
 class Authorizer:
-    """Authorizes by a set of ACLs. Super users are always allowed, and resources without ACLs get the default."""
+    """Authorizes by a set of ACLs. Super users are always allowed, and resources without ACLs get the default.
 
-    def __init__(self, acls: Iterable[Acl], super_users: Collection[str], allows_by_default: bool) -> None:
+    With `protects_cluster`, that default does not let a user administer the cluster. Kafka has no such setting.
+    """
+
+    def __init__(
+        self, acls: Iterable[Acl], super_users: Collection[str], allows_by_default: bool, protects_cluster: bool = False
+    ) -> None:
+        self._protects_cluster = protects_cluster
         self._acls = tuple(acls)
         self._super_users = super_users
         self._allows_by_default = allows_by_default
@@ -159,7 +169,8 @@ class Authorizer:
     def _decide(self, principal: str, host: str, operation: Operation, resource: Resource, name: str) -> bool:
         about = [acl for acl in self._acls if acl.is_about(resource, name)]
         if not about:
-            return self._allows_by_default
+            administers = resource is Resource.CLUSTER and operation not in _OF_APPLICATIONS
+            return self._allows_by_default and not (administers and self._protects_cluster)
         permissions = {acl.permission for acl in about if acl.applies(principal, host, operation)}
         return permissions == {Permission.ALLOW}
 

@@ -19,6 +19,10 @@ class RpcLogin:
     token: str = field(default="", repr=False)
     password_hashes: tuple[str, ...] = field(default=(), repr=False)
     truststore: str = ""
+    admits_nodes: bool = False
+    """Whether the calls between nodes need no token. Traces, logs and faults still do."""
+    follows_brokers: bool = False
+    """Whether it accepts the watchers that a broker accepts. A separate controller may know no login of its own."""
 
     @classmethod
     def of_users(cls, users: Mapping[str, str]) -> RpcLogin:
@@ -27,7 +31,7 @@ class RpcLogin:
 
     @property
     def is_required(self) -> bool:
-        """Whether the node rejects callers without a token."""
+        """Whether the node checks tokens."""
         return bool(self.password_hashes or self.truststore)
 
 

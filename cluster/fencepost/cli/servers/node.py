@@ -24,7 +24,7 @@ from fencepost.base.config.configs import SAFEGUARDS
 from fencepost.base.config.presets import preset_configs
 from fencepost.base.config.quorum import CONTROLLER_PORT
 from fencepost.base.limits import PORT_MAX
-from fencepost.base.security.listeners import PLAINTEXT
+from fencepost.base.security.listeners import PLAINTEXT, Listener
 from fencepost.base.security.scram import SCRAM_BY_NAME
 from fencepost.cli.options import check_profile, node_configs, properties, read_listeners, version_config
 from fencepost.cli.servers.container_health import READY_VARIABLE, report_health
@@ -143,6 +143,8 @@ def node(
     protocol, given = security_protocol(security), node_configs(config or []) | version_config(kafka_version)
     has_clients = "broker" in wanted or CONTROLLER_PORT in given
     broker_listeners = read_listeners(listeners, advertised_listeners, protocol) if has_clients else ()
+    if protocol == PLAINTEXT:
+        _require_no_login(broker_listeners, given)
     advertised = [host, advertised_host, *(listener.advertised_host for listener in broker_listeners)]
     access = _access(protocol, security_dir, given, name or f"n{node_id}", [host for host in advertised if host])
     node_config = NodeConfig(
@@ -182,6 +184,15 @@ def node(
         )
     prepare_for_nodes()  # must precede the gRPC imports
     serve(spec, dict.fromkeys(SCRAM_BY_NAME, access.users) if node_config.is_controller else {})
+
+
+def _require_no_login(listeners: Sequence[Listener], configs: Mapping[str, str]) -> None:
+    """Without --security, the RPC port is open, and would bypass a listener's login."""
+    needs_certificate = any(name.endswith("ssl.client.auth") and value == "required" for name, value in configs.items())
+    for listener in listeners:
+        if listener.uses_sasl or (listener.uses_tls and needs_certificate):
+            cause = f"The listener {listener.name} needs a login, but the RPC port would accept anyone."
+            raise LabError(cause, "Give all nodes --security and the same --security-dir.", USAGE)
 
 
 def _host(text: str, option: str) -> str:

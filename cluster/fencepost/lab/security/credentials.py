@@ -11,6 +11,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from types import MappingProxyType
 
+from fencepost.base.security.acls import PROTECTS_CLUSTER
 from fencepost.base.security.listeners import PLAINTEXT, SASL_PLAINTEXT, SASL_SSL, SSL
 from fencepost.base.security.rpc_login import NO_LOGIN, RpcLogin, password_token
 from fencepost.lab.errors import USAGE, LabError
@@ -155,6 +156,9 @@ def prepare_access(
         uses_certificate = (protocol == SSL and given.get("ssl.client.auth") != "none") or any(
             name.endswith(".ssl.client.auth") and value != "none" for name, value in given.items()
         )
+        has_admin = ADMIN in users or bool(certificates and uses_certificate)
+        if has_admin or "super.users" in given:  # otherwise no one could administer the cluster
+            configs[PROTECTS_CLUSTER] = "true"
         access = ClientAccess(
             protocol,
             users,
@@ -169,7 +173,7 @@ def prepare_access(
             write_privately(folder / f"{user}.properties", java_properties_text(access.client_properties(user)["java"]))
     except OSError as error:
         raise LabError(f"{error.filename} cannot be used: {error.strerror}.", "Choose another --data-dir.") from error
-    if {*protocols} == {SASL_PLAINTEXT}:  # the gRPC port has no ACLs, so it is limited to the super user
+    if not access.identity:  # the gRPC port has no ACLs, so it is limited to the super user
         access = replace(access, rpc_login=RpcLogin.of_users({ADMIN: users[ADMIN]} if ADMIN in users else users))
     return replace(access, protocol=protocols[0])
 

@@ -13,6 +13,7 @@ from fencepost.base.config.types import Basis
 from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.base.features import DEFAULT_VERSION, VERSION_CONFIG
 from fencepost.base.key_hash import key_hash
+from fencepost.base.security.acls import PROTECTS_CLUSTER
 from fencepost.lab.experiment.recording import ClusterLayout, ExperimentRecording, TopicLayout
 from fencepost.lab.selectors import COORDINATOR_TOPICS
 from fencepost.lab.spec import CONTROLLER_ID_FIRST
@@ -31,7 +32,7 @@ def is_saved_config(name: str) -> bool:
     if name not in DEFINITIONS or DEFINITIONS[name].is_sensitive:
         return False
     is_of_one_node = DEFINITIONS[name].basis == Basis.GIVEN or name == "broker.rack"
-    return not is_of_one_node and not name.startswith(_SECURITY_PREFIXES)
+    return not is_of_one_node and not name.startswith((*_SECURITY_PREFIXES, PROTECTS_CLUSTER))
 
 
 def first_layout(recording: ExperimentRecording, period: SavedPeriod) -> ClusterLayout:

@@ -9,6 +9,7 @@ import pytest
 from tests.cli.servers.kafka_image.test_described_node import COMBINED, MAP, MODULE, container, planned  # noqa: F401
 
 from fencepost.base.security.rpc_login import NO_LOGIN, RpcLogin, password_token
+from fencepost.lab.errors import LabError
 from fencepost.lab.security.certificates import make_authority, make_keystore
 from fencepost.runtime.live.peers.certificate_token import is_trusted_token
 from fencepost.runtime.live.processes.launch_spec import LaunchSpec
@@ -27,7 +28,10 @@ PLAIN = SASL | {
 SCRAM = SASL | {"SASL_ENABLED_MECHANISMS": "SCRAM-SHA-256"}
 CONTROLLER = PLAIN | {"PROCESS_ROLES": "controller", "LISTENERS": "CONTROLLER://:7003", "ADVERTISED_LISTENERS": ""}
 ACLS = {"AUTHORIZER_CLASS_NAME": "kafka.security.authorizer.AclAuthorizer"}
-WARNING = "Anyone who reaches that port can read records"
+SEVERAL = {"CONTROLLER_QUORUM_VOTERS": "7@localhost:7003,2@localhost:7013"}
+OAUTH = SASL | {"SASL_ENABLED_MECHANISMS": "OAUTHBEARER"}
+SIGNED = OAUTH | {"SASL_OAUTHBEARER_JWKS_ENDPOINT_URL": "file:///keys.json"}
+OPEN_INSIDE = PLAIN | {MAP: "OUT:SASL_PLAINTEXT,IN:PLAINTEXT"}
 
 
 @pytest.mark.parametrize(
@@ -44,29 +48,56 @@ WARNING = "Anyone who reaches that port can read records"
 )
 def test_port_accepts_the_users_of_the_inter_broker_listener(capsys, variables, users):
     assert planned(variables).login == RpcLogin.of_users(users)
-    assert "It requires credentials of the inter-broker listener" in capsys.readouterr().err
+    assert "It requires a login" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("variables", [SCRAM, SCRAM | {"OPTS": "-Djava.security.auth.login.config=/missing"}, SIGNED])
+def test_broker_without_a_shared_secret_starts_only_alone(variables):
+    with pytest.raises(LabError, match="no password or valid certificate") as raised:
+        planned(variables | SEVERAL)
+    assert "FENCEPOST_RPC_PASSWORD" in raised.value.remedy
+    login = planned(variables).login
+    assert login.password_hashes == (login.token,) and not login.admits_nodes
+
+
+@pytest.mark.parametrize("variables", [SIGNED | SEVERAL, COMBINED, CONTROLLER])
+def test_stated_password_protects_any_node(variables):
+    login = planned(variables, FENCEPOST_RPC_PASSWORD="teapot").login
+    assert login == RpcLogin.of_users({"admin": "teapot"})
+
+
+@pytest.mark.parametrize("variables", [OAUTH, OPEN_INSIDE, SIGNED | {MAP: "OUT:PLAINTEXT,IN:SASL_PLAINTEXT"}])
+def test_broker_that_serves_records_to_anyone_still_protects_faults(variables):
+    login = planned(variables | SEVERAL).login
+    assert login.is_required and login.admits_nodes and not login.follows_brokers
 
 
 @pytest.mark.parametrize(
-    "variables",
-    [
-        SCRAM,
-        SCRAM | {"OPTS": "-Djava.security.auth.login.config=/missing/jaas.conf"},
-        SASL | {"SASL_ENABLED_MECHANISMS": "OAUTHBEARER"},
-    ],
+    ("acls", "is_accepted"), [({}, True), (ACLS, False), (ACLS | {"SUPER_USERS": "User:guest"}, True)]
 )
-def test_broker_without_a_shared_secret_warns(capsys, variables):
-    assert planned(variables).login == NO_LOGIN
-    assert WARNING in capsys.readouterr().err
+def test_user_of_another_listener_may_watch_unless_acls_restrict_it(acls, is_accepted):
+    assert (password_token({"guest": "pw"}) in planned(OPEN_INSIDE | acls).login.password_hashes) == is_accepted
+
+
+def test_broker_without_logins_requires_none():
+    assert planned(COMBINED | {MAP: "OUT:PLAINTEXT,IN:PLAINTEXT"}).login == NO_LOGIN
+
+
+def test_generated_token_is_random_and_outlasts_a_restart(tmp_path, monkeypatch):
+    monkeypatch.setenv(RECORD_VARIABLE, str(tmp_path / "record"))
+    first = planned(SIGNED)
+    assert planned(SIGNED).login != first.login
+    write_record(first)
+    assert planned(SIGNED).login == first.login
 
 
 @pytest.mark.parametrize(
     "difference",
     [{"INTER_BROKER_LISTENER_NAME": ""}, {MAP: "OUT:PLAINTEXT,IN:SASL_PLAINTEXT"}, {"SASL_ENABLED_MECHANISMS": ""}],
 )
-def test_controller_that_is_unsure_of_the_brokers_login_stays_open(capsys, difference):
-    assert planned(CONTROLLER | difference).login == NO_LOGIN
-    assert "does not protect this controller. For mutual TLS" in capsys.readouterr().err
+def test_controller_that_is_unsure_of_the_brokers_login_follows_the_brokers(difference):
+    login = planned(CONTROLLER | difference).login
+    assert login.is_required and login.admits_nodes and login.follows_brokers
 
 
 @pytest.mark.parametrize(("mechanism", "is_ignored"), [("PLAIN", False), ("GSSAPI", True)])
@@ -75,10 +106,9 @@ def test_inter_broker_mechanism_has_an_effect_if_it_selects_a_password(capsys, m
     assert ("KAFKA_SASL_MECHANISM_INTER_BROKER_PROTOCOL" in capsys.readouterr().err) == is_ignored
 
 
-def test_broker_with_an_open_listener_only_sends_its_token(capsys):
+def test_open_client_listener_does_not_open_the_port():
     login = planned(PLAIN | {MAP: "OUT:PLAINTEXT,IN:SASL_PLAINTEXT"}).login
-    assert login == RpcLogin(password_token({"b": "own", "app": "pw"}))
-    assert WARNING in capsys.readouterr().err
+    assert login == RpcLogin.of_users({"b": "own", "app": "pw"})
 
 
 def test_port_accepts_other_certificates_of_the_ca_if_listeners_require_one(tmp_path):
@@ -90,7 +120,8 @@ def test_port_accepts_other_certificates_of_the_ca_if_listeners_require_one(tmp_
     make_authority(tmp_path, [])
     assert is_trusted_token(login("first").token, Path(login("second").truststore).read_bytes())
     assert not login("first", "requested").is_required
-    assert not login("expired", days=-1).is_required
+    expired = login("expired", days=-1)
+    assert expired.is_required and not expired.truststore
 
 
 def test_token_is_recorded_privately_for_attach(tmp_path, monkeypatch):

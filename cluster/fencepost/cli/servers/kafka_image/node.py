@@ -16,7 +16,7 @@ from fencepost.base.features import VERSION_CONFIG
 from fencepost.base.ids import NodeId
 from fencepost.base.kafka_releases import ZOOKEEPER_COMPATIBILITY
 from fencepost.base.security.listeners import PLAINTEXT, Listener
-from fencepost.base.security.rpc_login import NO_LOGIN
+from fencepost.base.security.rpc_login import NO_LOGIN, RpcLogin
 from fencepost.base.security.scram import SCRAM_BY_NAME
 from fencepost.cli.options import version_config
 from fencepost.cli.servers.container_health import note_server, report_health
@@ -31,7 +31,7 @@ from fencepost.cli.servers.kafka_image.quorum import (
     require_same_membership,
     take_quorum,
 )
-from fencepost.cli.servers.kafka_image.rpc_login import rpc_login
+from fencepost.cli.servers.kafka_image.rpc_login import PASSWORD_VARIABLE, rpc_login
 from fencepost.cli.servers.kafka_image.settings import VERSION_VARIABLE, ZOOKEEPER, Settings
 from fencepost.cli.servers.kafka_image.storage import (
     Membership,
@@ -46,7 +46,7 @@ from fencepost.importer.images import CLUSTER_ID_VARIABLES, CONFLUENT_LOCAL
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.home import home
 from fencepost.lab.private_files import in_turn
-from fencepost.lab.security.credentials import node_identity
+from fencepost.lab.security.credentials import ADMIN, node_identity
 from fencepost.runtime.live.processes.launch_spec import LaunchSpec
 from fencepost.runtime.live.processes.process import prepare_for_nodes
 from fencepost.server.node.config import NodeConfig
@@ -57,6 +57,7 @@ if TYPE_CHECKING:
 _DEFAULT_CLUSTER_ID = "5L6g3nShT-eMCtK--X86sw"  # that of Apache's image
 _ZOOKEEPER_DEFAULTS = {"fencepost.controlled.shutdown.timeout.ms": "6000"}
 """The last brokers to stop have no majority that could approve it. They close their logs before Docker kills them."""
+_PASSWORD_REMEDY = f"To protect it fully, set {PASSWORD_VARIABLE} to the same secret in all nodes."
 _KEY_REMEDY = (
     "For mutual TLS between nodes, mount one volume at /var/lib/fencepost in all of them, and set "
     "FENCEPOST_SECURITY_DIR=/var/lib/fencepost/security."
@@ -112,10 +113,18 @@ def plan(
     configs = take_configs(
         settings, uses_tls=uses_tls, uses_sasl=any(listener.uses_sasl for listener in listeners.clients)
     )
-    login = NO_LOGIN
-    if not key:
+    if key:
+        login = NO_LOGIN
+    elif password := settings.take_variable(PASSWORD_VARIABLE).strip():
+        login = RpcLogin.of_users({ADMIN: password})
+    else:
         login = rpc_login(
-            listeners.clients, configs | security.configs, security.inter_broker_logins, added_users or {}
+            security.listeners,
+            configs | security.configs,
+            security.inter_broker_logins,
+            added_users=added_users or {},
+            scram_users=security.scram_users,
+            is_alone=stated.is_self_contained and not stated.uses_zookeeper,
         )
 
     def launch_spec(membership: Membership) -> LaunchSpec:
@@ -232,14 +241,16 @@ def _log_plan(settings: Settings, spec: LaunchSpec) -> None:
     )
     if spec.identity:
         say(f"{port}. It requires the key {spec.identity}.")
+    elif spec.login.follows_brokers:
+        say(f"{port}. It accepts any node, and the faults of anyone whom a broker accepts. {_PASSWORD_REMEDY}")
+    elif spec.login.admits_nodes:
+        say(f"{port}. Faults and traces need a login, but it serves records to any node. {_PASSWORD_REMEDY}")
     elif spec.login.is_required:
-        say(f"{port}. It requires credentials of the inter-broker listener, has no ACLs, and is not encrypted.")
+        say(f"{port}. It requires a login, has no ACLs, and is not encrypted.")
     elif restricts_clients and not is_loopback(spec.bind_host or config.host):
         say(
-            f"Warning: {port}, without the TLS, logins and ACLs of the listeners. Anyone who reaches that port can "
+            f"Warning: {port}, without the TLS and ACLs of the listeners. Anyone who reaches that port can "
             f"read records and inject faults. {_KEY_REMEDY}"
         )
     else:
         say(f"{port}. It is unauthenticated and accepts faults, so do not publish it.")
-        if not config.is_broker:
-            say(f"A login on the brokers does not protect this controller. {_KEY_REMEDY}")

@@ -25,12 +25,13 @@ NODE_VARIABLES = (
     "FENCEPOST_NAME",
     "FENCEPOST_NAMES",
     "FENCEPOST_ROLES",
+    "FENCEPOST_RPC_PASSWORD",
     "FENCEPOST_RPC_PORT",
     "FENCEPOST_SECURITY_DIR",
     "FENCEPOST_TRACE",
     "FENCEPOST_VOTERS",
 )
-"""The variables that only `fencepost node` has."""
+"""The variables that apply only to a single node."""
 
 _BITNAMI_VARIABLES = ("ALLOW_PLAINTEXT_LISTENER", "KAFKA_ENABLE_KRAFT", "KAFKA_KRAFT_CLUSTER_ID", "KAFKA_CLIENT_USERS")
 _PREFIXES = ("KAFKA_", "CONFLUENT_", "BITNAMI_", "JMX_")

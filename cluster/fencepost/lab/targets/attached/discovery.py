@@ -29,7 +29,7 @@ from fencepost.rpc.inspect_pb2 import DescribeRequest
 from fencepost.rpc.inspect_pb2_grpc import InspectStub
 from fencepost.rpc.watch_pb2 import IdentifyRequest, Identity, Member
 from fencepost.rpc.watch_pb2_grpc import WatchStub
-from fencepost.runtime.live.peers.login_interceptor import NO_DELEGATION
+from fencepost.runtime.live.peers.login_interceptor import AS_WATCHER
 
 _TIMEOUT_S = 5.0
 _NODE_NAME = re.compile(r"\w[\w.-]{0,99}")
@@ -37,7 +37,8 @@ _PORT_REMEDY = "Give the node's --rpc-port, which is 19092 by default."
 _RELEASE_REMEDY = "Use the same release here and on the nodes."
 _LOGIN_REMEDY = (
     "Pass --security-dir with a folder whose users.properties starts with the brokers' own login or a super user's, as "
-    "name=password. Use the password that the nodes were started with. Or attach to a Compose project by its name."
+    "name=password. Use the password that the nodes were started with. Or attach to a Compose project by its name. "
+    "If the nodes have FENCEPOST_RPC_PASSWORD, write admin= and that password. Nodes with only OAuth need it."
 )
 _KEY_REMEDY = "Pass --security-dir with a copy of the nodes' own. It has their key, nodes.pem."
 
@@ -133,7 +134,7 @@ async def identify(host: str, port: int, key: str, token: str) -> Identity:
     async with open_lab_channel(key, host, port, token) as channel:
         try:
             identity: Identity = await WatchStub(channel).Identify(
-                IdentifyRequest(), timeout=_TIMEOUT_S, metadata=(NO_DELEGATION,)
+                IdentifyRequest(), timeout=_TIMEOUT_S, metadata=(AS_WATCHER,)
             )
         except grpc.aio.AioRpcError as error:
             if error.code() == grpc.StatusCode.UNAUTHENTICATED:

@@ -1,6 +1,6 @@
 """A bearer token for brokers that share only a CA: a signature by a broker's key, followed by its certificate chain.
 
-Mutual TLS on the gRPC port would shut out the nodes that have no keystore, and those of releases up to 0.8.0.
+Mutual TLS on the gRPC port would shut out the nodes that have no keystore.
 """
 
 from __future__ import annotations

@@ -38,6 +38,14 @@ class NodeRecord:
     token: str = field(default="", repr=False)
 
 
+def recorded_token() -> str:
+    """Return the token of this container's previous start, if it has recorded one."""
+    try:
+        return msgspec.json.decode(Path(os.environ[RECORD_VARIABLE]).read_bytes(), type=NodeRecord).token
+    except (KeyError, OSError, msgspec.DecodeError):
+        return ""
+
+
 def write_record(launch: LaunchSpec) -> None:
     """Record a starting node, if it runs in the image."""
     if not (path := os.environ.get(RECORD_VARIABLE)):

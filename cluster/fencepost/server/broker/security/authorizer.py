@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from fencepost.base.config.configs import Configs
-from fencepost.base.security.acls import Acl, Authorizer
+from fencepost.base.security.acls import PROTECTS_CLUSTER, Acl, Authorizer
 from fencepost.server.metadata import MetadataImage
 
 
@@ -13,6 +13,7 @@ class AccessControl:
     def __init__(self, configs: Configs) -> None:
         self._super_users = [name.strip() for name in configs.text("super.users").split(";")]
         self._allows_by_default = configs.flag("allow.everyone.if.no.acl.found")
+        self._protects_cluster = configs.flag(PROTECTS_CLUSTER)
         self._acls: tuple[Acl, ...] = ()
         self.authorizer = self._build()
 
@@ -22,4 +23,4 @@ class AccessControl:
             self.authorizer = self._build()
 
     def _build(self) -> Authorizer:
-        return Authorizer(self._acls, self._super_users, self._allows_by_default)
+        return Authorizer(self._acls, self._super_users, self._allows_by_default, self._protects_cluster)
