@@ -58,7 +58,7 @@ def test_random_faults_wait_for_the_first_commits_of_an_application_without_outp
         await sim.verify(group="billing", input="orders")
         service.cancel()
 
-    assert "Only later input was checked" in warnings_of(test)
+    assert "started at the latest offset, and skipped" in warnings_of(test)
 
 
 async def needs_time(_sim, bug, _table):
@@ -145,7 +145,7 @@ def test_partition_whose_input_comes_late_is_committed_before_the_faults():
         await sim.verify(group="billing", input="orders", output="invoices")
         service.cancel()
 
-    assert "Only later input was checked" in warnings_of(test)
+    assert "started at the latest offset, and skipped" in warnings_of(test)
 
 
 def test_feed_waits_for_no_commit_if_no_fault_does():

@@ -188,7 +188,7 @@ def test_dead_letters_after_the_faults_are_no_recovery(dead_letters, expected):
     with warnings.catch_warnings(record=True) as caught:
         warnings.simplefilter("always")
         assert expected in outcome(test)
-    assert any("may not have recovered" in str(warning.message) for warning in caught) == (expected == "passed")
+    assert not [warning for warning in caught if warning.category is PartialPass]
 
 
 @pytest.mark.thorough

@@ -67,6 +67,30 @@ def test_broken_application_fails(name, bug, harm):
     assert name in notes_of(found.value)
 
 
+def retrying(attempts):
+    async def main(_sim, _bug, _table):
+        async with AIOKafkaConsumer("orders", **GROUP) as consumer, AIOKafkaProducer(acks="all") as producer:
+            async for order in consumer:
+                for _ in range(attempts):
+                    with suppress(KafkaError):
+                        await producer.send_and_wait("invoices", order.value, order.key)
+                        break
+                    await asyncio.sleep(3)
+                await consumer.commit()
+
+    return main
+
+
+def test_denial_outlasts_the_retries_of_an_output():
+    with pytest.raises(CheckFailed, match="lost"):
+        scheduled_test(retrying(9), brokers=1, **only("write-errors-invoices"))()
+
+
+def test_summary_says_that_the_application_outlasted_the_denial(capsys):
+    scheduled_test(retrying(1000), brokers=1, seeds=2)()
+    assert "Not checked: what the application does if writes stay denied for over 30 s." in capsys.readouterr().err
+
+
 def beside_single_replica(application, bug="", **options):
     @simulated(topics={"orders": 2, "invoices": 2}, config=CONFIG, **options)
     async def test(sim):

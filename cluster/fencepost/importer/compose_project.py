@@ -16,12 +16,12 @@ from fencepost.importer.grace_periods import service_grace_ms
 from fencepost.importer.limits import EXPANDED_BYTES_MAX, Budget, too_large
 from fencepost.importer.notes import Notes
 from fencepost.importer.yaml_values import Replacement, config_text, count, load_documents, mapping, sequence
+from fencepost.lab.compose_files import with_override
 from fencepost.lab.text_files import read_text
 from fencepost.tools.errors import usage
 
 ComposeFile = tuple[Path, dict[str, Any]]
 
-_DEFAULT_NAMES = ("compose", "docker-compose")
 _NODE_ID = re.compile(r"KAFKA_(?:CFG_)?(?:NODE|BROKER)_ID")
 _EXTENDS_MAX = 10
 _REMEDY = "Resolve the file first: docker compose config | fencepost import -"
@@ -130,9 +130,7 @@ class _Project:
         listed = self._variables.get("COMPOSE_FILE", "").split(self._variables.get("COMPOSE_PATH_SEPARATOR") or ":")
         implicit = [folder / name for name in listed if name]
         if self._path not in implicit:
-            names = (f"{name}.override.{suffix}" for name in _DEFAULT_NAMES for suffix in ("yml", "yaml"))
-            overrides = [folder / name for name in names if (folder / name).is_file()]
-            implicit = [self._path, *overrides[:1]] if self._path.stem in _DEFAULT_NAMES else []
+            implicit = with_override(self._path)
         is_default_project = self._files == implicit[:1]
         for path in implicit:
             if path in self._files:

@@ -26,6 +26,7 @@ _POSSIBLE_FAILURES: dict[tuple[Kind, CauseCode], str] = {
     ("dropped", "not-resent"): "may have lost records",
     ("value", COUNT_OR_VERSION): "may have counted records twice",
     ("match", "id-location"): "may have lost records",
+    ("match", "assumed-match"): "may have lost records",
     ("match", "unknown"): "may have counted records twice",  # a total that dead letters may hide
 }
 """By kind and cause, the warnings that do not count as a pass."""
@@ -248,7 +249,7 @@ class ServiceResult:
     """The topics to which one of the service's writes failed. A retriable error counts only in a named topic."""
 
     expired_waits: tuple[str, ...] = ()
-    """For each wait that a limit ended before it could show a loss, what happened and how to extend it."""
+    """For each wait that a limit ended, what it left unchecked and how to extend it."""
 
     @property
     def facts_of_failure(self) -> str:

@@ -11,6 +11,7 @@ import pytest
 import yaml
 
 from fencepost.analysis.report import harm
+from fencepost.analysis.report.terminal import closing_line
 from fencepost.base.trace.clients import RequestFailed
 from fencepost.base.trace.events import Traced
 from fencepost.base.trace.transactions import TransactionStateChanged
@@ -100,6 +101,8 @@ def test_attached_run_sees_only_clients_that_use_its_topics_or_that_it_names(eve
 def test_headline_of_an_attached_run_names_the_checked_topics():
     result = replace(run_in_simulation(make_plan(DOCUMENT), 1, "").result, checked_topics=("b1-orders",))
     assert harm.summary(result)[-1] == "Only the topic b1-orders was checked."
+    assert "for the scenario's own topics" in closing_line([result])
+    assert "own topics" not in closing_line([replace(result, checked_topics=())])
     assert result.to_json()["checked_topics"] == ["b1-orders"]
 
 

@@ -136,7 +136,8 @@ steps:
 """
 
 
-def test_known_library_hang_is_reported_and_guarantee_is_still_checked(shell, tmp_path):
+def test_stall_that_looks_like_a_library_hang_is_inconclusive(shell, tmp_path):
     (tmp_path / "hang.yaml").write_text(HANG)
-    checks = json.loads(shell("fencepost run hang.yaml --allow-exec --json").stdout)["checks"]
-    assert [check["detail"] for check in checks if check["id"] == "app"] == ["stalled until it was restarted"]
+    checks = json.loads(shell("fencepost run hang.yaml --allow-exec --json", 3).stdout)["checks"]
+    (detail,) = [check["detail"] for check in checks if check["id"] == "app"]
+    assert "stalled until it was restarted" in detail

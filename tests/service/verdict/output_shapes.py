@@ -1,6 +1,6 @@
 """Outputs of correct services, and of services that drop inputs but mention them, with the result that each must get.
 
-The results are `pass`, `assumed` (a warning, exit code 0), `undecided` (exit code 3) and `fail`.
+The results are `pass`, `undecided` (exit code 3) and `fail`.
 """
 
 import json
@@ -54,13 +54,13 @@ CORRECT = {
     "batches in words": ("pass", each_of(IDS[::3], lambda n: f"{n} and {n + 1} and {n + 2}")),
     "two kinds with a key": ("pass", [output(decision(n), key=n) for n in IDS]),
     "two kinds in text": ("pass", each_of(IDS, lambda n: f"approved {n}" if n % 3 else f"no price for {n}")),
-    "two kinds": ("assumed", each_of(IDS, decision)),
-    "three kinds": ("assumed", each_of(IDS, lambda n: {"abc"[n % 3]: {"id": n}})),
-    "two kinds in a chain": ("assumed", each_of(IDS, lambda n: {"previous": n - 1, **decision(n)})),
-    "errors among outputs": ("assumed", [*INVOICES, *each_of(DROPPED, lambda n: {"error": f"no price for {n}"})]),
-    "pairs": ("assumed", each_of(IDS[::2], lambda n: {"buy": n, "sell": n + 1})),
-    "pairs in text": ("assumed", each_of(IDS[::2], lambda n: f"{n} trades with {n + 1}")),
-    "deletes": ("assumed", [*KEYED, *(ServiceRecord(b"%d" % n, None, (), "out") for n in DROPPED)]),
+    "two kinds": ("undecided", each_of(IDS, decision)),
+    "three kinds": ("undecided", each_of(IDS, lambda n: {"abc"[n % 3]: {"id": n}})),
+    "two kinds in a chain": ("undecided", each_of(IDS, lambda n: {"previous": n - 1, **decision(n)})),
+    "errors among outputs": ("undecided", [*INVOICES, *each_of(DROPPED, lambda n: {"error": f"no price for {n}"})]),
+    "pairs": ("undecided", each_of(IDS[::2], lambda n: {"buy": n, "sell": n + 1})),
+    "pairs in text": ("undecided", each_of(IDS[::2], lambda n: f"{n} trades with {n + 1}")),
+    "deletes": ("undecided", [*KEYED, *(ServiceRecord(b"%d" % n, None, (), "out") for n in DROPPED)]),
     "dead letter with the last success": ("pass", with_letters(lambda n: {"last_ok": n - 1, "id": n})),
     "dead letter in text": ("pass", with_letters(lambda n: f"order {n} failed after {n - 1}")),
     "dead letter that ends in its ID": ("pass", with_letters(lambda n: f"after {n - 1}, order {n} failed")),
@@ -99,7 +99,7 @@ BROKEN = {
         "undecided",
         with_letters(lambda n: f"order {n} failed" if n % 20 == 2 else f"order {n + 1} follows a gap at {n}"),
     ),
-    "notice with only the ID": ("assumed", [*INVOICES, *each_of(DROPPED, lambda n: {"skipped": n})]),
-    "every second is dropped": ("assumed", each_of(IDS[1::2], lambda n: {"order": n, "previous": n - 1})),
-    "every second in text": ("assumed", each_of(IDS[1::2], lambda n: f"invoice {n} follows {n - 1}")),
+    "notice with only the ID": ("undecided", [*INVOICES, *each_of(DROPPED, lambda n: {"skipped": n})]),
+    "every second is dropped": ("undecided", each_of(IDS[1::2], lambda n: {"order": n, "previous": n - 1})),
+    "every second in text": ("undecided", each_of(IDS[1::2], lambda n: f"invoice {n} follows {n - 1}")),
 }

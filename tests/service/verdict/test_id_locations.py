@@ -12,10 +12,7 @@ ROWS = "results: [rows]\nexpect: {results: 1}\n"
 
 
 def verdict(result):
-    if result.status == "inconclusive" or result.possible_failure:
-        return "undecided"
-    is_assumed = result.status == "warn" and [finding.cause.code for finding in result.findings] == ["assumed-match"]
-    return "assumed" if is_assumed else result.status
+    return "undecided" if result.status == "inconclusive" or result.possible_failure else result.status
 
 
 @pytest.mark.parametrize("name", CORRECT)
@@ -46,8 +43,8 @@ def test_stated_location_replaces_an_assumption(check, name, stated):
 
 
 @pytest.mark.parametrize("outputs", [CORRECT["dead letter with the last success"][1], BROKEN["complaint"][1]])
-def test_dead_letter_that_names_an_input_of_another_partition_rests_on_an_assumption(check, outputs):
-    assert verdict(check(DEAD_LETTERS, lambda _: outputs, healed_us=2, partitions=2)) == "assumed"
+def test_dead_letter_that_names_an_input_of_another_partition_is_undecided(check, outputs):
+    assert verdict(check(DEAD_LETTERS, lambda _: outputs, healed_us=2, partitions=2)) == "undecided"
 
 
 def copy_with_error(number, value):
@@ -64,7 +61,7 @@ def only_batch(number, _):
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    ("letter", "status"), [(copy_with_error, "undecided"), (id_with_batch, "assumed"), (only_batch, "pass")]
+    ("letter", "status"), [(copy_with_error, "undecided"), (id_with_batch, "undecided"), (only_batch, "pass")]
 )
 def test_dead_letter_for_one_input_does_not_plainly_count_for_the_rest_of_its_batch(check, letter, status):
     def service(inputs, *, abandons_batch=True):
@@ -177,7 +174,7 @@ def test_dropped_input_that_other_records_mention_is_no_pass(check, name, droppe
     settings, service = MENTIONS[name]
     assert check(settings, lambda _: service(IDS), required=30).status == "pass"
     broken = check(settings, lambda _: service([number for number in IDS if number != dropped]), required=30)
-    assert verdict(broken) in (["assumed"] if name == "second output" else ["fail", "undecided"])
+    assert verdict(broken) in ["fail", "undecided"]
 
 
 @pytest.mark.parametrize("name", ["poll", "array"])
@@ -207,7 +204,7 @@ def test_stated_location_overrides_the_best_one(check):
 @pytest.mark.parametrize(
     ("notice", "status"),
     [
-        (lambda number: output({"warning": f"skipped {number}"}), "assumed"),
+        (lambda number: output({"warning": f"skipped {number}"}), "undecided"),
         (lambda number: output({"order": number + 1, "skipped": number}), "fail"),
         (lambda number: output(f"order {number + 1} follows a gap at {number}", topic="dead"), "undecided"),
         (lambda number: output({"order": number + 1, "previous": number}, topic="dead"), "undecided"),

@@ -27,6 +27,7 @@ REPLAY_PREFIX = "  replay: "
 WHY_PREFIX = "  why:    "
 TRACE_PREFIX = "  trace:  "
 
+_OWN_TOPICS_ONLY = " for the scenario's own topics, not for your services"
 _LINES_MAX = 28
 """With the path of the report and the closing line, an ordinary result has at most 30 lines."""
 
@@ -206,7 +207,8 @@ def closing_line(results: Sequence[RunResult]) -> str:
     result, verdict = results[0], verdicts[0]
     is_unlimited = verdict is PASS and result.outages and not any(check.may_limit_outage for check in result.checks)
     notes = [unchecked_loss(result), "None of them limits outages." if is_unlimited else ""]
-    return verdict.closing_line(f"{checks_text(result)}. {next(filter(None, notes), '')}".rstrip())
+    scope = _OWN_TOPICS_ONLY if verdict is PASS and result.checked_topics else ""
+    return verdict.closing_line(f"{checks_text(result)}{scope}. {next(filter(None, notes), '')}".rstrip())
 
 
 def closing_line_of_several(verdicts: Sequence[VerdictWords], with_loss: int) -> str:

@@ -12,6 +12,7 @@ from collections.abc import Mapping, Sequence
 from functools import cache, partial
 from pathlib import Path
 
+from fencepost.lab.compose_files import with_override
 from fencepost.lab.errors import LabError
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.programs.program import Compose
@@ -50,7 +51,10 @@ exit "$(docker wait "$0")"
 
 async def read_model(compose: Compose, cwd: str | None, dependencies: Sequence[str]) -> ComposeModel:
     """Let Compose resolve the user's files. Raises LabError."""
-    files = [word for file in compose.files for word in ("-f", file)]
+    paths = [Path(Path.cwd(), cwd or "", file) for file in compose.files]
+    if len(paths) == 1:
+        paths = with_override(paths[0])
+    files = [word for path in paths for word in ("-f", str(path))]
     command = ["docker", "compose", *files, "--profile", "*", "config", "--format", "json"]
     done = await run_command(Launch(command, os.environ, cwd), _COMMAND_S)
     document = json.loads(done.checked("docker compose config", _REMEDY))

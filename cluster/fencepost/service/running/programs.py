@@ -188,7 +188,7 @@ class Programs:
                     for finding in result.findings
                     if finding.severity == "fail"
                 )
-                outcome = _OUTCOMES.get(result.status, "unknown")
+                outcome = "unknown" if result.possible_failure else _OUTCOMES.get(result.status, "unknown")
                 yield CheckResult(
                     name, "finally", program.verify.guarantee, outcome, "holds", result.summary, lines, len(lines)
                 )

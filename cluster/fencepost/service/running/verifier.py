@@ -554,7 +554,7 @@ class Verifier:
         return idle_s
 
     def _restart_after_library_hang(self) -> None:
-        """Warn about a known, random librdkafka hang and restart the service, so that its guarantee is checked."""
+        """Restart a service whose stall looks like a known, random librdkafka hang, so that a loss is still found."""
         if self._timer.idle_s < pace.STALL_S or len(self._hangs) >= _RESTARTS_AWAITED:
             return
         if cause := causes.librdkafka_hang(self._activity):

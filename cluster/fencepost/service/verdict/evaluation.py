@@ -431,6 +431,8 @@ class _Evaluation:
             return "there is no baseline whose final values could be compared"
         if verify.ordered and (reason := comparison.why_order_is_unchecked()):
             return reason
+        if self._ending.hangs:
+            return "the service stalled until it was restarted. A known bug in librdkafka and a deadlock look the same"
         return self._recording.shortfall  # why the schedule did not run as described, if it did not
 
     def _unwritten_via(self) -> list[str]:

@@ -30,6 +30,8 @@ class GoalResult:
     has_repeated_input: bool = False
     """Whether the goal is undecided because two inputs have the same ID."""
 
+    forbids_duplicates: bool = False
+
     has_output: bool = True
     """Whether the goal has output topics. Otherwise its own check says what failed, and findings only explain that."""
 
@@ -50,6 +52,7 @@ class GoalResult:
         unexpected = [check for check in others if not check.is_as_expected]
         if self.run.verdict == "as-expected":
             lines = [f"The goal is met: {own.statement}; {own.evidence}.", *filter(None, [own.caveat])]
+            lines += ["Not checked: a duplicate after this call has returned."] if self.forbids_duplicates else []
         elif self.run.verdict == "inconclusive":
             first, *rest = [check for check in (own, *unexpected) if check.outcome == "unknown"]
             lines = [f"The goal is undecided: {_sentence(first.detail)}", *self._finding_lines()]

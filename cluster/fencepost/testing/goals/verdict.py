@@ -162,8 +162,7 @@ class _GoalCheck:
         if goal.guarantee == "at-most-once":
             missing = [record for record in missing if not self._observation.is_committed(record)]
         if not missing:
-            findings = backward_commits(self._observation)
-            return replace(self._holds(caveats=list(map(finding_text, findings))), findings=findings)
+            return self._holds(backward_commits(self._observation))
         share = f"{len(missing):,} of {count(len(self._records), 'record')}"
         failed = _violated(goal, [f"{share} unfinished. {self._first_unfinished(missing[0])}"], len(missing))
         return self._with_unreported(failed)
@@ -204,7 +203,7 @@ class _GoalCheck:
             return replace(_unknown(goal, f"the application {reason}: {result.summary}"), findings=result.findings)
         if reason := _why_dead_letters_may_not_end(assessment):
             return replace(_unknown(goal, reason), findings=result.findings)
-        return replace(self._holds(_remarks(result), _caveats(result, assessment)), findings=result.findings)
+        return self._holds(result.findings, _remarks(result))
 
     def _obstacle(self) -> GoalOutcome | None:
         """Return why the records cannot be compared with the contract, if anything prevents that."""
@@ -305,8 +304,11 @@ class _GoalCheck:
         during = f" These faults are still active: {'; '.join(active)}." if active else ""
         return f"{text}.{during}"
 
-    def _holds(self, remarks: Sequence[str] = (), caveats: Sequence[str] = ()) -> GoalOutcome:
-        """Pass, unless work that is not committed may yet be repeated, and the goal forbids that."""
+    def _holds(self, findings: Sequence[ServiceFinding], remarks: Sequence[str] = ()) -> GoalOutcome:
+        """Pass, unless work that is not committed may yet be repeated, and the goal forbids that.
+
+        A pass warns only about what the application was seen to do, such as a commit that went backwards.
+        """
         goal, activity, now_us = self._goal, self._observation.activity, self._observation.now_us
         forbids_more = goal.guarantee != "at-least-once" or goal.totals or goal.first_per or goal.ignore
         awaits_own_topics = forbids_more and goal.output_topics
@@ -322,25 +324,26 @@ class _GoalCheck:
             if not goal.output_topics and len(self._uncommitted) == len(self._records):
                 remedy += f". {_advice_without_commits(goal)}"
             unknown = _unknown(goal, f"{unsettled}, so the result can still change. {remedy}")
-            return GoalOutcome(
-                replace(unknown.check, evidence_count=None if goal.output_topics else len(self._records))
-            )
+            evidence_count = None if goal.output_topics else len(self._records)
+            return GoalOutcome(replace(unknown.check, evidence_count=evidence_count), findings)
         # Until its first commit, a retry topic looks like a changelog.
         may_have_backlog = bool(awaits_own_topics and uncommitted_topics(activity))
-        caveat = " ".join(caveats) or (unsettled and f"Work may still be repeated: {unsettled}")
+        statement, warnings = goal.statement, [finding_text(each) for each in findings if each.severity == "warn"]
         if self._skipped:
-            caveat = (
-                "The application started at the latest offset, and skipped what sim.feed had written before. "
-                f"Only later input was checked. Fix: {reset_remedy(activity)} {caveat}"
-            ).rstrip()
+            statement += ", from its first start on"
+            skipped = f"{count(len(self._skipped), 'record')} that sim.feed had written before"
+            warnings.insert(
+                0, f"The application started at the latest offset, and skipped {skipped}. Fix: {reset_remedy(activity)}"
+            )
         passed = replace(
             own_check(goal),
-            evidence=", ".join([f"{count(len(self._records), 'input')} checked", *remarks]),
+            statement=statement,
+            evidence=", ".join(filter(None, [f"{count(len(self._records), 'input')} checked", *remarks, unsettled])),
             evidence_count=len(self._records),
-            caveat=caveat,
+            caveat=" ".join(warnings),
             pending=bool(unsettled) or may_have_backlog,
         )
-        return GoalOutcome(passed)
+        return GoalOutcome(passed, findings)
 
     def _aborted_ahead(self) -> list[ServiceRecord]:
         """Return the aborted input that a group with read_uncommitted has yet to get through."""
@@ -360,16 +363,6 @@ def _remarks(result: ServiceResult) -> list[str]:
     return [*remarks, *filter(None, [locations_sentence(result.id_locations).removesuffix(".")])]
 
 
-def _caveats(result: ServiceResult, assessment: Assessment) -> list[str]:
-    caveats = [finding_text(finding) for finding in result.findings if finding.severity == "warn"]
-    if last := _trailing_dead_letters(assessment):
-        caveats.append(
-            f"The last {count(len(last), 'input')} of {last[0].source} went to a dead-letter topic, so the application "
-            "may not have recovered. End the test with valid input."
-        )
-    return caveats
-
-
 def _final_dead_letters(assessment: Assessment) -> list[list[TrackedInput]]:
     """Return the dead-lettered inputs with which each partition ends."""
     by_partition: dict[object, list[TrackedInput]] = {}
@@ -381,16 +374,13 @@ def _final_dead_letters(assessment: Assessment) -> list[list[TrackedInput]]:
     return list(by_partition.values())
 
 
-def _faults_end_us(assessment: Assessment) -> int | None:
-    return max((fault.end_us or assessment.activity.ended_us for fault in assessment.activity.faults), default=None)
-
-
 def _why_dead_letters_may_not_end(assessment: Assessment) -> str:
     """Describe an application that ends with only dead letters, although no fault is active.
 
     It may have got that input before the faults, as a backlog. Invalid input would look the same.
     """
-    healed_us = _faults_end_us(assessment)
+    activity = assessment.activity
+    healed_us = max((fault.end_us or activity.ended_us for fault in activity.faults), default=None)
     entries = (entry for run in _final_dead_letters(assessment) for entry in run)
     last = [entry for entry in entries if (entry.output_us or 0) > (healed_us or 0)]
     if len(last) < (RECOVERY_RECORDS if healed_us is None else WORKING_RECORDS):
@@ -399,13 +389,6 @@ def _why_dead_letters_may_not_end(assessment: Assessment) -> str:
         f"the last {count(len(last), 'input')} went to a dead-letter topic with no fault active, so nothing shows "
         "that the application still works. End the test with valid input in each partition"
     )
-
-
-def _trailing_dead_letters(assessment: Assessment) -> list[TrackedInput]:
-    """Return the dead-lettered inputs with which a partition ends, if there are several or a fault came before them."""
-    longest, faults_end_us = max(_final_dead_letters(assessment), key=len, default=[]), _faults_end_us(assessment)
-    is_after_faults = bool(longest) and faults_end_us is not None and longest[-1].sent_us > faults_end_us
-    return longest if is_after_faults or len(longest) >= WORKING_RECORDS else []
 
 
 def own_check(goal: Goal) -> CheckResult:

@@ -59,5 +59,6 @@ def combined(goal: Goal, outcome: GoalOutcome, run: RunResult) -> GoalResult:
         replace(run, checks=checks, verdict=verdict_of(checks)),
         outcome.findings,
         outcome.has_repeated_input,
+        forbids_duplicates=goal.guarantee != "at-least-once",
         has_output=bool(goal.output_topics),
     )

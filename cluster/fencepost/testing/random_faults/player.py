@@ -117,7 +117,9 @@ class FaultPlayer:
     def coverage(self) -> Coverage:
         """Return what the run has shown about the schedules. Listed faults answer only for the one that they name."""
         if not self._has_started:
-            return Coverage(played={}, seeds={}, obstacles={}, optional=[], unreturned={}, withholds_errors=True)
+            return Coverage(
+                played={}, seeds={}, obstacles={}, optional=[], unchecked=[], unreturned={}, withholds_errors=True
+            )
         covered, choice = self.schedule.coverage(), self._choice
         if choice.listed is None:
             covered["played"].update(choice.abandoned)

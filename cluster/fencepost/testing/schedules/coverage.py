@@ -21,6 +21,8 @@ class Coverage(TypedDict):
     """Why each schedule cannot run, as known at the end. Empty for one that can."""
     optional: list[str]
     """The schedules that may have nothing to hit. Only the summary says if they are omitted."""
+    unchecked: list[str]
+    """What the seed's schedule did not try, because a limit ended a wait."""
     unreturned: dict[str, tuple[str, ...]]
     """By API, the retriable errors that the seed's schedule did not return."""
     withholds_errors: bool
@@ -54,6 +56,7 @@ def coverage_lines(seeds: Collection[Coverage]) -> Iterator[str]:
     if omitted := [name for name, reason in others.items() if not reason]:
         yield f"omitted: {', '.join(omitted)}"
     yield from _by_reason("cannot run", others)
+    yield from dict.fromkeys(f"Not checked: {text}." for seed in seeds for text in seed["unchecked"])
     unreturned = {api: errors for seed in seeds for api, errors in seed["unreturned"].items()}
     yield from unreturned_sentences(unreturned, withholds=all(seed["withholds_errors"] for seed in seeds))
 

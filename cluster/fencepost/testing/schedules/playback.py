@@ -69,6 +69,8 @@ class Playback:
         """Why the schedule did not run as described. Empty once it has."""
         self.stall = ""
         """A warning, if the application left input unfinished."""
+        self.unchecked: list[str] = []
+        """What the schedule did not try, because a limit ended a wait."""
         self.second_instance = ""
         """The machine that the schedule added to the application, if any."""
         self._fed_topics = application.feeds.topics
@@ -285,7 +287,8 @@ class Playback:
         await self._until(lambda: self._is_working() and has_finished(), needs_input=True)
         # That wait also ends when the input runs out, although a worker may only be pausing.
         elapsed_s = (self._lab.now_us() - began_us) / US_PER_SECOND
-        await self._until(has_finished, WAIT_S_MAX - elapsed_s)
+        if not await self._until(has_finished, WAIT_S_MAX - elapsed_s):
+            self.unchecked.append(f"what the application does after a pause of more than {WAIT_S_MAX} s")
 
     async def _await_giving_up(self) -> None:
         """Wait until the application has finished the input that it has polled so far, for at most `GIVE_UP_S`.
@@ -299,7 +302,8 @@ class Playback:
             has_committed = polled.isdisjoint(application.input_in_progress(self._fed_topics))
             return has_committed and not application.work.has_committed_early
 
-        await self._until(has_given_up, GIVE_UP_S)
+        if not await self._until(has_given_up, GIVE_UP_S):
+            self.unchecked.append(f"what the application does if writes stay denied for over {GIVE_UP_S} s")
 
     async def _await_start(self) -> bool:
         """Wait until the application is established. Return False if it never polls or sends."""

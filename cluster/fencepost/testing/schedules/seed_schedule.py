@@ -112,6 +112,7 @@ class SeedSchedule:
             seeds={schedule.name: seed for seed, schedule in sorted((self._by_seed or {}).items())},
             obstacles={schedule.name: selection.obstacle(schedule, application) for schedule in schedules},
             optional=[schedule.name for schedule in schedules if schedule.is_for_error_path],
+            unchecked=playback.unchecked if playback else [],
             unreturned=unreturned_errors(apis, application.failures),
             withholds_errors=not (playback and playback.schedule.returns_withheld_errors),
         )

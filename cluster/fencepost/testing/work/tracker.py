@@ -211,7 +211,7 @@ class WorkTracker:
     def records_in_progress(self) -> Iterator[tuple[Source, int]]:
         """Yield the source and offset of each uncommitted record of the machines that have unfinished work."""
         for machine, work in self.processes.items():
-            if self._unstarted_count(machine):
+            if self._unstarted_count(machine) or work.sends_in_flight:  # a send may yet fail
                 for source, offsets in work.uncommitted.items():
                     yield from ((source, offset) for offset in offsets)
 
