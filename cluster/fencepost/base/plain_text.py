@@ -5,8 +5,18 @@ Newlines could forge log lines, terminal codes could hide them, and a very long 
 
 from __future__ import annotations
 
+import re
+
 SHOWN_LENGTH_MAX = 200
 """Characters shown of one name. Topic names can have 249, which is too long to read."""
+
+_CONTROL = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]")
+"""What a terminal acts on, including changes of the text's direction. Tabs and line feeds are layout."""
+
+
+def without_controls(text: str) -> str:
+    """Return lines for a terminal, with control characters escaped as in Python."""
+    return _CONTROL.sub(lambda control: ascii(control[0])[1:-1], text)
 
 
 def shown(text: str | None, length_max: int = SHOWN_LENGTH_MAX) -> str:

@@ -1,4 +1,4 @@
-"""Command output as JSON, or as columns that `awk` can parse."""
+"""Command output as JSON, or as columns that `awk` can parse. Control characters in names are escaped."""
 
 from __future__ import annotations
 
@@ -14,6 +14,7 @@ from typing import Any
 import typer
 
 from fencepost.base.features import DEFAULT_VERSION
+from fencepost.base.plain_text import without_controls
 
 
 def show_json(value: Any) -> None:
@@ -23,7 +24,7 @@ def show_json(value: Any) -> None:
 
 def show_table(header: Sequence[str], rows: Sequence[Sequence[object]]) -> None:
     """Print a table with a header. Unknown and empty values are shown as a dash."""
-    texts = [list(header), *([_cell(value) for value in row] for row in rows)]
+    texts = [list(header), *([without_controls(_cell(value)) for value in row] for row in rows)]
     widths = [max(len(row[column]) for row in texts) for column in range(len(header))]
     for row in texts:
         typer.echo("  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip())
@@ -32,12 +33,12 @@ def show_table(header: Sequence[str], rows: Sequence[Sequence[object]]) -> None:
 def show_lines(lines: Iterable[str]) -> None:
     """Print lines to standard output."""
     for line in lines:
-        typer.echo(line)
+        typer.echo(without_controls(line))
 
 
 def say(text: str) -> None:
     """Print a message on standard error."""
-    typer.echo(text, err=True)
+    typer.echo(without_controls(text), err=True)
 
 
 def print_error(text: str) -> None:

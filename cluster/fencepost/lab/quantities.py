@@ -10,6 +10,12 @@ import re
 
 from fencepost.base.units import US_PER_SECOND
 
+RATE_PER_SECOND_MAX = US_PER_SECOND
+"""One record for each tick of the trace's clock."""
+
+SEEDS_MAX = 1_000_000
+"""The number of seeds that one command or test can run."""
+
 _SECONDS = {"s": 1, "m": 60, "h": 3600, "d": 86_400}
 _UNITS_US = {"us": 1, "ms": 1_000, **{unit: seconds * US_PER_SECOND for unit, seconds in _SECONDS.items()}}
 # Numbers have at most 15 digits before the point, so that no arithmetic on them overflows.
@@ -31,11 +37,14 @@ def parse_duration_us(text: object) -> int:
 
 
 def parse_rate_per_second(text: object) -> float:
-    """Read `50/s` as 50.0. Raises ValueError when there is no unit of time."""
+    """Read `50/s` as 50.0. Raises ValueError when there is no unit of time, or the rate is too high."""
     match = _RATE.fullmatch(str(text).strip())
     if match is None or float(match[1]) == 0:
         raise ValueError(f"{text!r} is not a rate: write a count per unit of time, such as 50/s")
-    return float(match[1]) * US_PER_SECOND / _UNITS_US[match[2]]
+    rate = float(match[1]) * US_PER_SECOND / _UNITS_US[match[2]]
+    if rate > RATE_PER_SECOND_MAX:
+        raise ValueError(f"{text!r} is above the limit: write at most {RATE_PER_SECOND_MAX}/s")
+    return rate
 
 
 def parse_share(text: object) -> float:

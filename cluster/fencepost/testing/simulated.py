@@ -17,6 +17,7 @@ from typing import Any, Literal, cast
 import fencepost.server.node.node  # noqa: F401
 from fencepost.base.features import parse_version
 from fencepost.base.trace.programs import TRACE_RECORDS
+from fencepost.lab.quantities import SEEDS_MAX
 from fencepost.runtime.collector import collection_postponed
 from fencepost.scenario import Document
 from fencepost.testing.expectations import PartialPass, warn
@@ -69,6 +70,8 @@ class Setup:
             return (_number(SEED_VARIABLE, os.environ[SEED_VARIABLE], 0),)
         override = os.environ.get(SEEDS_VARIABLE)
         count = _number(SEEDS_VARIABLE, override, 1) if override else _number("seeds", str(self.seeds), 1)
+        if count > SEEDS_MAX:
+            raise ValueError(f"a test can have at most {SEEDS_MAX:,} seeds, not {count:,}")
         return tuple(range(1, count + 1))
 
 

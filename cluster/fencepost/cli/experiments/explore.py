@@ -22,6 +22,7 @@ import typer
 from fencepost.analysis.verdicts import RUN_VERDICTS
 from fencepost.cli.runs.consent import AllowExec, Port, consent_options, with_consent
 from fencepost.cli.runs.scenario_files import exit_with_problems, load
+from fencepost.lab.quantities import SEEDS_MAX
 from fencepost.runtime.worker import silence_clients
 
 if TYPE_CHECKING:
@@ -38,7 +39,7 @@ def explore(
         Path, typer.Argument(metavar="FILE|NAME", help="A scenario: its cluster, clients and guarantees are used.")
     ],
     *,
-    seeds: Annotated[int, typer.Option(min=1, help="How many seeds to try.")] = 100,
+    seeds: Annotated[int, typer.Option(min=1, max=SEEDS_MAX, help="How many seeds to try.")] = 100,
     first: Annotated[int | None, typer.Option(min=0, help="The first seed. Default: 1.")] = None,
     continues: Annotated[
         bool, typer.Option("--continue", help="Begin with the first seed that was not tried before.")
@@ -193,7 +194,7 @@ def _shrink(exploration: Exploration, trial: Trial, failure: Failure) -> None:
     typer.echo(f"shrinking seed {trial.seed} ({failure}) …", err=True)
     shrunk = exploration.shrink(trial, failure)
     typer.echo(f"{shrunk.shrinking} {shrunk.steps} steps are left: {shrunk.path}", err=True)
-    typer.echo(f"replay: fencepost replay {shrunk.path}", err=True)
+    typer.echo(f"replay: fencepost replay {shlex.quote(str(shrunk.path))}", err=True)
 
 
 def _replay(command: Sequence[str], seed: int) -> str:

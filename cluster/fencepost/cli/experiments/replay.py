@@ -6,6 +6,7 @@ Exit codes: 0 the same failure, or the same trace; 1 another outcome; 2 nothing 
 from __future__ import annotations
 
 import json
+import shlex
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
@@ -14,6 +15,7 @@ import typer
 
 from fencepost.analysis.verdicts import RUN_VERDICTS
 from fencepost.cli.runs.scenario_files import exit_with_problems, load
+from fencepost.cli.show import show_lines
 from fencepost.runtime.worker import silence_clients
 
 if TYPE_CHECKING:
@@ -50,15 +52,15 @@ def replay(
     silence_clients()
     try:
         recorded = _of_folder(path) if path.is_dir() else _of_file(path)
-        trial = try_document(recorded.document, recorded.seed, f"fencepost replay {path}", narrated=RUN_VERDICTS)
+        command = shlex.join(["fencepost", "replay", str(path)])
+        trial = try_document(recorded.document, recorded.seed, command, narrated=RUN_VERDICTS)
     except ScenarioError as error:
         exit_with_problems(path, error.problems)
     is_same, text = _compare(recorded, trial)
     if as_json:
         print(json.dumps({"reproduced": is_same, "verdict": trial.verdict, "trace_hash": trial.trace_hash}))
     else:
-        print(trial.text)
-        print(text)
+        show_lines([trial.text, text])
         outcome = "outcome" if recorded.failure is None else "failure"
         reason = f"the replay {'shows' if is_same else 'does not show'} the recorded {outcome}."
         print((PASS if is_same else FAIL).closing_line(reason))

@@ -10,6 +10,7 @@ import typer
 
 from fencepost.cli.show import fitted, say, show_lines, show_table
 from fencepost.lab.errors import USAGE, LabError
+from fencepost.lab.quantities import SEEDS_MAX
 from fencepost.lab.text_files import read_text
 
 if TYPE_CHECKING:
@@ -28,7 +29,7 @@ def assignment(
     ] = None,
     *,
     hint: Annotated[bool, typer.Option("--hint", help="After a failure, show hints.")] = False,
-    seeds: Annotated[int, typer.Option(min=1, help="The number of random schedules.")] = 8,
+    seeds: Annotated[int, typer.Option(min=1, max=SEEDS_MAX, help="The number of random schedules.")] = 8,
     timeout: Annotated[int, typer.Option(min=1, max=86_400, help="Seconds allowed for all tests.")] = 120,
 ) -> None:
     """Test your own Python version of one of Kafka's rules, such as who becomes leader, in a simulated cluster.

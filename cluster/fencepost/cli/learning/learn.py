@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import os
 import re
+import shlex
 import string
 import sys
 from collections.abc import Sequence
@@ -403,7 +404,7 @@ class _LessonSession:
             left = {suggested.variant: suggested.text, **left}
         if not self.is_asking and self._variants is None and left:
             lesson_pages.print_page(lesson_pages.choices_left(left, heading))
-            which = self._file.name if self._file.number else self._file.path
+            which = self._file.name if self._file.number else shlex.quote(str(self._file.path))
             print(f"Run: fencepost learn {which} --answer 1 --variant {next(iter(left))}")
         wanted = list(self._variants or ())
         while wanted or (self.is_asking and left):

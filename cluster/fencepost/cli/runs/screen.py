@@ -16,6 +16,7 @@ from fencepost.analysis.report.lanes import ASCII_MARKS
 from fencepost.analysis.report.terminal import REPLAY_PREFIX, TRACE_PREFIX, WHY_PREFIX
 from fencepost.analysis.verdicts import FAIL, INCONCLUSIVE, PASS
 from fencepost.base.own_clients import is_probe
+from fencepost.base.plain_text import without_controls
 from fencepost.base.trace.events import OvertimeBegan, PhaseBegan, RecordAcknowledged, StepEnded, StepFired, Traced
 from fencepost.base.units import US_PER_SECOND
 from fencepost.cli.show import fitted, needs_ascii
@@ -30,6 +31,7 @@ _ASCII = ASCII_MARKS | dict(zip("✔✖○→…–≠", "+xo>~-#", strict=True)
 
 def shown(text: str) -> str:
     """Color and wrap a result for the terminal. Redirected output changes only if its encoding lacks the marks."""
+    text = without_controls(text)
     if sys.stdout.isatty():
         text = "\n".join(map(_shown_line, text.splitlines()))
     return _encodable(text)

@@ -102,7 +102,7 @@ def configs(
     if alter:
         kind, name = entities[0]
         default = f"default config for {kind} in the cluster"
-        typer.echo(f"Completed updating {f'config for {kind[:-1]} {name}' if name else default}.")
+        show_lines([f"Completed updating {f'config for {kind[:-1]} {name}' if name else default}."])
 
 
 def _check_changes(action: str, entities: Sequence[Chosen], changes: Sequence[str]) -> None:

@@ -177,7 +177,7 @@ def _delete_offsets(calls: GroupCalls, client: ProtocolClient, group: str, topic
     outcomes = delete_offsets(client, group, sorted({*keys, *calls.partitions(whole)}))
     reasons = [reason for reason in outcomes.values() if reason]
     if not reasons:
-        typer.echo(f"Request succeed for deleting offsets with topic {', '.join(topics)} group {group}")
+        show_lines([f"Request succeed for deleting offsets with topic {', '.join(topics)} group {group}"])
     show_lines(describe_deletion(outcomes))
     if reasons:
         raise failure("Not all of these offsets were deleted.", remedy_for(reasons[0]))

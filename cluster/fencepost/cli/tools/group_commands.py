@@ -7,6 +7,7 @@ from typing import Annotated
 
 import typer
 
+from fencepost.cli.show import show_lines
 from fencepost.tools.errors import failure, usage
 
 DeleteOption = Annotated[bool, typer.Option("--delete", help="Delete groups that have no members.")]
@@ -48,9 +49,9 @@ def print_deleted(kind: str, names: Sequence[str], outcomes: Mapping[str, str]) 
     failed = {name: reason for name, reason in outcomes.items() if reason}
     deleted = ", ".join(f"'{name}'" for name in names if name not in failed)
     if not failed:
-        typer.echo(f"Deletion of requested {kind} groups ({deleted}) was successful.")
+        show_lines([f"Deletion of requested {kind} groups ({deleted}) was successful."])
         return
     if deleted:
-        typer.echo(f"\nThese {kind} groups were deleted successfully: {deleted}")
+        show_lines(["", f"These {kind} groups were deleted successfully: {deleted}"])
     reasons = "".join(f"\n* Group '{name}' could not be deleted due to: {reason}" for name, reason in failed.items())
     raise failure(f"Deletion of some {kind} groups failed:{reasons}", "A group with members cannot be deleted.")

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-import json
 import os
 import shutil
 from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 
+import msgspec
+
+from fencepost.lab.errors import LabError
 from fencepost.runtime.desktop_files import is_desktop_file
 from fencepost.runtime.live.files.disk import UNSYNCED_FILE
 from fencepost.runtime.live.files.node_paths import NodePaths, path_of
@@ -27,8 +29,7 @@ class NodeDirectory:
 
     def sizes(self) -> Mapping[str, tuple[int, int]]:
         """Return each file's length and synced length, as its last process recorded; by default all is synced."""
-        note = self._root / UNSYNCED_FILE
-        synced: dict[str, int] = json.loads(note.read_text()) if note.exists() else {}
+        synced = self._synced_sizes()
         by_path: dict[str, tuple[int, int]] = {}
         for file in sorted(self._root.rglob("*")):
             path = path_of(file.relative_to(self._root).as_posix())
@@ -42,6 +43,15 @@ class NodeDirectory:
                     size_bytes = file.stat().st_size
                     by_path[path] = size_bytes, min(size_bytes, synced.get(path, size_bytes))
         return by_path
+
+    def _synced_sizes(self) -> dict[str, int]:
+        """An empty note is one that an earlier release was killed before writing. Raises LabError for a damaged one."""
+        note = self._root / UNSYNCED_FILE
+        content = note.read_bytes() if note.exists() else b""
+        try:
+            return msgspec.json.decode(content or b"{}", type=dict[str, int])
+        except msgspec.DecodeError as error:
+            raise LabError(f"{note} is damaged: {error}.", "Delete it. All data then counts as synced.") from None
 
     def byte(self, path: str, offset: int) -> int | None:
         """Return one byte, or None if the file is missing or too short."""

@@ -8,10 +8,11 @@ import signal
 import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import FIRST_COMPLETED, Executor, Future, wait
+from contextlib import contextmanager
 from itertools import starmap
 from multiprocessing import active_children, get_context, parent_process
 from multiprocessing.context import BaseContext
-from threading import Thread
+from threading import Thread, current_thread, main_thread
 from types import FrameType, TracebackType
 from typing import Any, TypeVar
 
@@ -26,6 +27,8 @@ TRIALS_PER_WORKER = 200
 
 _IS_IN_PROCESS = sys.platform == "emscripten"
 """The browser has no processes, so the pool makes its calls itself, one at a time."""
+
+_INTERRUPTS = (signal.SIGINT, signal.SIGTERM)
 
 _Result = TypeVar("_Result")
 
@@ -87,7 +90,8 @@ class ProcessPool:
             self._executor.shutdown(wait=True)
             self._executor, self._submitted = self._new_executor(), 0
         self._submitted += 1
-        return self._executor.submit(_call_and_collect, function, *arguments)
+        with _interrupts_deferred():  # a worker that this starts is unknown to `_end_workers` until it returns
+            return self._executor.submit(_call_and_collect, function, *arguments)
 
     def _new_executor(self) -> Executor:
         if _IS_IN_PROCESS:
@@ -146,6 +150,23 @@ def handle_sigterm() -> None:
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
         signal.signal(signal.SIGINT, signal.default_int_handler)
     signal.signal(signal.SIGTERM, end)
+
+
+@contextmanager
+def _interrupts_deferred() -> Iterator[None]:
+    """Handle Ctrl-C and SIGTERM only after the block. A signal mask would not do: another thread could receive them."""
+    if current_thread() is not main_thread():  # only that one is interrupted
+        yield
+        return
+    arrived: list[int] = []
+    handlers = {number: signal.signal(number, lambda number, _: arrived.append(number)) for number in _INTERRUPTS}
+    try:
+        yield
+    finally:
+        for number, handler in handlers.items():
+            signal.signal(number, handler)
+        if arrived:
+            signal.raise_signal(arrived[0])
 
 
 def _end_workers() -> None:

@@ -32,12 +32,18 @@ def problems_of(
         cause = problem.get("ctx", {}).get("error")
         return describe_key(cause) if isinstance(cause, UnknownKeyError) else describe_error_detail(problem)
 
-    problems = [problem for problem in error.errors() if not _is_for_other_union_member(problem)]
-    return tuple(dict.fromkeys(f"{_where(document, problem['loc'])}: {describe(problem)}" for problem in problems))
+    problems = [(_where(document, problem["loc"]), problem) for problem in error.errors()]
+    others = [f"{where}/" for where, problem in problems if not _is_list_for_number(problem)]
+
+    def has_better_error(where: str, problem: Mapping[str, Any]) -> bool:
+        """Where a number or a list is allowed, an invalid list has its own error."""
+        return _is_list_for_number(problem) and any(other.startswith(f"{where}/") for other in others)
+
+    lines = (f"{where}: {describe(problem)}" for where, problem in problems if not has_better_error(where, problem))
+    return tuple(dict.fromkeys(lines))
 
 
-def _is_for_other_union_member(problem: Mapping[str, Any]) -> bool:
-    """Whether the error says that a list is not a number, where both are allowed. The list has its own error."""
+def _is_list_for_number(problem: Mapping[str, Any]) -> bool:
     return problem["type"] == "int_type" and isinstance(problem["input"], list)
 
 

@@ -9,6 +9,7 @@ from math import prod
 
 from fencepost.analysis.outages.tracking.tracker import is_fault
 from fencepost.analysis.report.figures.definitions import TOTALS, Figure
+from fencepost.lab.quantities import SEEDS_MAX
 from fencepost.lab.selectors import did_you_mean
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document, patched
@@ -111,6 +112,8 @@ def plan_sweep(
         _check_values(variation)
     if variations:
         check_size(len(variants) * prod(len(variation.values) for variation in variations), len(seeds))
+    if seeds[SEEDS_MAX:]:
+        raise ScenarioError([f"the limit is {SEEDS_MAX:,} seeds: use fewer"])
     combinations = []
     checked: frozenset[Figure] = frozenset()
     has_jitter = has_exact_steps = has_faults = asks_for_throughput = False

@@ -31,6 +31,9 @@ MANUAL_OFFSET_STORE = {"enable.auto.offset.store": "false"}
 
 _TEMPORARY = ("_TRANSPORT", "_ALL_BROKERS_DOWN", "UNKNOWN_TOPIC_OR_PART", "LEADER_NOT_AVAILABLE", "_TIMED_OUT")
 
+_LEFT_GROUP = "_MAX_POLL_EXCEEDED"
+"""The reader of the output paused, as a pager does. The next poll joins the group again, as in Kafka's tool."""
+
 
 @dataclass(frozen=True, slots=True)
 class Selection:
@@ -157,8 +160,9 @@ def report_error(error: Any, reported: set[str], say: Say) -> None:
     name = error.name()
     if name == "_PARTITION_EOF":
         return
-    if name not in _TEMPORARY and not error.retriable():
+    if name not in (*_TEMPORARY, _LEFT_GROUP) and not error.retriable():
         raise failure(f"Cannot consume: {name.lstrip('_')}: {error.str()}", remedy_for(name))
     if name not in reported:
         reported.add(name)
-        say(f"{name.lstrip('_')}: {error.str()}; waiting.")
+        action = "joining the group again" if name == _LEFT_GROUP else "waiting"
+        say(f"{name.lstrip('_')}: {error.str()}; {action}.")

@@ -178,8 +178,9 @@ class LiveDisk:
         Data that existed when the process started counts as synced. The kernel's own writeback does not.
         """
         rows = {path: synced for path, synced in self._synced.items() if self.size(path) > synced}
-        with open(self._full(UNSYNCED_FILE), "w") as file:
-            json.dump(rows, file)
+        note = self._full(UNSYNCED_FILE)
+        Path(f"{note}.new").write_text(json.dumps(rows))
+        os.replace(f"{note}.new", note)  # the process may be killed at any moment
 
     def discard_unsynced_note(self) -> None:
         """Remove the synced sizes that an earlier process recorded. They do not apply to this one."""

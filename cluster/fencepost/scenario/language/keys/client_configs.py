@@ -173,11 +173,21 @@ def _check_configs(client: Client) -> None:
         raise ValueError(f"config/heartbeat.interval.ms: {heartbeat} must be less than session.timeout.ms, {session}")
     if client.produce is not None and client.is_idempotent and client.acks != "all":
         raise ValueError(f"{'transactional-id' if client.is_transactional else 'enable.idempotence'} needs acks: all")
-    if client.library == "java" and client.writes:
-        try:
+    if client.library == "java":
+        _check_java_configs(client)
+
+
+def _check_java_configs(client: Client) -> None:
+    """Build the configs as a run does, so that it cannot reject any that were accepted here."""
+    try:
+        if client.writes:
             ProducerConfig.from_properties(client.producer_properties | _transactions_of_a_copy(client))
-        except ValueError as error:
-            raise ValueError(f"config/{error}") from None
+        if client.share_group is not None:
+            ShareConsumerConfig.from_properties(client.consumer_properties)
+        elif client.read_topics:
+            ConsumerConfig.from_properties(client.consumer_properties)
+    except ValueError as error:
+        raise ValueError(f"config/{error}") from None
 
 
 def _transactions_of_a_copy(client: Client) -> dict[str, str]:

@@ -7,6 +7,7 @@ from typing import Any, Literal, Self, get_args
 
 from pydantic import Field, model_validator
 
+from fencepost.lab.quantities import SEEDS_MAX
 from fencepost.lab.selectors import did_you_mean
 from fencepost.scenario.language.keys.field_types import DurationUs, Flag, Strict, TextList
 
@@ -94,7 +95,7 @@ class Exercise(Strict):
     yours: TextList
     verbs: TextList = Field(default_factory=list)
     breaks: Flag = False
-    runs: int = Field(50, ge=1)
+    runs: int = Field(50, ge=1, le=SEEDS_MAX)
     solution: dict[str, Any] = Field(default_factory=dict)
     """A correct answer, written like a variant's patch."""
 

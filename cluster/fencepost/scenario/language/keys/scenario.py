@@ -8,6 +8,7 @@ from pydantic import Discriminator, Field, Tag, ValidationError, field_validator
 
 from fencepost.analysis.scenario_defaults import default_library, is_program
 from fencepost.base.config.configs import DEFINITIONS, TOPIC_DEFINITIONS
+from fencepost.lab.quantities import SEEDS_MAX
 from fencepost.lab.strict_models import BuiltOnUse
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.default_ids import with_default_ids
@@ -99,7 +100,7 @@ class SweepSection(Strict):
     """What `run --sweep` runs: every combination of the values in `vary`, which are listed by path or short name."""
 
     vary: dict[str, list[Any]] = Field(min_length=1)
-    seeds: int = Field(default=1, ge=1)
+    seeds: int = Field(default=1, ge=1, le=SEEDS_MAX)
     variants: TextList = Field(default_factory=list, description="Run these, and not the scenario as written.")
     figures: TextList = Field(default_factory=list, description="The columns and plots, such as lost or wait_s.")
 

@@ -29,6 +29,8 @@ _WRITTEN_AS: Mapping[str, Any] = {
 }
 """The JSON Schema types of the option kinds that are not strings."""
 
+_PERIOD_US_MIN = 1_000
+
 
 class Every(Strict):
     """A repeating trigger: every `period`, plus or minus `jitter`, `count` times or until the run ends."""
@@ -41,6 +43,8 @@ class Every(Strict):
     def _time_passes(self) -> Every:
         if self.period == 0:
             raise ValueError("a period of 0s would never end: write how often, such as 15s")
+        if self.period < _PERIOD_US_MIN:
+            raise ValueError(f"a period of {self.period}us is below the limit: write 1ms or more")
         return self
 
 

@@ -90,6 +90,7 @@ class Schedule:
                 for firing in firings:
                     if firing.done():
                         firing.result()  # propagate its exception
+                firings = [firing for firing in firings if not firing.done()]
                 due_us += every.period_us
                 firings.append(asyncio.create_task(self._fire(lab, step, number)))
             await asyncio.gather(*firings)
