@@ -118,12 +118,12 @@ def test_no_record_is_due_that_the_scenario_does_not_ask_for(settings, step):
     assert figures_of(run({"p": SHOP | settings}, [{"at": "4s"} | step])).by_name()["unsent"] == 0
 
 
-def test_limit_on_failed_sends_warns_of_those_that_timed_out():
+def test_limit_on_failed_sends_counts_those_that_timed_out():
     config = {"delivery.timeout.ms": 1100, "request.timeout.ms": 1000}
     clients = {"p": SHOP | {"rate": "1/s", "count": 5, "config": config}, "q": SHOP}
     checks = [{"id": name or "all", "finally": f"failed{name and f'({name})'} == 0"} for name in ("", "p", "q")]
     result = run(clients, [{"at": "3900ms", "pause": "b1", "for": "3s"}], checks)
-    assert [warning.split()[1] for warning in result.warnings if "timed out" in warning] == ["all", "p"]
+    assert [check.outcome for check in result.checks[:3]] == ["violated", "violated", "holds"]
 
 
 @pytest.mark.parametrize("work", ["0ms", "20ms"])
@@ -141,32 +141,112 @@ def test_comparison_does_not_rank_variants_by_their_first_join(work):
     ("acks", "fault", "outcome"),
     [
         ("all", {"error": "INVALID_RECORD"}, "unknown"),
-        ("all", {"error": "NOT_ENOUGH_REPLICAS"}, "unknown"),
+        ("all", {"error": "NOT_ENOUGH_REPLICAS"}, "violated"),
         (0, {"error": "INVALID_RECORD"}, "unknown"),
         ("all", {"error": "NOT_LEADER_OR_FOLLOWER", "apis": ["Fetch"]}, "holds"),
     ],
 )
 def test_limit_on_a_topic_does_not_pass_while_every_write_is_rejected(acks, fault, outcome):
     step = {"id": "reject", "at": "1s", "fail": "b1", "apis": ["Produce"], "for": "4s", **fault}
-    checks = [{"always": "outage(t) < 2s"}, {"finally": "outage(t-0) < 2s"}, {"always": "outage(t) < 5s"}]
+    checks = [{"always": "outage(t) < 2s"}, {"finally": "outage(t-0) < 2s"}, {"always": "outage(t) < 6s"}]
     checks.append({"always": "outage(t) < 2s", "between": ["reject.end + 1s", "reject.end + 2s"]})
     result = run({"p": SHOP | {"acks": acks}}, [step], checks, duration="8s")
     assert [check.outcome for check in result.checks[:4]] == [outcome, outcome, "holds", "holds"]
 
 
-REJECT = {"fail": "b1", "apis": ["Produce"], "error": "NOT_ENOUGH_REPLICAS", "for": "2500ms"}
+REJECT = {"fail": "b1", "apis": ["Produce"], "error": "NOT_ENOUGH_REPLICAS", "for": "1600ms"}
 LIFT = {"at": "8500ms", "config": {"topic": "t", "set": {"max.message.bytes": 100_000}}}
 
 
 @pytest.mark.parametrize(
     ("steps", "outcome"),
     [
-        ([{"id": "first", "at": "1s", **REJECT}, {"after": "first.end", **REJECT}], "unknown"),
+        ([{"id": "first", "at": "1s", **REJECT}, {"after": "first.end", **REJECT}], "violated"),
         ([{"id": "first", "at": "1s", **REJECT}, {"after": "first.end + 2s", **REJECT}], "holds"),
         ([{"at": "1s", "config": {"topic": "t", "set": {"max.message.bytes": 10}}}, LIFT], "unknown"),
-        ([{"at": "1s", "disk-slow": "b1", "operations": ["write"], "latency": "5s", "for": "4s"}], "unknown"),
+        ([{"at": "1s", "disk-slow": "b1", "operations": ["write"], "latency": "5s", "for": "4s"}], "violated"),
     ],
 )
 def test_limit_on_a_topic_does_not_pass_while_its_leader_accepts_no_write(steps, outcome):
     result = run({"p": SHOP}, steps, [{"always": "outage(t) < 3s"}, {"always": "outage(t) < 20s"}], duration="9s")
     assert [check.outcome for check in result.checks[:2]] == [outcome, "holds"]
+
+
+@pytest.mark.parametrize(
+    ("fault", "outcome"),
+    [
+        ({"hold": "b1 -> clients", "apis": ["Produce"]}, "violated"),
+        ({"drop": "clients -> b1", "rate": "99%"}, "violated"),
+        ({"isolate": "clients"}, "violated"),
+        ({"isolate": "p"}, "holds"),
+        ({"isolate": "p", "at": "0s"}, "holds"),  # it waits for metadata, and not for a partition
+        ({"slow": "clients -> b1", "latency": "200ms"}, "holds"),
+    ],
+)
+def test_topic_has_an_outage_while_it_serves_none_of_its_producers(fault, outcome):
+    clients = {"p": SHOP | {"rate": "4/s"}, "q": SHOP | {"rate": "4/s", "acks": 1}}
+    checks = [{"finally": "outage(t) < 3s"}, {"always": "outage(t-0) < 3s"}]
+    result = run(clients, [{"at": "1s", "for": "6s"} | fault], checks, duration="9s")
+    assert [check.outcome for check in result.checks[:2]] == [outcome] * 2
+
+
+def test_outage_of_a_topic_ends_when_any_producer_is_served():
+    steps = [{"at": "1s", "hold": "b1 -> p", "for": "8s"}, {"at": "1s", "hold": "b1 -> q", "for": "4s"}]
+    checks = [{"finally": "outage(t) > 3.5s"}, {"finally": "outage(t) < 4.5s"}]
+    result = run({"p": SHOP, "q": SHOP}, steps, checks, duration="10s")
+    assert [check.outcome for check in result.checks[:2]] == ["holds"] * 2
+
+
+def test_limit_on_a_topic_does_not_pass_if_only_the_healing_serves_its_producers():
+    steps = [{"at": "2s", "hold": "b1 -> clients", "apis": ["Produce"]}]
+    result = run({"p": SHOP | {"rate": "2/s"}}, steps, [{"finally": "outage(t) < 1h"}], duration="4s")
+    assert result.checks[0].outcome != "holds"
+
+
+@pytest.mark.parametrize(("link", "outcome"), [("b1 -> b2", "unknown"), ("b1 -> c1", "holds")])
+def test_limit_on_a_topic_without_producers_is_unknown_if_a_fault_may_stop_its_writes(link, outcome):
+    cluster = CLUSTER | {"brokers": 2, "topics": {"t": {"replicas": [["b1", "b2"]]}}}
+    checks = [{"finally": "outage(t) < 3s"}, {"finally": "outage(t) < 6s"}]
+    result = run({}, [{"at": "1s", "hold": link, "for": "5s"}], checks, cluster=cluster, duration="7s")
+    assert [check.outcome for check in result.checks[:2]] == [outcome, "holds"]
+
+
+LONG_JOB = {"at": "6s", "reconfigure": {"client": "a", "work": "8s"}, "for": "1s"}
+
+
+@pytest.mark.parametrize(
+    ("steps", "outcome"),
+    [
+        ([LONG_JOB], "holds"),
+        ([LONG_JOB, {"at": "8s", "restart": "b"}], "violated"),  # the rebalance waits for the job
+        ([LONG_JOB, {"at": "8s", "pause": "b", "for": "5s"}], "violated"),
+        ([LONG_JOB, {"at": "16s", "pause": "a", "for": "5s"}], "violated"),
+    ],
+)
+def test_long_job_excuses_only_its_own_partition_while_it_lasts(steps, outcome):
+    member = MEMBER | {"work": "50ms", "config": MEMBER["config"] | {"max.poll.records": 1}}
+    result = run({"p": SHOP | {"rate": "4/s"}, "a": member, "b": member}, steps, [{"always": "outage(group:g) < 3s"}])
+    assert result.checks[0].outcome == outcome
+
+
+@pytest.mark.parametrize(
+    ("steps", "outcome"),
+    [
+        ([{"stop": "b1"}], "holds"),
+        ([{"kill": "b1"}], "violated"),
+        ([{"pause": "b1"}], "violated"),
+        ([{"hold": "c1 -> b2", "at": "900ms"}, {"stop": "b1"}], "violated"),
+    ],
+)
+def test_partition_stays_led_only_in_a_prompt_and_graceful_handover(steps, outcome):
+    cluster = CLUSTER | {"brokers": 2, "topics": {"t": {"replicas": [["b1", "b2"]]}}}
+    cluster["config"] = CLUSTER["config"] | {"broker.session.timeout.ms": 3000, "broker.heartbeat.interval.ms": 500}
+    steps = [{"at": "1s", "for": "4s"} | step for step in steps]
+    result = run({}, steps, [{"always": "all-partitions-led"}], cluster=cluster, duration="6s")
+    assert result.checks[0].outcome == outcome
+
+
+def test_coordinator_partition_without_a_group_has_no_outage():
+    cluster = CLUSTER | {"config": {"offsets.topic.num.partitions": 4}}
+    result = run({"w": MEMBER}, [CRASH | {"for": "2s"}], cluster=cluster, duration="8s")
+    assert len({outage.name for outage in result.outages if outage.is_internal}) == 1

@@ -152,6 +152,8 @@ class ObservedPartition(Struct):
     transactions: OpenTransactions = field(default_factory=OpenTransactions)
     acting_epoch: int = NO_EPOCH
     """The highest leader epoch in which a replica has become leader."""
+    handover: tuple[int, int] | None = None
+    """When the latest election took the leadership from a broker that was acting as leader, and that broker's ID."""
     inherited_end: int = 0
     """The end offset of the committed records in that leader's log when it became leader."""
 

@@ -79,6 +79,10 @@ class Period(Struct, frozen=True):
         """Return how many of these sorted times are inside."""
         return bisect_left(times_us, self.ended_us) - bisect_left(times_us, self.began_us)
 
+    def those_of(self, times_us: Sequence[int]) -> Sequence[int]:
+        """Return those of these sorted times that are inside."""
+        return times_us[bisect_left(times_us, self.began_us) : bisect_left(times_us, self.ended_us)]
+
     def split_at(self, times_us: Sequence[int], shortest_us: int) -> Iterator[Period]:
         """Yield its parts between these sorted times of service, if they last at least `shortest_us`."""
         began_us = self.began_us

@@ -27,6 +27,8 @@ def _on_metadata(cluster: ClusterView, traced: Traced, event: PartitionMetadataA
     if previous is None or previous.is_older_than(event):
         if previous is not None:
             _count_election(cluster, traced, previous, event)
+        if previous is not None and previous.leader != event.leader:
+            partition.handover = None if cluster.acting_leader(key) is None else (traced.time_us, previous.leader)
         partition.metadata = event
         cluster.leader_gaps.look(key, traced.time_us, is_led=cluster.is_led(key))
     replica = partition.replicas.get(node)

@@ -46,7 +46,7 @@ def is_too_slow(tracker: OutageTracker, reader: Reader, load_end_us: int, limit:
         sending_us = len(backlog) * (load_end_us - oldest_us) / max(1, offered)
         # Under a limited bandwidth, the pause in which the load stopped is a transfer too.
         started_us = min(_moved_us(reader, key, load_end_us) for key in keys) if limit == "bandwidth" else load_end_us
-        working_us = _working_us(backlog, started_us, reader.shortest_outage_us, limit)
+        working_us = _working_us(backlog, started_us, OUTAGE_US + max(reader.read_delays_us), limit)
         if working_us > sending_us and working_us >= OUTAGE_US:
             return True
     return False

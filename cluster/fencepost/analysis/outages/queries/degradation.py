@@ -93,7 +93,7 @@ def _lag(explanation: Explanation, reader: Reader) -> ClientService:
     service = ClientService(reader.kind, reader.name, "lag", "records", peak_before, peak.records)
 
     # A record is old if it has waited as long as an outage, beyond the delay that the client's own settings cause.
-    old_after_us = OUTAGE_US + reader.read_delay_us
+    old_after_us = OUTAGE_US + max(reader.read_delays_us)
     had_old_records = any(reader.lag(key, peak.time_us, age_us=old_after_us) for key in reader.positions)
     may_be_startup = fault_us is None and peak.time_us <= reader.began_us + STARTUP_US
     has_multiplied = peak.records >= DEGRADED_FACTOR * (peak_before or samples[0].records)

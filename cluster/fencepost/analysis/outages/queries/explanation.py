@@ -80,17 +80,11 @@ class Explanation:
         return tuple(sorted(outages, key=outage_rank))
 
     def downtimes(self, outages: Sequence[Outage]) -> Iterator[SubjectDowntime]:
-        """Yield the total of each problem of each partition, the controllers and each failing broker.
-
-        A coordinator's partition counts only if it stores a group or a transactional ID.
-        """
-        used = self._used_coordinators()
+        """Yield the total of each problem of each partition, the controllers and each failing broker."""
         longest = {(outage.kind, outage.name, outage.problem): outage for outage in reversed(outages)}
         by_problem: defaultdict[tuple[SubjectKind, TopicPartition | str, Problem], list[Period]] = defaultdict(list)
-        for kind, subject, problem, period in self._cluster_periods:
-            is_coordinator = isinstance(subject, TopicPartition) and subject.topic in (OFFSETS_TOPIC, TRANSACTION_TOPIC)
-            if subject in used or not is_coordinator:
-                by_problem[kind, subject, problem].append(period)
+        for kind, subject, problem, period in self._reported_periods():
+            by_problem[kind, subject, problem].append(period)
         for (kind, subject, problem), periods in by_problem.items():
             yield SubjectDowntime(
                 kind,
@@ -132,6 +126,14 @@ class Explanation:
             yield from self._coordinator_partition(TRANSACTION_TOPIC, producer.transactional_id)
         for reader in self.tracker.reads.readers():
             yield from self._coordinator_partition(OFFSETS_TOPIC, reader.name if reader.kind == "group" else "")
+
+    def _reported_periods(self) -> Iterator[tuple[SubjectKind, TopicPartition | str, Problem, Period]]:
+        """Yield the cluster's interruptions. A coordinator's partition counts only if it stores a group or an ID."""
+        used = self._used_coordinators()
+        for kind, subject, problem, period in self._cluster_periods:
+            is_coordinator = isinstance(subject, TopicPartition) and subject.topic in (OFFSETS_TOPIC, TRANSACTION_TOPIC)
+            if subject in used or not is_coordinator:
+                yield kind, subject, problem, period
 
     def _used_coordinators(self) -> set[TopicPartition]:
         """Return the `coordinators`, and those of the groups and transactional IDs that only brokers saw."""
@@ -211,7 +213,7 @@ class Explanation:
 
     def _of_cluster(self) -> Iterator[Outage]:
         """Yield the interruptions that last at least OUTAGE_US as outages."""
-        for kind, subject, problem, period in self._cluster_periods:
+        for kind, subject, problem, period in self._reported_periods():
             if period.length_us >= OUTAGE_US:
                 keys = [subject] if isinstance(subject, TopicPartition) else []
                 outage = self._outage(kind, str(subject), [period], keys, self._state_events(period))

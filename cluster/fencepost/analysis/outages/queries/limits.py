@@ -2,22 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from math import ceil
 from typing import NamedTuple
 
+from fencepost.analysis.clients.model import ANY_PARTITION
 from fencepost.analysis.outages.outage import duration_text
-from fencepost.analysis.outages.periods import Period
+from fencepost.analysis.outages.periods import Period, union
 from fencepost.analysis.outages.thresholds import OUTAGE_US
-from fencepost.analysis.outages.tracking.producers import ProducerWaits
+from fencepost.analysis.outages.tracking.producers import ProducerWaits, covers
 from fencepost.analysis.outages.tracking.reader import Reader
 from fencepost.analysis.outages.tracking.tracker import OutageTracker
 from fencepost.analysis.outages.wait_times import WHOLE_RUN, Waiting, Window
-from fencepost.base.ids import TopicPartition
+from fencepost.base.ids import TopicPartition, partition_key
 from fencepost.base.plain_text import shown
 from fencepost.base.units import US_PER_SECOND
 
 _NO_RECORD = "{} finished no record in the check's scope"
+_SHARED_ID = "{} shares a client ID with another reader. Give each its own client.id"
 
 
 class Longest(NamedTuple):
@@ -47,7 +49,7 @@ def longest_outage(tracker: OutageTracker, kind: str, name: str, now_us: int, wi
     if kind in ("client", "group"):
         return _outage_of_client(tracker, kind, name, now_us, window)
     cluster = tracker.cluster
-    keys: list[TopicPartition] = []
+    unwritable: dict[TopicPartition, list[Period]] = {}
     if kind == "controllers":
         is_known, periods = tracker.state.controller_epoch() is not None, cluster.controllers.periods(now_us)
     elif kind == "broker":
@@ -56,24 +58,86 @@ def longest_outage(tracker: OutageTracker, kind: str, name: str, now_us: int, wi
     else:
         # `unreadable` has an entry for every known partition. One without a leader also counts as unwritable.
         keys = [key for key in cluster.unreadable if name == (key.topic if kind == "topic" else str(key))]
-        is_known = bool(keys)
-        periods = [period for key in keys for period in cluster.unwritable(key, now_us) + tracker.blocked(key, now_us)]
+        is_known, unwritable = bool(keys), _unwritable(tracker, keys, now_us)
+        periods = [period for key in keys for period in unwritable[key] + tracker.blocked(key, now_us)]
     uncertainty = "" if is_known else f"{shown(name)} was never seen"
     longest = _longest_of(list(filter(tracker.is_open_or_predates_healing, periods)), uncertainty, window)
-    return longest if longest.uncertainty else _with_unserved_writes(longest, tracker, keys, now_us, window)
+    for key, certain in unwritable.items():
+        worst_us = _longest_us(tracker, cluster.possibly_unwritable(key, now_us), window)
+        reason = f"{key} accepted no write for {_text(worst_us)}, although some arrived"
+        longest = _with_bound(longest, worst_us, f"{reason}. Limit the outage() of a producer instead")
+        worst_us = _longest_us(tracker, union([*certain, *_untried(tracker, key, now_us)]), window)
+        reason = f"a fault may have stopped the writes to {key} for {_text(worst_us)}, and no producer showed that"
+        longest = _with_bound(longest, worst_us, f"{reason}. Add a producer, or record its history")
+    return longest
 
 
-def _with_unserved_writes(
-    longest: Longest, tracker: OutageTracker, keys: Sequence[TopicPartition], now_us: int, window: Window
-) -> Longest:
-    """Mark the longest outage of some partitions as uncertain if their writes were rejected or waited for longer."""
+def _unwritable(
+    tracker: OutageTracker, keys: Iterable[TopicPartition], now_us: int
+) -> dict[TopicPartition, list[Period]]:
+    """Return when each partition could not commit a write, or served none of its waiting producers."""
+    waits = [wait for _, wait in tracker.unserved_writes(now_us)]
+    unwritable = {}
     for key in keys:
-        periods = filter(tracker.is_open_or_predates_healing, tracker.cluster.possibly_unwritable(key, now_us))
-        worst_us = _longest_of(list(periods), "", window).length_us
-        if worst_us > (longest.worst_us or longest.length_us):
-            uncertainty = f"{key} accepted no write for {duration_text(worst_us / US_PER_SECOND)}"
-            uncertainty += ", although some arrived. Limit the outage() of a producer instead"
-            longest = longest._replace(uncertainty=uncertainty, worst_us=worst_us)
+        own_waits = (wait for wait in waits if wait.partition is not None and covers(wait.partition, key))
+        unwritable[key] = union([*tracker.cluster.unwritable(key, now_us), *own_waits])
+    return unwritable
+
+
+def _untried(tracker: OutageTracker, key: TopicPartition, now_us: int) -> Iterator[Period]:
+    """Yield the long periods in which a fault may have kept writes from a partition, and nothing could show that.
+
+    A producer that reports its sends shows it. One that only brokers see may be waiting whenever nothing arrives.
+    """
+    producers = [producer for producer in tracker.sends.producers.values() if key.topic in producer.topics]
+    reporting = [producer for producer in producers if producer.reports_its_sends and not producer.may_use_acks_0]
+    faults = tracker.cluster.stopping_faults[key].periods(now_us)
+    if len(reporting) < len(producers):
+        faults += tracker.cluster.delaying_faults[key].periods(now_us)
+    topic = partition_key(key.topic, ANY_PARTITION)
+    for fault in union(faults):
+        if not any(producer.was_sending_during(topic, fault) for producer in reporting):
+            yield from fault.split_at(tracker.served_writes_us(topic, fault), OUTAGE_US)
+
+
+def _longest_us(tracker: OutageTracker, periods: Iterable[Period], window: Window) -> int:
+    return _longest_of(list(filter(tracker.is_open_or_predates_healing, periods)), "", window).length_us
+
+
+def _with_bound(longest: Longest, worst_us: int, uncertainty: str) -> Longest:
+    """Mark a result as uncertain up to `worst_us`, unless it is known or feared to be that long already."""
+    is_unbounded = bool(longest.uncertainty) and longest.worst_us is None
+    if is_unbounded or worst_us <= (longest.worst_us or longest.length_us):
+        return longest
+    return longest._replace(uncertainty=uncertainty, worst_us=worst_us)
+
+
+def _text(length_us: int) -> str:
+    return duration_text(length_us / US_PER_SECOND)
+
+
+def _with_unseen_reads(longest: Longest, tracker: OutageTracker, readers: Sequence[Reader], now_us: int) -> Longest:
+    """Bound the waits that another reader's fetches may hide."""
+    for reader in readers:
+        unseen_us = reader.unseen_wait_us(tracker.observed_until_us(reader, now_us))
+        longest = _with_bound(longest, longest.length_us + unseen_us, _SHARED_ID.format(shown(reader.name)))
+    return longest
+
+
+def _with_unseen_sends(
+    longest: Longest, tracker: OutageTracker, readers: Sequence[Reader], now_us: int, window: Window
+) -> Longest:
+    """Bound the time for which readers got no record because a producer without a history could not write."""
+    for reader in readers:
+        for producer in tracker.unrecorded_producers(reader):
+            keys = [key for key in reader.positions if key in producer.partitions]
+            for key, certain in _unwritable(tracker, keys, now_us).items():
+                progress_us = reader.positions[key].waits.progress_us()
+                periods = union([*certain, *_untried(tracker, key, now_us)])
+                silences = (part for period in periods for part in period.split_at(progress_us, OUTAGE_US))
+                worst_us = _longest_us(tracker, silences, window)
+                reason = f"{shown(producer.name)} may have waited {_text(worst_us)} to write {key}. Record its history"
+                longest = _with_bound(longest, worst_us, reason)
     return longest
 
 
@@ -85,11 +149,15 @@ def longest_delay(tracker: OutageTracker, kind: str, name: str, now_us: int, win
     """
     producers, readers = _subjects(tracker, kind, name)
     pending = [(producer.waiting(now_us), producer.expected_delay_us) for producer in producers]
-    pending += [(tracker.waiting_for(reader, now_us), tracker.expected_delay_us(reader)) for reader in readers]
+    pending += [
+        (tracker.waiting_for(reader, now_us), tracker.expected_delay_us(reader, of_fastest_member=True))
+        for reader in readers
+    ]
     waiting = [records for records, expected_us in pending if _is_in(window, records, expected_us)]
     finished_us = _longest_finished_us(tracker, producers, readers, window)
     length_us = max([0, finished_us, *(records.longest_us for records in waiting)])
-    uncertainty = _lack_of_evidence(shown(name), producers, readers) or _unrecorded_instance(tracker, kind, name)
+    uncertainty = _lack_of_evidence(tracker, shown(name), producers, readers)
+    uncertainty = uncertainty or _unrecorded_instance(tracker, kind, name)
     if not uncertainty and not all(producer.reports_its_sends for producer in producers):
         uncertainty = f"only the brokers' times are known for {shown(name)}. Record its history"
     uncertainty = (
@@ -110,7 +178,8 @@ def longest_delay(tracker: OutageTracker, kind: str, name: str, now_us: int, win
         return longest._replace(uncertainty=f"records for {shown(name)} were still waiting in a producer", is_open=True)
     if longest.is_missing:
         return longest._replace(uncertainty=_NO_RECORD.format(shown(name)))
-    return _with_late_reports(longest, shown(name), producers, now_us)
+    longest = _with_unseen_reads(_with_late_reports(longest, shown(name), producers, now_us), tracker, readers, now_us)
+    return _with_unseen_sends(longest, tracker, readers, now_us, window)
 
 
 def _is_in(window: Window, records: Waiting, overdue_after_us: int = OUTAGE_US) -> bool:
@@ -123,7 +192,7 @@ def _longest_finished_us(
     """Return the longest delay in a window that has ended, or -1 without any."""
     lengths_us = [producer.delays.longest_in(window, producer.expected_delay_us) for producer in producers]
     for reader in readers:
-        expected_us = tracker.expected_delay_us(reader)
+        expected_us = tracker.expected_delay_us(reader, of_fastest_member=True)
         lengths_us += [table.longest_in(window, expected_us) for table in reader.tables]
     return max(lengths_us, default=-1)
 
@@ -141,7 +210,8 @@ def _outage_of_client(tracker: OutageTracker, kind: str, name: str, now_us: int,
     producers, readers = _subjects(tracker, kind, name)
     periods = [period for producer in producers for period in producer.periods(now_us)]
     periods += [period for reader in readers for period in tracker.stalls(reader, now_us)]
-    uncertainty = _lack_of_evidence(shown(name), producers, readers) or _unrecorded_instance(tracker, kind, name)
+    uncertainty = _lack_of_evidence(tracker, shown(name), producers, readers)
+    uncertainty = uncertainty or _unrecorded_instance(tracker, kind, name)
     if not uncertainty and not all(producer.shows_all_outages for producer in producers):
         uncertainty = f"{shown(name)} does not report all of its waits. Record its history, or limit outage(TOPIC)"
     longest = _longest_of(periods, uncertainty, window)._replace(
@@ -155,7 +225,8 @@ def _outage_of_client(tracker: OutageTracker, kind: str, name: str, now_us: int,
     has_failed_last = (producer for producer in producers if producer.has_failed_last)
     if any(window == WHOLE_RUN or producer.failed_topics(window) for producer in has_failed_last):
         return longest._replace(uncertainty=f"{shown(name)} wrote nothing after a send had failed", is_open=True)
-    return _with_late_reports(longest, shown(name), producers, now_us)
+    longest = _with_unseen_reads(_with_late_reports(longest, shown(name), producers, now_us), tracker, readers, now_us)
+    return _with_unseen_sends(longest, tracker, readers, now_us, window)
 
 
 def _longest_of(periods: Sequence[Period], uncertainty: str, window: Window) -> Longest:
@@ -167,7 +238,9 @@ def _longest_of(periods: Sequence[Period], uncertainty: str, window: Window) -> 
     return Longest(length_us, uncertainty)
 
 
-def _lack_of_evidence(name: str, producers: Sequence[ProducerWaits], readers: Sequence[Reader]) -> str:
+def _lack_of_evidence(
+    tracker: OutageTracker, name: str, producers: Sequence[ProducerWaits], readers: Sequence[Reader]
+) -> str:
     """Return why neither an outage nor a delay of a client can be ruled out, or an empty string."""
     has_written = any(writes.served_us for producer in producers for writes in producer.partitions.values())
     has_received = any(reader.progress for reader in readers)
@@ -175,8 +248,8 @@ def _lack_of_evidence(name: str, producers: Sequence[ProducerWaits], readers: Se
         return f"{name} wrote and received no record"
     if any(producer.may_use_acks_0 for producer in producers):
         return f"{name} reports no offsets, as with acks=0, so it cannot tell whether its records arrive"
-    if any(reader.shares_client_id for reader in readers):
-        return f"{name} shares a client ID with another group. Give each its own client.id"
+    if any(map(tracker.reads.may_have_never_fetched, readers)):
+        return _SHARED_ID.format(name)
     if any(reader.has_unattributed_reports for reader in readers):
         return f"a report of processing may be for {name} or for another reader. Pass group= to processed()"
     if unread := [key for reader in readers for key in reader.unread()]:

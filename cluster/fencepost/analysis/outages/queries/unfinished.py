@@ -14,7 +14,7 @@ from fencepost.analysis.outages.outage import CLIENT_KINDS, COORDINATOR_TOPICS, 
 from fencepost.analysis.outages.periods import Period, union
 from fencepost.analysis.outages.queries.deletions import until_deletion
 from fencepost.analysis.outages.thresholds import HANDOVER_US, OUTAGE_US, TRANSACTION_US_MAX
-from fencepost.analysis.outages.tracking.producers import ProducerWaits
+from fencepost.analysis.outages.tracking.producers import ProducerWaits, covers
 from fencepost.analysis.outages.tracking.reader import Reader
 from fencepost.analysis.outages.tracking.tracker import OutageTracker
 from fencepost.analysis.outages.wait_times import Waiting, WaitTimes
@@ -39,6 +39,8 @@ class UnfinishedWait:
     """Whether a producer's records waited only for the planned end of its first transaction."""
     is_starved: bool = False
     """Whether a reader had finished every record, and waited only because producers could not write more."""
+    unwritable: Collection[str] = ()
+    """The partitions that served neither this producer nor any other, and their topics."""
 
     @property
     def is_of_application(self) -> bool:
@@ -164,7 +166,8 @@ class _ClientWaits:
         if not has_more and not waiting.count:
             outages = [outage for outage in outages if outage.ended_us > self._end_us]
         if outage := self._outage(outages):
-            return UnfinishedWait("producer", producer.name, outage, producer.names)
+            unwritable = self._unwritable_for(producer)
+            return UnfinishedWait("producer", producer.name, outage, producer.names, unwritable=unwritable)
         for_brokers = self._records(producer, producer.partitions.values(), Waiting())
         late = self._late("producer", producer, for_brokers, producer.shortest_outage_us)
         # Records also wait while a transaction stays open, and only short ones have an expected length.
@@ -175,6 +178,14 @@ class _ClientWaits:
         return self._late(
             "producer", producer, self._records(producer, [producer.delays], waiting), producer.expected_delay_us
         )
+
+    def _unwritable_for(self, producer: ProducerWaits) -> set[str]:
+        """Return the names of the partitions and topics whose outage is a producer's unfinished wait."""
+        tracker = self._tracker
+        waits = (wait for own, wait in tracker.unserved_writes(self._now_us) if own is producer)
+        awaited = [wait.partition for wait in waits if wait.partition and tracker.is_cut_short(wait)]
+        keys = (key for key in tracker.cluster.unreadable if any(covers(own, key) for own in awaited))
+        return {name for key in keys for name in (str(key), key.topic)}
 
     def of_transaction(self, producer: ProducerWaits) -> UnfinishedWait | None:
         """Return the wait of a workload's records in its first long transaction, which the healing ends early."""

@@ -12,6 +12,7 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 from fencepost.analysis.cluster.cluster_view import ClusterView
+from fencepost.analysis.cluster.faults import sides_of
 from fencepost.analysis.cluster.handlers import Handlers, LeaderOnly
 from fencepost.analysis.cluster.reachability import Reachability
 from fencepost.analysis.cluster.wording import count, listed
@@ -33,6 +34,8 @@ _CLUSTER_WIDE = (
     events.BrokerConfigApplied,
 )
 _ACKS_ALL = -1
+_STOPPING_VERBS = ("hold", "drop", "blackhole", "lose-reply", "fail")
+_DELAYING_VERBS = ("slow", "throttle")
 _OF_NODES = (events.BrokerStateChanged, events.ControllerActivated, events.ControllerResigned)
 
 
@@ -113,6 +116,10 @@ class ClusterOutages:
         """While the cluster's state shows that a write with acks=all cannot succeed."""
         self._rejecting: defaultdict[TopicPartition, Track] = defaultdict(Track)
         """During a `fail` step: from a rejected write to the next accepted one."""
+        self.stopping_faults: defaultdict[TopicPartition, Track] = defaultdict(Track)
+        """While a fault may stop the messages of a write. The cluster's state does not show whether it does."""
+        self.delaying_faults: defaultdict[TopicPartition, Track] = defaultdict(Track)
+        """The same for the faults that only delay them."""
         self._fails_requests = False
         self._accepted_us: dict[tuple[str, int], int] = {}
         """When a partition last accepted a write."""
@@ -333,6 +340,10 @@ class ClusterOutages:
         state, now_us = self._state, self._state.now_us
         for key in keys:
             leader = self._reachable_leader(key)
+            for tracks, verbs in (self.stopping_faults, _STOPPING_VERBS), (self.delaying_faults, _DELAYING_VERBS):
+                faults = (step for step in state.active_steps.values() if step.action in verbs)
+                fault = next((step for step in faults if self._may_affect_writes(step, key, leader)), None)
+                tracks[key].update(now_us, None if fault is None else Reason(fault.step))
             if key in self._current_commit_waits and self._current_commit_waits[key].leader != leader:
                 # The leader is gone. Its wait ends a microsecond later, to overlap the time without a leader.
                 self._past_commit_waits[key] += self._commit_wait_as_outage(key, now_us + 1)
@@ -351,6 +362,17 @@ class ClusterOutages:
             self.unreadable[key].update(now_us, None, recovery, isr)
             reason = None if key in self._proven else self._why_unwritable(key, leader, isr)
             self._unwritable[key].update(now_us, reason, recovery, isr)
+
+    def _may_affect_writes(self, fault: events.StepFired, key: TopicPartition, leader: str) -> bool:
+        """Whether a fault is on a leader, or between that and its ISR or a client that is not built in."""
+        sides = sides_of(fault)
+        if len(sides) < 2:
+            return leader in fault.targets
+        unaffected = {*self._state.nodes, *self._state.declared}.difference(self._state.isr(key)) | {leader}
+        return any(
+            leader in sides[own] and (other in fault.open_sides or not unaffected.issuperset(sides[other]))
+            for own, other in ((0, 1), (1, 0))
+        )
 
     def _reachable_leader(self, key: TopicPartition) -> str:
         """Return a partition's leader, or an empty string if it has none that serves clients.

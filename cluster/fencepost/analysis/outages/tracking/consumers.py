@@ -16,12 +16,14 @@ from fencepost.analysis.clients.model import Client, Delivery, DeliveryStage, In
 from fencepost.analysis.cluster.cluster_view import ClusterView
 from fencepost.analysis.cluster.entities import parse_partitions
 from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.logs.connections import Connections, ObservedConnection
 from fencepost.analysis.outages.tracking.backlog import Backlog
+from fencepost.analysis.outages.tracking.fetch_streams import FetchStream, FetchStreams
 from fencepost.analysis.outages.tracking.reader import Reader
 from fencepost.base.ids import TopicPartition, partition_key
 from fencepost.base.own_clients import OWN_CLIENTS
 from fencepost.base.trace import events, groups, histories, shares, waits
-from fencepost.base.trace.clients import OffsetListed
+from fencepost.base.trace.clients import OffsetListed, RecordsFetched
 from fencepost.base.trace.event import Traced
 from fencepost.base.trace.faults import OffsetsReset
 
@@ -34,12 +36,13 @@ _Readers = dict[DeliveryStage, Reader]
 class ConsumerOutages:
     """Call `begin` when measuring begins, and subscribe `handlers` from then on."""
 
-    def __init__(self, state: ClusterView, backlog: Backlog, clients: Clients) -> None:
+    def __init__(self, state: ClusterView, backlog: Backlog, clients: Clients, connections: Connections) -> None:
         """Begin without any reader. A reader measures the waits of a group, or of a consumer without a group.
 
         A workload is one of Fencepost's built-in clients, whose settings are known. All other consumers are users'.
         """
         self._state, self._backlog, self._clients = state, backlog, clients
+        self._connections = connections
         self.is_run_ending = False
         """Whether the faults are over, and the run is healing the cluster before it ends."""
         self._all_readers: list[_Readers] = []
@@ -53,6 +56,8 @@ class ConsumerOutages:
         self._running_workloads: set[str] = set()
         self._groups_by_assignment: dict[tuple[str, TopicPartition], dict[str, None]] = {}
         """By client ID and partition: the groups in which it was assigned."""
+        self._fetch_streams: dict[tuple[str, TopicPartition], dict[ObservedConnection, FetchStream]] = {}
+        """By client ID and partition: the connections that have fetched it, for any group or for none."""
         self._subscribers: dict[str, dict[str, None]] = {}
         """By topic: the users' groups that were assigned a partition of it."""
         self.classic_groups: set[str] = set()
@@ -98,6 +103,13 @@ class ConsumerOutages:
             return [reader for reader in self.readers() if (reader.kind, reader.name) == (kind, name)]
         return [reader for reader in self.readers() if name in reader.names]
 
+    def may_have_never_fetched(self, reader: Reader) -> bool:
+        """Whether more groups have a partition under one client ID than connections have read it."""
+        return any(
+            0 < streams.readers < len(self._groups_by_assignment[client_and_partition])
+            for client_and_partition, streams in reader.fetch_streams.items()
+        )
+
     def begin(self) -> None:
         """Follow the deliveries from now on, and add the groups that have connected members."""
         self._clients.on.opened.append(self._on_opened)
@@ -110,7 +122,7 @@ class ConsumerOutages:
             for member, partitions in group.owned.items():
                 client = self._state.observed.get(group.clients.get(member, ""))
                 if client is not None and client.connections:
-                    self._assign(group.name, client.name, parse_partitions(partitions), is_new=False)
+                    self._assign(group.name, client.name, parse_partitions(partitions), member, is_new=False)
 
     def _new_readers(self, name: str, began_us: int, *, is_group: bool) -> _Readers:
         """Add a group or a consumer, and return its reader for each stage of delivery."""
@@ -268,7 +280,7 @@ class ConsumerOutages:
         reader.is_built_in, reader.ended_us = True, None
         reader.is_share_group = reader.finishes_out_of_order = event.is_share_group
         reader.reads_committed = setting.isolation == "read_committed" or event.is_share_group
-        reader.read_delay_us = max(reader.read_delay_us, event.read_delay_us)
+        reader.configure(name, event.read_delay_us, now_us)
         for key in self._state.partitions:
             if key.topic in event.read_topics and event.partition in (-1, key.partition):  # -1 means all partitions
                 self._expect_start(reader, key, is_earliest=setting.offset_reset == "earliest")
@@ -372,9 +384,11 @@ class ConsumerOutages:
                 reader.ended_us = interruption.time_us
 
     def _on_assigned(self, traced: Traced, event: groups.GroupAssigned | groups.ConsumerAssigned) -> None:
-        self._assign(event.group, event.client, parse_partitions(event.partitions))
+        self._assign(event.group, event.client, parse_partitions(event.partitions), event.member)
 
-    def _assign(self, group: str, client: str, keys: Sequence[TopicPartition], *, is_new: bool = True) -> None:
+    def _assign(
+        self, group: str, client: str, keys: Sequence[TopicPartition], member: str = "", *, is_new: bool = True
+    ) -> None:
         """Add a user's consumer to a group, and begin to follow the partitions that it was assigned.
 
         A partition is assumed to start at the committed offset, or else at the end of the log, until a ListOffsets
@@ -398,6 +412,12 @@ class ConsumerOutages:
                     reader.expect(key, start, reader.began_us)
                     if is_new and self._backlog.is_traced and key not in committed and start > 0:
                         reader.undecided_starts.add(key)
+        streams = self._readers_of_group(group)["fetched"].fetch_streams
+        for key in keys:
+            if (client, key) not in streams:
+                earlier = self._fetch_streams.get((client, key), {}).values()
+                streams[client, key] = FetchStreams(earlier, self._state.now_us)
+            streams[client, key].assign(member)
 
     def _start_at(self, group: str, key: TopicPartition, offset: int) -> None:
         """Replace the assumed first offset of a user's group with the one that ListOffsets or a fetch has shown.
@@ -417,24 +437,30 @@ class ConsumerOutages:
     def _on_fetched(self, fetch: Delivery, current: Sequence[int]) -> None:
         """Count a fetch as progress of each group in which its client ID has the partition.
 
-        A fetch names neither a group nor a member. If there are several groups, it may belong to any, so they are
-        marked as sharing a client ID.
+        A fetch names neither a group nor a member, so it counts unless its connection is known to be another reader's.
 
         A group has one reader for each stage of delivery (fetched, polled, processed). All three note that the records
         have reached the consumer, but that is progress only for the stage `fetched`. The first fetch also settles the
         offset at which the group starts. `current` has those of its offsets whose records the current log has.
         """
-        key, now_us = fetch.partition, fetch.time_us
-        candidates = self._groups_by_assignment.get((fetch.consumer.client_id, key), {})
-        for group in candidates:
+        assert fetch.traced is not None and isinstance(fetch.traced.event, RecordsFetched)
+        key, now_us, client = fetch.partition, fetch.time_us, fetch.consumer.client_id
+        connection = self._connections.get(fetch.traced.node, fetch.traced.event.connection, client)
+        streams = self._fetch_streams.setdefault((client, key), {})
+        began_us = streams[connection].began_us if connection in streams else now_us
+        streams[connection] = FetchStream(connection, began_us, fetch.offsets[0], fetch.offsets[-1] + 1)
+        for group in self._groups_by_assignment.get((client, key), ()):
+            by_fetch = self._readers_of_group(group)["fetched"]
+            if not by_fetch.fetch_streams[client, key].fetched(
+                connection, fetch.offsets, by_fetch.records(key), now_us
+            ):
+                continue
             self._start_at(group, key, fetch.offsets[0])
             self._unknown_starts.discard((group, key))
             for reader in self._readers_of(key, group):
                 reader.reads_committed = fetch.committed_only
                 reader.fetched(key, current, now_us)
-            reader = self._readers_of_group(group)["fetched"]
-            reader.shares_client_id |= len(candidates) > 1
-            reader.finish(key, fetch.offsets, member="", now_us=now_us)
+            by_fetch.finish(key, fetch.offsets, member="", now_us=now_us)
 
     def _on_share_fetched(self, fetch: Delivery) -> None:
         """Count the records that a broker has delivered to a share group as that group's progress."""

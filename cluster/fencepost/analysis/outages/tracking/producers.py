@@ -15,6 +15,7 @@ from array import array
 from bisect import bisect_left, bisect_right, insort
 from collections import defaultdict
 from collections.abc import Container, Iterator, Sequence
+from itertools import chain
 from operator import attrgetter
 
 from msgspec import Struct
@@ -25,7 +26,7 @@ from fencepost.analysis.clients.model import ANY_PARTITION, NO_TOPIC, Client, In
 from fencepost.analysis.cluster.cluster_view import ClusterView
 from fencepost.analysis.cluster.handlers import Handlers
 from fencepost.analysis.outages.periods import Period
-from fencepost.analysis.outages.thresholds import OUTAGE_US, TRANSACTION_US_MAX
+from fencepost.analysis.outages.thresholds import HANDOVER_US, OUTAGE_US, TRANSACTION_US_MAX
 from fencepost.analysis.outages.tracking.unsent import UnsentRecords
 from fencepost.analysis.outages.wait_rules import is_same_wait, shortest_outage_us, waiting_since_us
 from fencepost.analysis.outages.wait_times import PartitionWaits, Waiting, WaitTimes, Window
@@ -35,6 +36,11 @@ from fencepost.base.trace.event import Traced
 from fencepost.base.trace.waits import WorkloadStarted
 
 _ended_us = attrgetter("ended_us")
+
+
+def covers(key: TopicPartition, other: TopicPartition) -> bool:
+    """Whether a send to `key`, which may be ANY_PARTITION of its topic, can be for another partition."""
+    return key.topic == other.topic and key.partition in (ANY_PARTITION, other.partition)
 
 
 class UnsuccessfulSend(Struct, frozen=True):
@@ -329,16 +335,27 @@ class ProducerWaits:
             parts.append(replace(outage, began_us=part_began_us))
             yield from (part for part in parts if part.length_us >= self.shortest_outage_us)
 
+    def writes_to(self, key: TopicPartition) -> list[PartitionWrites]:
+        """Return its table for a partition, or for ANY_PARTITION all those of the topic."""
+        return [writes for own, writes in self.partitions.items() if covers(key, own)]
+
+    def was_sending_during(self, key: TopicPartition, period: Period) -> bool:
+        """Whether a send to a partition waited in a period. One at the very end shows nothing about it."""
+        rows = (row for writes in self.writes_to(key) for row in writes.rows(period.began_us))
+        pending = (send for send in self.client.pending.values() if covers(key, send.partition))
+        calls_us = chain((called_us for called_us, _ in rows), (send.called_us for send in pending))
+        return any(called_us < period.ended_us - HANDOVER_US for called_us in calls_us)
+
     def was_served_during(self, outage: Period) -> bool:
         """Whether it made a successful send to the partition of an outage in each third of that outage.
 
         The outage may be another producer's. Successes throughout it show that the partition itself was available.
         """
-        if outage.partition is None or outage.partition not in self.partitions:
-            return False
-        third_us, calls_us = outage.length_us // 3, self.partitions[outage.partition].acked_calls_us
+        assert outage.partition is not None
+        third_us, tables = outage.length_us // 3, self.writes_to(outage.partition)
         starts_us = range(outage.began_us, outage.began_us + 3 * third_us, third_us)
-        return all(Period(began_us, began_us + third_us).count_of(calls_us) for began_us in starts_us)
+        thirds = (Period(began_us, began_us + third_us) for began_us in starts_us)
+        return all(any(third.count_of(writes.acked_calls_us) for writes in tables) for third in thirds)
 
     def unserved_calls_us(self, outage: Period, *, committed_only: bool) -> list[int]:
         """Return since when the sends had waited that an outage kept from a reader, in order."""

@@ -3,7 +3,7 @@
 A record waits from its send, as in `read_delays`, so a reader also stalls while its records cannot reach the log.
 Progress is a record of the current log that the reader had not finished before. A consumer works through what it has
 fetched in order, so a partition is not stalled while its owner makes progress on records that were there before that
-partition was fetched.
+partition was fetched. The time that a built-in member is configured to take excuses only its own partitions.
 """
 
 from __future__ import annotations
@@ -11,7 +11,8 @@ from __future__ import annotations
 from array import array
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import pairwise
 from typing import Literal
 
 from msgspec import Struct, field
@@ -22,6 +23,7 @@ from fencepost.analysis.logs.timeline import Leadership
 from fencepost.analysis.outages.periods import Period
 from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.analysis.outages.tracking.backlog import Backlog, ReadyRecords
+from fencepost.analysis.outages.tracking.fetch_streams import FetchStreams
 from fencepost.analysis.outages.tracking.read_delays import ReadDelays
 from fencepost.analysis.outages.tracking.send_times import NO_RECORD
 from fencepost.analysis.outages.wait_times import PartitionWaits, WaitTimes
@@ -112,12 +114,12 @@ class Reader:
         self.names: set[str] = set()
         """The names, machines and client IDs of the members."""
         self.is_built_in = self.is_share_group = self.finishes_out_of_order = self.reads_committed = False
-        self.shares_client_id = False
-        """Whether a fetch may have been for it or for another group with the same client ID."""
+        self.fetch_streams: dict[tuple[str, TopicPartition], FetchStreams] = {}
+        """By client ID and partition, if fetches are all that is seen of it."""
         self.has_unattributed_reports = False
         """Whether a report of processing may have been for it or for another reader."""
-        self.read_delay_us = 0
-        """The delay that a built-in consumer's own settings cause: its work on a record, and fetch.max.wait.ms."""
+        self._read_delays: dict[str, list[tuple[int, int]]] = {}
+        """By built-in member: since when it has had each delay, which is its work on a record and fetch.max.wait.ms."""
         self.ended_us: int | None = None
         """When the last member exited at the end of the run."""
         self.exited_with_problem = False
@@ -130,6 +132,12 @@ class Reader:
         self.longest_stall_us = 0
         """The longest finished stall after the first record of a partition, even if it was too short for an outage."""
         self._backlog = backlog
+
+    def configure(self, member: str, read_delay_us: int, now_us: int) -> None:
+        """Record the delay that a built-in member's settings cause for the records that it begins from now on."""
+        settings = self._read_delays.setdefault(member, [])
+        if not settings or settings[-1][1] != read_delay_us:
+            settings.append((now_us, read_delay_us))
 
     def records(self, key: TopicPartition) -> ReadyRecords:
         """Return the records of a partition that this reader is to get."""
@@ -310,7 +318,7 @@ class Reader:
             unread, since_us = position.delays.pending(committed_only=self.reads_committed, intact_from=NO_RECORD)
             if unread and since_us < position.moved_us:
                 more_waits.append(Period(since_us, position.moved_us))
-        for whole in position.waits.stalls(key, more_waits, self.shortest_outage_us):
+        for whole in position.waits.stalls(key, more_waits, OUTAGE_US):
             stay = position.stay_during(whole)
             stall = replace(whole, began_us=max(whole.began_us, position.followed_us), clients=stay.owners)
             stall = replace(stall, ready_us=stay.ready_us or stall.ended_us)
@@ -325,7 +333,7 @@ class Reader:
         """
         idle_since_us, was_idle = stall.began_us, False
         for work in (work for work in other_work if work.overlap_us(stall) >= 0):
-            was_idle |= work.began_us - idle_since_us >= self.shortest_outage_us
+            was_idle |= work.began_us - idle_since_us >= self.shortest_outage_us(stall.clients, work.began_us)
             idle_since_us = work.ended_us
             is_just_before_end = stall.ended_us - work.ended_us <= work.length_us
             is_catching_up = work.length_us >= OUTAGE_US or (is_just_before_end and not was_starved)
@@ -333,7 +341,7 @@ class Reader:
                 if was_idle:
                     yield replace(stall, ended_us=work.began_us, is_open=False)
                 stall, was_idle = replace(stall, began_us=work.ended_us), False
-        if was_idle or stall.ended_us - idle_since_us >= self.shortest_outage_us:
+        if was_idle or stall.ended_us - idle_since_us >= self.shortest_outage_us(stall.clients, stall.ended_us):
             yield stall
 
     def _update_stay(self, key: TopicPartition, now_us: int) -> None:
@@ -350,13 +358,14 @@ class Reader:
         progress, other_work = self.progress[position.owner], position.stay.other_work
         # A record is ahead in the queue if it was ready by the time that this partition's record entered it.
         # A margin of twice the consumer's configured delay (its work on a record and fetch.max.wait.ms) is added.
-        queued_us = max(ready_us, position.moved_us, position.fetched_us) + 2 * self.read_delay_us
+        queued_us = max(ready_us, position.moved_us, position.fetched_us)
         first = bisect_right(progress.times_us, max(ready_us, position.moved_us, position.examined_us))
-        position.examined_us, pause_us = now_us, self.shortest_outage_us
+        position.examined_us = now_us
         for work_us, other_ready_us in zip(progress.times_us[first:], progress.ready_us[first:], strict=True):
-            if other_ready_us > queued_us:
+            delay_us = self._delay_of_record_us(position.owner, work_us)
+            if other_ready_us > queued_us + 2 * delay_us:
                 continue
-            if other_work and work_us - other_work[-1].ended_us < pause_us:
+            if other_work and work_us - other_work[-1].ended_us < OUTAGE_US + delay_us:
                 other_work[-1] = Period(other_work[-1].began_us, work_us)
             else:
                 other_work.append(Period(work_us, work_us))
@@ -370,9 +379,47 @@ class Reader:
         return [table for position in self.positions.values() for table in (position.waits, position.delays.passed)]
 
     @property
-    def shortest_outage_us(self) -> int:
-        """The shortest stall that is an outage."""
-        return OUTAGE_US + self.read_delay_us
+    def read_delays_us(self) -> list[int]:
+        """Every delay that the settings of its members have caused."""
+        return [delay_us for settings in self._read_delays.values() for _, delay_us in settings] or [0]
+
+    def shortest_outage_us(self, owners: Iterable[str], ended_us: int) -> int:
+        """Return the shortest stall that is an outage, given its end and the members that owned its partition.
+
+        Only the record in progress excuses a stall. If a member finished one at that time, it is that member's.
+        """
+        members = list(self._read_delays if self.is_share_group else owners)
+        working = [member for member in members if self._has_finished_at(member, ended_us)] or members
+        return OUTAGE_US + max((self._delay_of_record_us(member, ended_us) for member in working), default=0)
+
+    def _has_finished_at(self, member: str, time_us: int) -> bool:
+        return member in self.progress and bool(Period(time_us, time_us + 1).count_of(self.progress[member].times_us))
+
+    def _delay_of_record_us(self, member: str, time_us: int) -> int:
+        """Return the configured delay of the record that a member finished at a time, or may have been working on.
+
+        A record keeps the settings with which it was begun. That was after the member had finished the previous one.
+        """
+        settings = self._read_delays.get(member, [(0, 0)])
+        if len(settings) == 1:
+            return settings[0][1]
+        times_us = self.progress[member].times_us if member in self.progress else ()
+        earlier = bisect_left(times_us, time_us)
+        previous_us, has_finished = times_us[earlier - 1] if earlier else 0, self._has_finished_at(member, time_us)
+        delays_us = []
+        for (since_us, delay_us), (until_us, _) in pairwise([*settings, (time_us, 0)]):
+            begun_us = time_us - delay_us if has_finished else time_us
+            was_in_force_by_then = since_us <= begun_us + OUTAGE_US
+            was_still_in_force = until_us >= max(previous_us, time_us - delay_us - OUTAGE_US)
+            if was_in_force_by_then and was_still_in_force:
+                delays_us.append(delay_us)
+        return max(delays_us, default=0)
+
+    def unseen_wait_us(self, now_us: int) -> int:
+        """Return how much longer than measured it may have waited, if another reader's fetches look like its own."""
+        by_partition = ((self.records(key), streams) for (_, key), streams in self.fetch_streams.items())
+        waits_us = (wait for records, streams in by_partition for wait in streams.rivals_waits_us(records, now_us))
+        return max(waits_us, default=0)
 
     @property
     def topics(self) -> set[str]:

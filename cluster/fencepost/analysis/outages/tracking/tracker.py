@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain
 
 from msgspec.structs import replace
@@ -14,7 +14,7 @@ from fencepost.analysis.outages.thresholds import OUTAGE_US, STARTUP_US, TRANSAC
 from fencepost.analysis.outages.tracking.backlog import Backlog
 from fencepost.analysis.outages.tracking.cluster import ClusterOutages
 from fencepost.analysis.outages.tracking.consumers import ConsumerOutages
-from fencepost.analysis.outages.tracking.producers import ProducerOutages, ProducerWaits
+from fencepost.analysis.outages.tracking.producers import ProducerOutages, ProducerWaits, covers
 from fencepost.analysis.outages.tracking.reader import Reader
 from fencepost.analysis.outages.tracking.send_times import NO_RECORD
 from fencepost.analysis.outages.tracking.starvation import waits_for_lost, waits_for_unwritten
@@ -52,7 +52,7 @@ class OutageTracker:
         """When each record was sent, and since when consumers could fetch it."""
         self.cluster = ClusterOutages(self.state)
         self.sends = ProducerOutages(self.state, self.clients)
-        self.reads = ConsumerOutages(self.state, self.backlog, self.clients)
+        self.reads = ConsumerOutages(self.state, self.backlog, self.clients, model.ledger.connections)
         self.phases: dict[str, int] = {}
         """By name: when each phase of the run began."""
         self.overtime_us: int | None = None
@@ -227,26 +227,31 @@ class OutageTracker:
         """Yield the outages of producers that count as downtime of their topics.
 
         An outage does not count if its records were rejected for their content or by an ACL. Nor does it if the
-        partition served another producer with acks=all throughout, without any outage.
+        partition served another producer throughout, without any outage. In both cases the partition was available.
 
-        In both cases the partition was available. A producer with acks=0 has an outage only while it cannot send, and
-        that counts only while none of its earlier records arrive either.
+        Of any other outage, only the parts count in which the partition served no producer at all.
         """
         producers = self.sends.producers.values()
         outages = {producer: list(producer.without_rejections(now_us)) for producer in producers}
         with_acks = [producer for producer in producers if not producer.may_use_acks_0]
-        with_acks_all = [producer for producer in with_acks if self.state.setting.client(producer.name).acks == "all"]
         for producer in producers:
             for outage in outages[producer]:
                 is_served = any(
                     other.was_served_during(outage) and all(wait.overlap_us(outage) <= 0 for wait in outages[other])
-                    for other in with_acks_all
+                    for other in with_acks
                 )
                 if not is_served:
                     assert outage.partition is not None
-                    arrivals_us = self.clients.requests.arrivals_us.get((producer.name, outage.partition), ())
-                    for part in outage.split_at(arrivals_us, producer.shortest_outage_us):
+                    served_us = self.served_writes_us(outage.partition, outage)
+                    for part in outage.split_at(served_us, producer.shortest_outage_us):
                         yield producer, part
+
+    def served_writes_us(self, key: TopicPartition, period: Period) -> list[int]:
+        """Return when in a period a partition, or any for ANY_PARTITION, served a write. With acks=0, that arrived."""
+        with_acks = (producer for producer in self.sends.producers.values() if not producer.may_use_acks_0)
+        tables: list[Sequence[int]] = [writes.served_us for one in with_acks for writes in one.writes_to(key)]
+        tables += (times for (_, own), times in self.clients.requests.arrivals_us.items() if covers(key, own))
+        return sorted(time_us for times_us in tables for time_us in period.those_of(times_us))
 
     def stalls(self, reader: Reader, now_us: int) -> list[Period]:
         """Return the outages of a group or consumer in each partition.
@@ -265,7 +270,8 @@ class OutageTracker:
             # A new reader's wait for its start counts only from the first fault on.
             if self.is_starting(reader, stall):
                 stall = replace(stall, began_us=max(stall.began_us, self.first_fault_us or stall.ended_us))
-            if stall.length_us >= reader.shortest_outage_us + self._configured_delay_us(reader, stall):
+            shortest_us = reader.shortest_outage_us(stall.clients, stall.ended_us)
+            if stall.length_us >= shortest_us + self._configured_delay_us(reader, stall):
                 outages.append(stall)
         return outages
 
@@ -408,8 +414,8 @@ class OutageTracker:
                 waiting = waiting.plus(count, since_us, until_us, expected_delay_us)
         return waiting
 
-    def expected_delay_us(self, reader: Reader) -> int:
-        """Return the delay from which a record of a group or consumer counts as overdue.
+    def expected_delay_us(self, reader: Reader, *, of_fastest_member: bool = False) -> int:
+        """Return the delay from which a record of a group or consumer counts as overdue, even for its slowest member.
 
         That is its shortest outage, plus the greatest delay that built-in producers are configured to add to one of its
         topics: linger.ms and, for read_committed, the time for which a transaction stays open.
@@ -418,7 +424,8 @@ class OutageTracker:
         configured_us = (
             self._linger_us_by_topic.get(topic, 0) + transactions_us.get(topic, 0) for topic in reader.topics
         )
-        return reader.shortest_outage_us + max(configured_us, default=0)
+        read_delay_us = min(reader.read_delays_us) if of_fastest_member else max(reader.read_delays_us)
+        return OUTAGE_US + read_delay_us + max(configured_us, default=0)
 
     def startup_us(self, reader: Reader) -> int:
         """Return how long a new group waited for its first assignments before the first fault, at most STARTUP_US.

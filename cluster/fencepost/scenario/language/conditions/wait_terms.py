@@ -47,6 +47,8 @@ class WaitTerm(NamedTuple):
             return False
         if wait.is_backlog and self.measure in ("outage", "reads"):
             return False
+        if self.measure == "outage" and self.kinds == ("partition",) and self.name in wait.unwritable:
+            return True
         if wait.lagging_in:
             is_of_follower = self.is_replica_lag and wait.kind == "broker" and self.name in ("", wait.lagging_in)
             return is_of_follower or (self.is_group_lag and wait.kind == "group" and self.name in ("", wait.name))

@@ -1,0 +1,113 @@
+"""Tells a group's fetches of a partition from those of another reader with the same client ID.
+
+A Fetch request names no group, so only its connection shows who sent it. A connection is an *outsider* if it was
+reading before the group got the partition, or if it began elsewhere in the log while the group's connection read on.
+Its fetches are no progress.
+
+Any other connection may be the group's. If two such *rivals* read side by side, the fetches of both count as progress,
+and the slower one shows how much longer than measured the group may have waited.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from fencepost.analysis.logs.connections import ObservedConnection
+from fencepost.analysis.outages.thresholds import HANDOVER_US
+from fencepost.analysis.outages.tracking.backlog import ReadyRecords
+
+
+class FetchStream(Struct, eq=False):
+    """The fetches of one partition on one connection. The latest had the offsets from `first` up to `end`."""
+
+    connection: ObservedConnection
+    began_us: int
+    first: int
+    end: int
+    longest_wait_us: int = 0
+    joined_elsewhere: bool = False
+    """Whether it began beside another reader, and not at that reader's position."""
+
+    def is_continued_by(self, connection: ObservedConnection, offset: int) -> bool:
+        """Whether a new connection may be this reader's, after a reconnection or a change of leader."""
+        if self.connection.closed_us is not None:
+            return True
+        if not self.first <= offset <= self.end or self.connection.is_on_other_host(connection):
+            return False
+        return connection.node != self.connection.node or connection.opened_us > self.began_us
+
+    def wait_us(self, records: ReadyRecords, offset: int, now_us: int) -> int:
+        """Return how long the record at an offset has been ready for it."""
+        ready_us = records.since_us(offset)
+        return 0 if ready_us is None else now_us - max(ready_us, self.began_us)
+
+
+class FetchStreams:
+    """The connections that read one partition with the client ID of one of a group's members."""
+
+    def __init__(self, earlier: Iterable[FetchStream], now_us: int) -> None:
+        """Begin at the group's first assignment. The `earlier` streams have read the partition with that client ID."""
+        self._streams: dict[ObservedConnection, FetchStream] = {}
+        self._outsiders = {one.connection: one.end for one in earlier if one.began_us < now_us - HANDOVER_US}
+        """The offset at which each continues. The margin allows for the clocks of two brokers."""
+        self._former_owners: set[ObservedConnection] = set()
+        """Each may have one more fetch in flight."""
+        self._replaced: dict[ObservedConnection, FetchStream] = {}
+        """The streams that another connection seemed to continue. One that fetches again is a rival after all."""
+        self._owner = ""
+        self.readers = 0
+        """The most readers that were seen at one time, including outsiders."""
+
+    def assign(self, member: str) -> None:
+        """Give the partition to a member. If that is another one, the only reader so far has lost it."""
+        if member != self._owner and len(self._streams) == 1:
+            self._former_owners.add(self._streams.popitem()[0])
+        self._owner = member
+
+    def fetched(
+        self, connection: ObservedConnection, offsets: Sequence[int], records: ReadyRecords, now_us: int
+    ) -> bool:
+        """Follow a fetch, and return whether it may be the group's."""
+        first, end = offsets[0], offsets[-1] + 1
+        if self._outsiders.pop(connection, None) == first:  # after a jump, it may be following an assignment
+            self._outsiders[connection] = end
+            return False
+        if connection in self._former_owners:
+            self._former_owners.remove(connection)
+            return True
+        stream = self._streams.get(connection) or self._replaced.get(connection) or self._add(connection, first, now_us)
+        self._streams[connection] = stream
+        stream.longest_wait_us = max(stream.longest_wait_us, stream.wait_us(records, first, now_us))
+        stream.first, stream.end = first, end
+        if len(self._streams) > 1 and not stream.joined_elsewhere:
+            self._exclude_latecomers()
+        self.readers = max(self.readers, len(self._streams) + len(self._outsiders))
+        return True
+
+    def rivals_waits_us(self, records: ReadyRecords, now_us: int) -> Iterator[int]:
+        """Yield the past and the present wait of each connection that may be the group's, unless it was the only reader."""
+        if self.readers > 1:
+            for stream in self._streams.values():
+                yield stream.longest_wait_us
+                has_reconnected = stream.connection in self._replaced and stream.connection.closed_us is not None
+                if not has_reconnected:
+                    yield stream.wait_us(records, stream.end, now_us)
+
+    def _add(self, connection: ObservedConnection, offset: int, now_us: int) -> FetchStream:
+        """Continue a reader's stream on its new connection, or begin the stream of another reader."""
+        stream = next((known for known in self._streams.values() if known.is_continued_by(connection, offset)), None)
+        if stream is None:
+            is_elsewhere = all(not known.first <= offset <= known.end for known in self._streams.values())
+            return FetchStream(
+                connection, now_us, offset, offset, joined_elsewhere=bool(self._streams) and is_elsewhere
+            )
+        self._replaced[stream.connection] = self._streams.pop(stream.connection)
+        return replace(stream, connection=connection)
+
+    def _exclude_latecomers(self) -> None:
+        """The established connection has read on, so those that began elsewhere have not replaced it."""
+        for stream in [stream for stream in self._streams.values() if stream.joined_elsewhere]:
+            self._outsiders[stream.connection] = self._streams.pop(stream.connection).end
