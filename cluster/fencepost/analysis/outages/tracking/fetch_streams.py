@@ -88,7 +88,7 @@ class FetchStreams:
         return True
 
     def rivals_waits_us(self, records: ReadyRecords, now_us: int) -> Iterator[int]:
-        """Yield the past and the present wait of each connection that may be the group's, unless it was the only reader."""
+        """Yield the past and the present wait of each connection that may be the group's, if it had a rival."""
         if self.readers > 1:
             for stream in self._streams.values():
                 yield stream.longest_wait_us
