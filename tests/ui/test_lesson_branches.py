@@ -21,7 +21,7 @@ def predict_and_watch(page, choice):
 
 
 def test_branches_are_graded_but_only_the_lessons_question_is_saved(tmp_path):
-    code, errors = export(tmp_path, "--only", "one-record", "--jobs", 1)
+    code, errors = export(tmp_path, "--only", "one-record", "--jobs", 1, "--notes", tmp_path / "notes.html")
     assert code == 0, errors
     assert "b1 acknowledges it, but it is lost." in (tmp_path / "notes.html").read_text()
     with browser_page() as page:

@@ -11,6 +11,7 @@ from typing import Any
 
 from fencepost.analysis.report.player import asset, import_map, script_json
 from fencepost.lab.errors import USAGE, LabError
+from fencepost.lab.output_files import require_replaceable
 from fencepost.scenario.language.keys.lesson import Exercise, Lesson
 
 NOTES_FILE = "notes.html"
@@ -51,22 +52,21 @@ class RecordedLesson:
 
 
 def prepare_notes(site: Path, notes: Path | None, sources: Sequence[Path]) -> Path:
-    """Return the path of the notes, and create its folder.
+    """Return the path of the notes, by default beside the site, and create its folder.
 
-    Raises LabError (usage) if the export would overwrite or publish one of the teacher's `sources`.
+    Raises LabError (usage) if the export would overwrite a file of the teacher's, or publish one of the `sources`.
     """
     for source in sources:
         if _is_inside(source, site):
             raise LabError(
                 f"{source} is inside {site}, where students could read its answers.", "Export to another folder.", USAGE
             )
-    if notes is None:
-        return site / NOTES_FILE
-    path = notes
+    path = notes or _beside(site)
     if path.is_dir() or not path.suffix:
         path /= NOTES_FILE
     if path.suffix.lower() not in (".html", ".htm") or path.resolve() == (site / "index.html").resolve():
         raise LabError(f"The notes cannot be written to {path}.", f"Name a file such as {NOTES_FILE}.", USAGE)
+    require_replaceable(path)
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
     except OSError as error:
@@ -74,15 +74,9 @@ def prepare_notes(site: Path, notes: Path | None, sources: Sequence[Path]) -> Pa
     return path
 
 
-def exposure_warnings(site: Path, notes: Path) -> list[str]:
-    """Return a warning for each copy of the notes that students would receive with the site."""
-    warnings = []
-    if _is_inside(notes, site):
-        warnings.append(f"Warning: {notes} has the answers and is in the students' folder. Move it with --notes FILE.")
-    earlier = site / NOTES_FILE
-    if earlier.exists() and earlier.resolve() != notes.resolve():
-        warnings.append(f"Warning: {earlier} from an earlier export is still in the students' folder. Delete it.")
-    return warnings
+def _beside(site: Path) -> Path:
+    folder = site.resolve() if site.name in ("", "..") else site
+    return folder.parent / f"{folder.name}-{NOTES_FILE}"
 
 
 def _is_inside(path: Path, folder: Path) -> bool:

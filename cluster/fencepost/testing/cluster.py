@@ -31,6 +31,7 @@ from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.errors import LabError
 from fencepost.lab.faults.parsing import duration_us
 from fencepost.lab.faults.verbs import FaultVerbs, TopicKeys, scenario_keys, topic_keys
+from fencepost.lab.output_files import write_page
 from fencepost.lab.supervisor.client import send_command
 from fencepost.lab.supervisor.lifetime import await_process_end
 from fencepost.runtime.python_process import python_command, python_environment
@@ -396,9 +397,8 @@ class Cluster(FaultVerbs[Fault]):
 
     def report(self, path: str | Path) -> Path:
         """Write the HTML report to a file, and return its path."""
-        page, file = self._send("report"), Path(path)
-        file.parent.mkdir(parents=True, exist_ok=True)
-        file.write_text(page, encoding="utf-8")
+        file = Path(path)
+        write_page(file, self._send("report"))
         return file
 
     def account(self, last_s: float | None = None) -> str:

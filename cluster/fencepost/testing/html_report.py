@@ -5,6 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from fencepost.analysis.report.html.page import render_page, summarize_run
+from fencepost.lab.output_files import write_page
 from fencepost.scenario import Document, Run
 
 
@@ -16,6 +17,5 @@ def render_report(document: Document, run: Run) -> str:
 
 def write_report(path: Path, document: Document, run: Run) -> Path:
     """Write the report to a file, and create its directory if necessary."""
-    path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_text(render_report(document, run), encoding="utf-8")
+    write_page(path, render_report(document, run))
     return path

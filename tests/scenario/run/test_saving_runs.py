@@ -19,6 +19,7 @@ from fencepost.cli.experiments.check import check
 from fencepost.cli.runs.saved_runs import SavedRuns
 from fencepost.cli.runs.single_run import run_and_save
 from fencepost.lab.errors import LabError
+from fencepost.lab.output_files import write_own
 from fencepost.lab.text_files import file_lines
 from fencepost.runtime.cache_directory import CacheDirectory
 from fencepost.scenario import RunFolder, make_plan, read_document, run_in_simulation
@@ -252,7 +253,7 @@ def test_commands_that_start_in_the_same_second_get_their_own_folders(finished, 
 def test_saving_into_a_used_folder_removes_the_files_of_the_earlier_run(finished, tmp_path):
     plan, run, _ = finished
     for name in ("messages.jsonl", "events.jsonl.gz"):
-        (tmp_path / name).write_text("earlier")
+        write_own(tmp_path / name, "stale")
     run_folder.RunFolder(tmp_path, has_variants=False).add(plan, run)
     assert [path.name for path in tmp_path.iterdir() if path.read_bytes() == b"earlier"] == []
 

@@ -3,6 +3,7 @@
 import pytest
 
 from fencepost.lab.errors import LabError
+from fencepost.lab.output_files import write_own
 from fencepost.service.recording.recording_file import recording_path
 from fencepost.service.suite import runner
 from fencepost.service.suite.saved_runs import SavedSuite
@@ -34,8 +35,7 @@ def test_new_test_removes_earlier_recordings_also_of_schedules_that_it_never_run
     schedules = load_suite()[:2]
     paths = [recording_path(tmp_path / name, SERVICE) for name in (schedules[1].name, runner.AGAIN, runner.CONTROL)]
     for path in paths:
-        path.parent.mkdir()
-        path.touch()
+        write_own(path, b"")
     monkeypatch.setattr(runner, "Worker", fail_to_start)
     service = ServiceUnderTest("app", {"run": ["app"], "verify": {"input": "in", "output": ["out"]}})
     with pytest.raises(LabError, match="No worker"):

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 from fencepost.cli.clusters.sample_service import SampleService
 from fencepost.cli.show import say
 from fencepost.lab.errors import LabError
+from fencepost.lab.output_files import require_replaceable
 from fencepost.runtime.live.processes.health_port import HEALTHY, serving_health, write_ready_file
 
 if TYPE_CHECKING:
@@ -35,6 +36,7 @@ class Health:
     """Responds to health checks at the port in the cluster's ready file."""
 
     def __init__(self, ready_file: Path) -> None:
+        require_replaceable(ready_file)
         self._ready_file = ready_file
         self._port = 0
 

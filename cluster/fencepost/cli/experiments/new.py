@@ -12,6 +12,7 @@ import typer
 from fencepost.base.units import US_PER_SECOND
 from fencepost.cli.options import DEFAULT, NameOption
 from fencepost.lab.errors import USAGE, LabError
+from fencepost.lab.output_files import create, write_named
 
 _STARTER = """\
 # Run it:      fencepost run {file}
@@ -83,7 +84,7 @@ def new(
         _save_experiment(file, name, cluster, None if last is None else _period_s(last))
         return
     shown = shlex.quote(str(file))
-    _create(file, _STARTER.format(file=shown, name=name) if source is None else _copy(source, name))
+    create(file, _STARTER.format(file=shown, name=name) if source is None else _copy(source, name))
     typer.echo(f"{file}: run it with `fencepost run {shown}`")
 
 
@@ -95,10 +96,10 @@ def _save_experiment(file: Path, name: str, cluster: str, last_s: float | None) 
 
     prepare()
     experiment = read_experiment(cluster, name, last_s)
-    _create(file, not_simulated(experiment, "the command was interrupted.").text)
+    create(file, not_simulated(experiment, "the command was interrupted.").text)
     typer.echo(f"Saved {file}.")
     saved = simulated(experiment)
-    file.write_text(saved.text, encoding="utf-8")
+    write_named(file, saved.text)
     notes = [line for note in saved.notes for line in wrapped(note, 0, 2)]
     typer.echo("\n".join([*saved.comparison, "", *notes, ""]))
     typer.echo(f"Next: fencepost run {shlex.quote(str(file))} --why")
@@ -116,16 +117,6 @@ def _period_s(text: str) -> float:
     if not 0 < period_s <= RETENTION_S:
         raise LabError(f"--last must be above 0, and at most {RETENTION_S / 60:g}m.", remedy, USAGE)
     return period_s
-
-
-def _create(file: Path, text: str) -> None:
-    try:
-        with file.open("x", encoding="utf-8") as written:
-            written.write(text)
-    except FileExistsError:
-        raise LabError(f"{file} already exists.", "Choose another name.", USAGE) from None
-    except OSError as error:
-        raise LabError(f"{file} cannot be written: {error.strerror}.", "Choose another place.", USAGE) from None
 
 
 def _copy(source: str, name: str) -> str:

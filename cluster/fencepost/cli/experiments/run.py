@@ -26,6 +26,7 @@ from fencepost.cli.runs.consent import AllowExec, Port, with_consent
 from fencepost.cli.runs.process_setup import prepare
 from fencepost.cli.runs.run_paths import saved_run_folder
 from fencepost.cli.runs.scenario_files import exit_with_problems, load
+from fencepost.lab.output_files import require_folder_of, require_new, require_replaceable
 from fencepost.lab.targets.docker.engine import IMAGE
 from fencepost.runtime.collector import keep_existing_objects
 
@@ -138,14 +139,10 @@ def run(
         (why and (all_variants or as_csv), "--why explains one run: omit --all-variants and --csv."),
         (why and seeds is not None and seeds < 3, "--why needs at least 3 seeds to tell an effect from chance."),
         (not why and (budget or save_variants), "--budget and --save-variants require --why."),
-        (save_variants and save_variants.exists(), f"{save_variants} exists: give --save-variants a new file."),
-        (save_variants and not save_variants.parent.is_dir(), f"The folder of {save_variants} does not exist."),
         (as_csv and not is_batch, "--csv requires --seeds or a sweep. For one run's records, use --records FILE."),
         (is_sweep and (why or ui), "--why and --ui are for one run: choose its values with --set."),
         (is_sweep and has_backends, "A sweep runs on one backend: choose it with --on."),
         (records and (is_batch or all_variants or has_backends), "--records is for one run: replay the one you want."),
-        (records and not records.parent.is_dir(), f"The folder of {records} does not exist."),
-        (records and records.resolve() == file.resolve(), "--records would overwrite the scenario: name another file."),
         (scheduler and not (is_batch or why), "--scheduler requires --seeds, a sweep or --why."),
         (scheduler and backends != ("sim",), "--scheduler runs simulations: leave out --on."),
         (scheduler and jobs, "--jobs cannot be combined with --scheduler: Dask workers set their own concurrency."),
@@ -157,6 +154,12 @@ def run(
     ):
         if is_misused:
             raise typer.BadParameter(message)
+    if save_variants:
+        require_folder_of(save_variants)
+        require_new(save_variants)
+    if records:
+        require_folder_of(records)
+        require_replaceable(records, filter(None, (file, command_config)))
     prepare()
     overrides = tuple(override or ())
     _warn_of_repeats(overrides)

@@ -21,6 +21,7 @@ from fencepost.cli.experiments.setting_flags import GroupedCommand, given_flags,
 from fencepost.cli.options import JsonOption, properties
 from fencepost.cli.show import fitted, say, show_json, show_lines, show_table
 from fencepost.lab.errors import USAGE, LabError
+from fencepost.lab.output_files import create, require_new
 from fencepost.lab.text_files import read_text
 from fencepost.scenario.language.programs.service_settings import FILE_NAME
 
@@ -85,12 +86,10 @@ def test(
         settings_file.create_settings(path)
         say(f"Wrote {path}. Describe your service in it, and run `fencepost test`.")
     if copy_suite is not None:
-        _copy(sorted(STANDARD_SUITE.glob("*.yaml")), copy_suite, schedule_text)
-        _copy(sorted(STANDARD_SUITE.glob(f"{FOLDER}/*.yaml")), copy_suite / FOLDER, schedule_text)
+        _copy(STANDARD_SUITE, ("*.yaml", f"{FOLDER}/*.yaml"), copy_suite, schedule_text)
         say(f"Edit them, and add --suite {shlex.quote(str(copy_suite))} to your test command.")
     if copy_example is not None:
-        _copy(sorted(schedules.EXAMPLE.glob("*.py")), copy_example)
-        _copy(sorted(schedules.EXAMPLE.glob("outbox/*.*")), copy_example / "outbox")
+        _copy(schedules.EXAMPLE, ("*.py", "outbox/*.*"), copy_example)
         example = shlex.join([sys.executable, str(copy_example / "billing.py")])
         say(f"Try: fencepost test --input orders --output invoices --only leader-loss \\\n       -- {example}")
     if init or copy_suite or copy_example:
@@ -199,11 +198,11 @@ def _run(
     from fencepost.scenario.language.programs.program import Verify
     from fencepost.service.result import ServiceResult, counted
     from fencepost.service.suite.report import ScheduleOutcome, SuiteReport, cluster_text
-    from fencepost.service.suite.runner import SuiteRunner
+    from fencepost.service.suite.runner import SuiteRunner, prepare_directory
 
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     directory = directory or Path("runs", service.name, f"{time.strftime('%Y%m%d-%H%M%S')}-{os.getpid()}")
-    directory.mkdir(parents=True, exist_ok=True)
+    prepare_directory(directory, selected)
     verify = Verify.model_validate(service.client["verify"])
     screen = _Screen([schedule.name for schedule in selected], as_json=as_json)
     release = service.kafka.version if service.kafka else ""
@@ -330,11 +329,12 @@ def _list(schedules: Sequence[FaultSchedule], *, as_json: bool) -> None:
         show_table(("SCHEDULE", "WHAT HAPPENS"), rows)
 
 
-def _copy(files: Sequence[Path], directory: Path, read: Callable[[Path], str] = read_text) -> None:
-    for file in files:
-        if (directory / file.name).exists():
-            raise LabError(f"{directory / file.name} already exists.", "Choose another directory.", USAGE)
-    directory.mkdir(parents=True, exist_ok=True)
-    for file in files:
-        (directory / file.name).write_text(read(file), encoding="utf-8")
-    show_lines(str(directory / file.name) for file in files)
+def _copy(source: Path, patterns: Sequence[str], directory: Path, read: Callable[[Path], str] = read_text) -> None:
+    files = [file for pattern in patterns for file in sorted(source.glob(pattern))]
+    copies = {directory / file.relative_to(source): file for file in files}
+    for copy in copies:
+        require_new(copy)
+    for copy, file in copies.items():
+        copy.parent.mkdir(parents=True, exist_ok=True)
+        create(copy, read(file))
+    show_lines(map(str, copies))

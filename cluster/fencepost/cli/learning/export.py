@@ -38,7 +38,7 @@ def export(
         bool, typer.Option("--solutions", help="Put the solutions of exercises into the teacher's notes.")
     ] = False,
     notes: Annotated[
-        Path | None, typer.Option(metavar="FILE", help="Write the teacher's notes here instead of DIR/notes.html.")
+        Path | None, typer.Option(metavar="FILE", help="Write the teacher's notes here instead of DIR-notes.html.")
     ] = None,
     playground: Annotated[
         bool,
@@ -47,7 +47,7 @@ def export(
     jobs: Annotated[int, typer.Option(help="Number of parallel runs.", min=1)] = os.cpu_count() or 1,
 ) -> None:
     """Write the lessons and exercises as a site that works from any web host, or from a folder."""
-    from fencepost.course.notes import exposure_warnings, prepare_notes
+    from fencepost.course.notes import prepare_notes
     from fencepost.scenario import ScenarioError, make_all_plans
     from fencepost.ui.course.site import CourseLesson, write_course
     from fencepost.ui.runs.plans import require_contained
@@ -76,8 +76,7 @@ def export(
     except OSError as error:
         error.filename = error.filename or str(directory)  # only opening a file names it, and writing does not
         raise
-    for warning in exposure_warnings(directory, notes):
-        say(warning)
+    say(f"The teacher's notes, with the answers: {notes}")
     typer.echo(f"{directory / 'index.html'}: {len(lessons)} lessons and exercises, {size / 1e6:.1f} MB")
 
 

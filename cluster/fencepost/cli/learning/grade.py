@@ -12,11 +12,14 @@ import typer
 from fencepost.cli.runs.scenario_files import exit_with_problems, load
 from fencepost.cli.show import say
 from fencepost.lab.errors import USAGE, LabError
+from fencepost.lab.output_files import require_folder_of, require_replaceable, write_named
 
 if TYPE_CHECKING:
     from fencepost.course.gradebook import Gradebook, Row
     from fencepost.course.submissions import Submission
     from fencepost.scenario import Document
+
+_TABLE_START = "file,student,".encode("utf-8-sig")
 
 
 def register(app: typer.Typer) -> None:
@@ -44,14 +47,16 @@ def grade(
     from fencepost.course.gradebook import Gradebook, as_csv
     from fencepost.course.submissions import read_submission
 
-    if output is not None and not output.parent.is_dir():
-        raise LabError(f"{output.parent} is not a folder.", "Choose another place for --output.", USAGE)
+    submitted = _submitted_files(directory, files or (), output)
+    if output is not None:
+        require_folder_of(output)
+        require_replaceable(output, [*submitted, *(files or ())])
     if allow_exec:
         say("Students' code runs with your permissions. Its time and memory are limited, but this is not a sandbox.")
     rows = []
     course = _course(files or ())
     with Gradebook(course, timeout) as gradebook:
-        for path in _submitted_files(directory, [*(files or ()), *([output] if output else [])]):
+        for path in submitted:
             row: Row
             try:
                 row = _row(read_submission(path), gradebook, timeout, allows_exec=allow_exec)
@@ -63,10 +68,7 @@ def grade(
     if output is None:
         sys.stdout.write(as_csv(rows))
     else:
-        try:
-            output.write_text(as_csv(rows), encoding="utf-8-sig")  # Excel needs the mark to recognize UTF-8
-        except OSError as error:
-            raise LabError(f"{output} cannot be written: {error.strerror}.", "Choose another place.", USAGE) from None
+        write_named(output, as_csv(rows), "utf-8-sig")  # Excel needs the mark to recognize UTF-8
     say(f"Files graded: {len(rows)}. With problems: {sum(bool(row['problems']) for row in rows)}.")
 
 
@@ -90,9 +92,11 @@ def _with_missions_last(rows: Sequence[Row], missions: Sequence[str]) -> list[Ro
     return table
 
 
-def _submitted_files(directory: Path, excluded: Sequence[Path]) -> list[Path]:
+def _submitted_files(directory: Path, lessons: Sequence[Path], output: Path | None) -> list[Path]:
     """Return the files in a folder and its subfolders, except hidden ones and tables. Raises LabError (usage)."""
-    own = {path.resolve() for path in excluded}
+    own = {path.resolve() for path in lessons}
+    if output is not None and output.is_file() and output.read_bytes().startswith(_TABLE_START):
+        own.add(output.resolve())
     paths = [
         path
         for path in sorted(directory.rglob("*"))

@@ -21,6 +21,7 @@ from fencepost.cli.runs.saved_runs import SavedRuns
 from fencepost.cli.runs.screen import shown
 from fencepost.cli.runs.single_run import run_and_save, worst_exit_code
 from fencepost.cli.runs.variant_pool import Finished, VariantJob, run_on_pool
+from fencepost.lab.output_files import safe_name
 from fencepost.runtime.sim import SimulationError
 from fencepost.scenario import Document, Plan, Run, World
 from fencepost.scenario.explore.process_pool import worker_count
@@ -49,8 +50,10 @@ class RunRequest:
     def saved_runs(self, directory: Path | None) -> SavedRuns:
         """Create the folder for the runs."""
         first = self.plans[0]
-        has_variants, has_targets = len(self.plans) > 1, len(self.backends) > 1
-        return SavedRuns.of(directory, first, self.seed_of(first), has_variants=has_variants, has_targets=has_targets)
+        seed, has_variants = self.seed_of(first), len(self.plans) > 1
+        return SavedRuns.of(
+            directory, first, seed, has_variants=has_variants, targets=self.backends, inputs=[self.file]
+        )
 
     def run(
         self,
@@ -181,7 +184,7 @@ class RunRequest:
             properties = admin_properties(self.command_config)
         replay = self.replay(backend, plan, seed)
         if plan.execution is not None and saved is not None:
-            logs = saved.place / "logs" / (plan.variant or "") / backend
+            logs = saved.place / "logs" / (safe_name(plan.variant) if plan.variant else "") / backend
             plan = replace(plan, execution=replace(plan.execution, directory=logs))
         where: dict[str, Any] = {
             "image": self.image,

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from itertools import count
 from pathlib import Path
@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 import typer
 
+from fencepost.lab.output_files import require_own
 from fencepost.runtime.python_process import compiled_code_directory
 
 if TYPE_CHECKING:
@@ -30,29 +31,34 @@ class SavedRuns:
 
     @classmethod
     def of(
-        cls, directory: Path | None, plan: Plan, seed: int, *, has_variants: bool, has_targets: bool = False
+        cls,
+        directory: Path | None,
+        plan: Plan,
+        seed: int,
+        *,
+        has_variants: bool,
+        targets: Sequence[str] = ("sim",),
+        inputs: Iterable[Path] = (),
     ) -> SavedRuns:
-        """Choose the folder for a command whose first plan is `plan`.
+        """Choose the folder for a command whose first plan is `plan`, and which reads the files `inputs`.
 
-        Raises OSError if an explicit `directory` cannot be created, so that the command fails before the run.
+        Raises LabError or OSError if an explicit `directory` cannot be used, so that the command fails before the run.
         """
-        from fencepost.scenario import RunFolder
+        from fencepost.scenario.run.output.run_folder import FINDINGS_FILE, REASSIGNMENT_FILE, RunFolder
 
-        if directory is None:
-            place = default_folder(plan, str(seed))
-        else:
-            place = directory
-            place.mkdir(parents=True, exist_ok=True)
-        return cls(
-            RunFolder(
-                place,
-                has_variants=has_variants,
-                has_targets=has_targets,
-                may_compress=directory is None,
-                cache=compiled_code_directory(),
-            ),
-            is_requested=directory is not None,
+        folder = RunFolder(
+            directory or default_folder(plan, str(seed)),
+            has_variants=has_variants,
+            has_targets=len(targets) > 1,
+            may_compress=directory is None,
+            cache=compiled_code_directory(),
+            scenario=plan.scenario.name,
         )
+        if directory is not None:
+            directory.mkdir(parents=True, exist_ok=True)
+            findings = () if plan.scenario.imported is None else (FINDINGS_FILE, REASSIGNMENT_FILE)
+            require_own(directory, [*folder.patterns([None, *plan.scenario.variants], targets), *findings], inputs)
+        return cls(folder, is_requested=directory is not None)
 
     @property
     def newest(self) -> Path | None:

@@ -52,7 +52,9 @@ class SweepRequest:
         """Return the exit code. After Ctrl-C or an error, the finished runs are reported first."""
         sweep = self._plan()
         if self.folder is not None:
-            self.folder.mkdir(parents=True, exist_ok=True)  # so that a bad folder fails before the runs
+            from fencepost.scenario.sweep.page import prepare_folder
+
+            prepare_folder(self.folder)
         results = SweepResults(sweep, self.request.backends[0], self._replay)
         try:
             with ExitStack() as stack:

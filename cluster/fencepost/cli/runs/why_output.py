@@ -16,6 +16,7 @@ from fencepost.analysis.report.figures.text import TextRow, grid_lines
 from fencepost.analysis.report.layout import wrapped
 from fencepost.cli.runs.progress_bar import clear_progress, draw_progress
 from fencepost.cli.runs.saved_runs import SavedRuns
+from fencepost.lab.output_files import create
 from fencepost.scenario import Plan
 from fencepost.scenario.explore.process_pool import usable_cores
 from fencepost.scenario.why.experiment import RUNS_MAX, Experiment
@@ -62,7 +63,7 @@ class WhyRequest:
         if self.variants_file is None:
             return
         if findings.changes:
-            self.variants_file.write_text(variants_text(experiment), encoding="utf-8")
+            create(self.variants_file, variants_text(experiment))
             typer.echo(f"variants: {self.variants_file}", err=True)
         else:
             typer.echo(f"{self.variants_file} was not written, because no change helped.", err=True)

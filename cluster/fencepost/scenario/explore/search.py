@@ -11,6 +11,7 @@ from hashlib import blake2b
 from pathlib import Path
 from typing import Protocol
 
+from fencepost.lab.output_files import free_path, write_own
 from fencepost.scenario.explore.budget import explored, guarantees_of, keeps_guarantees, schedules_of
 from fencepost.scenario.explore.reductions import REDUCTIONS, only_checks
 from fencepost.scenario.explore.reproducer import found_text
@@ -104,12 +105,11 @@ class Exploration:
             reductions=(only_checks(failure.checks), *REDUCTIONS),
             is_allowed=partial(keeps_guarantees, guarantees),
         )
-        path = RUNS / "found" / f"{small.document['name']}-{trial.seed}.yaml"
+        path = free_path(RUNS / "found" / f"{small.document['name']}-{trial.seed}.yaml")
         again = try_document(small.document, trial.seed, f"fencepost replay {path}")
         shrinking = f"Shrunk in {small.tried} trials"
         shrinking += "." if small.is_minimal else ", which is the limit."
-        path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_text(found_text(small.document, again, f"Found by: {self._replay_of(trial.seed)}\n{shrinking}"))
+        write_own(path, found_text(small.document, again, f"Found by: {self._replay_of(trial.seed)}\n{shrinking}"))
         return ShrunkFailure(path, len(small.document.get("steps", ())), shrinking)
 
 

@@ -14,7 +14,8 @@ from fencepost.analysis.report.csv_rows import save_csv
 from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.analysis.report.figures.text import time_legend
 from fencepost.analysis.report.html.templates import environment, source
-from fencepost.scenario.run.output.run_folder import save_summary
+from fencepost.lab.output_files import free_path, require_own, write_own, writing
+from fencepost.scenario.run.output.run_folder import REPORT, SUMMARY_FILE, save_summary
 from fencepost.scenario.sweep import plots
 from fencepost.scenario.sweep.remarks import settings_of
 from fencepost.scenario.sweep.results import SweepResults
@@ -23,24 +24,33 @@ from fencepost.scenario.sweep.summary import sweep_summary
 if TYPE_CHECKING:
     from jinja2 import Template
 
+_ROWS_FILE = "sweep.csv"
 _NAME_LENGTH_MAX = 80
 
 
-def save_sweep(results: SweepResults, folder: Path) -> Path:
-    """Write the page, its plots and the runs as CSV, and return the path of the page. Raises OSError."""
+def prepare_folder(folder: Path) -> None:
+    """Create a sweep's folder. Raises OSError, or LabError if a user's file is in the way."""
     folder.mkdir(parents=True, exist_ok=True)
-    save_csv(results.rows(), folder / "sweep.csv")
+    require_own(folder, [_ROWS_FILE, REPORT, SUMMARY_FILE])
+
+
+def save_sweep(results: SweepResults, folder: Path) -> Path:
+    """Write the page, its plots and the runs as CSV, and return the path of the page. Raises as `prepare_folder`."""
+    prepare_folder(folder)
+    with writing(folder, [_ROWS_FILE]):
+        save_csv(results.rows(), folder / _ROWS_FILE)
     files: dict[Figure, str] = {}
     table = results.table()
     for figure in _figures_with_files(results):
         stem = "-".join(re.findall(r"[a-z0-9_]+", figure.name.lower()))[:_NAME_LENGTH_MAX]
         name = f"{stem}.{len(files)}.svg" if f"{stem}.svg" in files.values() else f"{stem}.svg"
-        files[figure] = name
-        (folder / name).write_text(plot_svg(plots.plot_of(results, table, figure)), encoding="utf-8")
-    plan, page = results.plan, folder / "report.html"
+        path = free_path(folder / name)  # the names depend on the results, so they were not checked before the runs
+        files[figure] = path.name
+        write_own(path, plot_svg(plots.plot_of(results, table, figure)))
+    plan, page = results.plan, folder / REPORT
     scenario = yaml.safe_dump(plan.document, sort_keys=False, allow_unicode=True, default_flow_style=None)
     save_summary(folder, comparison=sweep_summary(results), scenario=scenario)
-    _template("sweep.html").stream(
+    html = _template("sweep.html").render(
         results=results,
         table=table,
         detail=results.detail,
@@ -50,7 +60,8 @@ def save_sweep(results: SweepResults, folder: Path) -> Path:
         settings_of=settings_of,
         scenario=scenario,
         style=Markup(source("report.css")),
-    ).dump(str(page), encoding="utf-8")
+    )
+    write_own(page, html)
     return page
 
 

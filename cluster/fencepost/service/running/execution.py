@@ -2,20 +2,28 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass, replace
+from pathlib import Path
 from typing import Any
 
 from fencepost.analysis.clients.ledger import Ledger
 from fencepost.base.trace.programs import TRACE_RECORDS
 from fencepost.lab import Target
 from fencepost.lab.faults.injector import FaultInjector
+from fencepost.lab.output_files import writing
 from fencepost.runtime.live.processes.zygote_start import StartedZygote
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.programs.program import Execution
 from fencepost.service.compose.network import private_network
+from fencepost.service.recording.recording_file import recording_path
 from fencepost.service.running.programs import Programs
+
+
+def program_files(programs: Iterable[str]) -> list[str]:
+    """Return the patterns of the logs and recordings that some programs' runs save."""
+    return [pattern for name in programs for pattern in (f"{name}-[0-9]*.log", recording_path(Path(), name).name)]
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,6 +35,12 @@ class LocalExecution(Execution):
 
     @contextmanager
     def networked(self, plan: Plan) -> Iterator[tuple[Plan, Mapping[str, Any]]]:
+        files = writing(self.directory, program_files(plan.programs)) if self.directory else nullcontext()
+        with files, self._with_network(plan) as prepared:
+            yield prepared
+
+    @contextmanager
+    def _with_network(self, plan: Plan) -> Iterator[tuple[Plan, Mapping[str, Any]]]:
         if any(program.verify for program in plan.programs.values()):
             properties = {TRACE_RECORDS: "true", **plan.cluster.properties}
             plan = replace(plan, cluster=replace(plan.cluster, properties=properties))

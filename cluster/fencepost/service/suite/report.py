@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 from fencepost.analysis.verdicts import BY_EXIT_CODE, EXIT_CODES, INCONCLUSIVE, TEST_LABELS
 from fencepost.base.plain_text import shown
 from fencepost.lab.errors import COULD_NOT_START
+from fencepost.lab.output_files import write_own
 from fencepost.scenario.language.programs.contract import Contract
 from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.result import SERVICE_FIELDS, ServiceResult, Status, counted
@@ -27,6 +28,7 @@ if TYPE_CHECKING:
 REAL_WAIT = "sigkill-working"
 """The bundled schedule in which the group waits for the session of the killed member."""
 
+REPORT_FILES = (PAGE, "result.json", "junit.xml")
 _BY_SEVERITY: tuple[Status, ...] = ("fail", "inconclusive", "warn", "pass", "skip")
 _JUNIT_STATUS: dict[Status, CaseStatus] = {"fail": "failure", "inconclusive": "error", "skip": "skipped"}
 _LINE_MAX = 10_000
@@ -341,17 +343,15 @@ class SuiteReport:
 
     def save(self, directory: Path) -> None:
         """Write report.html, result.json and junit.xml, and the page of each schedule that ran."""
-        files = {
-            PAGE: self.to_html(),
-            "result.json": json.dumps(self.to_json()) + "\n",
-            "junit.xml": self.to_junit(),
-        }
+        files = dict(
+            zip(REPORT_FILES, (self.to_html(), json.dumps(self.to_json()) + "\n", self.to_junit()), strict=True)
+        )
         for outcome in self.outcomes:
             if (directory / outcome.name / CLUSTER_PAGE).exists():
                 logs = sorted(path.name for path in (directory / outcome.name).glob("*.log"))
                 files[f"{outcome.name}/{PAGE}"] = self.schedule_html(outcome, logs)
         for name, text in files.items():
-            (directory / name).write_text(text, encoding="utf-8", errors="backslashreplace")
+            write_own(directory / name, text)
 
 
 def cluster_text(kafka_release: str, kafka_version: str) -> str:

@@ -12,17 +12,19 @@ from pathlib import Path
 from typing import Protocol
 
 from fencepost.lab.errors import LabError
+from fencepost.lab.output_files import remove_own, require_own
 from fencepost.runtime.worker import Worker
 from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.recording_file import recording_path
 from fencepost.service.result import Profile, ServiceResult, counted
+from fencepost.service.running.execution import program_files
 from fencepost.service.suite.estimate import suite_duration_s
 from fencepost.service.suite.pages import CLUSTER_PAGE, PAGE
 from fencepost.service.suite.parallelism import choose_jobs, parallel_reason
 from fencepost.service.suite.quick import quick_names
-from fencepost.service.suite.report import ScheduleOutcome
+from fencepost.service.suite.report import REPORT_FILES, ScheduleOutcome
 from fencepost.service.suite.schedules import AGAIN, CONTROL, SERVICE, FaultSchedule, ServiceUnderTest
-from fencepost.service.suite.worker import run_schedule
+from fencepost.service.suite.worker import run_schedule, schedule_folder
 from fencepost.service.verdict.like_baseline.repeats import with_confirmed_aggregates
 
 _STAGGER_S = 1.0  # a new worker's start is the CPU-intensive part
@@ -45,6 +47,14 @@ def topics_without_output(service: ServiceUnderTest, profile: Profile) -> list[s
     return [topic for position, topic in enumerate(topics) if not any(yields[position :: len(topics)])]
 
 
+def prepare_directory(directory: Path, schedules: Sequence[FaultSchedule]) -> None:
+    """Create the directory of a test. Raises OSError, or LabError if a user's file is in the way."""
+    directory.mkdir(parents=True, exist_ok=True)
+    names = (AGAIN, CONTROL, *(schedule.name for schedule in schedules))
+    own = [PAGE, *schedule_folder(directory).patterns(), *program_files([SERVICE])]
+    require_own(directory, [*REPORT_FILES, *(f"{name}/{pattern}" for name in names for pattern in own)])
+
+
 class SuiteRunner:
     """Runs schedules against one service, and saves each run in a subdirectory."""
 
@@ -61,9 +71,7 @@ class SuiteRunner:
         """Yield outcomes as they complete. Raises LabError if the first schedule, the baseline, cannot run."""
         # An earlier test may have used this directory, and a schedule that is skipped now would keep its recording.
         for name in (AGAIN, CONTROL, *(schedule.name for schedule in schedules)):
-            recording_path(self._directory / name, SERVICE).unlink(missing_ok=True)
-            for page in (PAGE, CLUSTER_PAGE):
-                (self._directory / name / page).unlink(missing_ok=True)
+            remove_own(self._directory / name, [recording_path(Path(), SERVICE).name, PAGE, CLUSTER_PAGE])
         try:
             yield from self._run_suite(schedules, jobs)
         finally:

@@ -10,6 +10,7 @@ from typing import Annotated, Any
 from pydantic import BeforeValidator, Field, StrictInt, TypeAdapter, ValidationError
 
 from fencepost.lab.errors import USAGE, LabError
+from fencepost.lab.output_files import create, write_named
 from fencepost.lab.selectors import did_you_mean
 from fencepost.lab.text_files import read_text
 from fencepost.scenario.errors import ScenarioError
@@ -97,11 +98,7 @@ def create_settings(path: Path) -> None:
                 f"{'' if setting.name in _REQUIRED else '# '}{setting.name}: {setting.example}",
                 "",
             ]
-    try:
-        with path.open("x", encoding="utf-8") as file:
-            file.write("\n".join(lines))
-    except FileExistsError:
-        raise LabError(f"{path} already exists.", "Edit it, or choose another name with --config.", USAGE) from None
+    create(path, "\n".join(lines))
 
 
 def append_contract(path: Path, keys: Mapping[str, Any]) -> None:
@@ -116,7 +113,7 @@ def append_contract(path: Path, keys: Mapping[str, Any]) -> None:
         is_valid = False
     if not is_valid:
         raise LabError(f"Lines cannot be added to {path}.", f"Add these settings yourself: {one_line(keys)}", USAGE)
-    path.write_text(text, encoding="utf-8")
+    write_named(path, text)
 
 
 def as_arguments(command: Any) -> Any:

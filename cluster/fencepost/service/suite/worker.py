@@ -30,6 +30,11 @@ def _zygote() -> StartedZygote:
     return zygote
 
 
+def schedule_folder(directory: Path) -> RunFolder:
+    """Return where a schedule's run is saved. The suite adds the schedule's own page."""
+    return RunFolder(directory, has_variants=False, cache=compiled_code_directory(), report_name=CLUSTER_PAGE)
+
+
 def run_schedule(
     document: Document, seed: int, directory: Path, port: int = 0, kafka: KafkaDistribution | None = None
 ) -> ServiceResult:
@@ -42,10 +47,9 @@ def run_schedule(
     else:
         home = kafka.libraries.parent
         run = run_on_kafka(plan, seed, shlex.join([*replay, "--on", "kafka", "--kafka", str(home)]), home=home)
-    folder = RunFolder(directory, has_variants=False, cache=compiled_code_directory())
+    folder = schedule_folder(directory)
     folder.add(plan, run)
     folder.finish()
-    folder.report.replace(directory / CLUSTER_PAGE)  # the suite writes the schedule's own page
     return with_scenario_checks(
         run.services[SERVICE], [check.id for check in plan.checks], run.result.to_json()["checks"]
     )

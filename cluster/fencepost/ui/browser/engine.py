@@ -16,6 +16,7 @@ from typing import Any
 
 from fencepost.analysis.report.player import ASSETS, asset
 from fencepost.course.exercises import task_text
+from fencepost.lab.output_files import remove_own, require_own, write_own
 from fencepost.lab.text_files import read_text
 from fencepost.scenario import read_document
 from fencepost.scenario.library import FOLDER
@@ -68,12 +69,10 @@ def engine_files(own: Mapping[str, Path], omitted: Sequence[Path] = ()) -> tuple
 
 def write_engine(directory: Path, files: Mapping[str, bytes]) -> None:
     """Write the result of `engine_files`, and remove the archives of an earlier export."""
-    for name in _PARTS:
-        for stale in directory.glob(f"engine/{name}-{'[0-9a-f]' * 12}.*"):
-            stale.unlink()
+    require_own(directory, files)
+    remove_own(directory, [f"engine/{name}-{'[0-9a-f]' * 12}.*" for name in _PARTS])
     for name, data in files.items():
-        (directory / name).parent.mkdir(parents=True, exist_ok=True)
-        (directory / name).write_bytes(data)
+        write_own(directory / name, data)
 
 
 def _modules() -> tuple[dict[str, bytes], dict[str, bytes], dict[str, bytes]]:

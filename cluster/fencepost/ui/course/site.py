@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import glob
 import json
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
@@ -11,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from fencepost.analysis.report.player import pack, standalone_page
+from fencepost.base.plain_text import shown
 from fencepost.course.answers import editable_parts
 from fencepost.course.assignments.catalogue import assignment_entries
 from fencepost.course.catalogue import library_entry
@@ -20,6 +22,7 @@ from fencepost.course.lookup.index import build_index
 from fencepost.course.lookup.search import for_browser
 from fencepost.course.notes import NOTES_FILE, RecordedLesson, teachers_notes
 from fencepost.lab.errors import USAGE, LabError
+from fencepost.lab.output_files import remove_own, require_own, safe_name, write_named, write_own
 from fencepost.lab.text_files import read_text
 from fencepost.scenario import Lesson, check_schema, read_document
 from fencepost.scenario.language.solutions import without_solution
@@ -53,12 +56,12 @@ def write_course(
     on_recorded: Callable[[str], None],
     *,
     solutions: bool = False,
-    notes: Path | None = None,
+    notes: Path,
     playground: bool = False,
 ) -> int:
     """Write the site and return its size in bytes. Raises LabError if a lesson cannot be run.
 
-    Only the notes, by default notes.html in the site, can hold solutions of exercises, and only if `solutions` is set.
+    Only the `notes` can hold solutions of exercises, and only if `solutions` is set.
     `playground` adds the simulator.
     """
     entries = {lesson: library_entry(lesson.name, lesson.path, lesson.number) for lesson in lessons}
@@ -70,23 +73,26 @@ def write_course(
     for name, count in Counter(name for name, _, _ in runs).items():
         if count > 1:
             raise LabError(f"Two lessons are called {name}.", "Give your file another name.", USAGE)
+        if safe_name(name) != name:
+            raise LabError(f"{shown(name)} cannot be the name of a file.", "Rename the lesson or its variant.", USAGE)
+    tasks = [lesson for lesson, entry in entries.items() if lesson.is_own and entry["kind"] == "exercise"]
+    names = ["index.html", *(f"runs/{name}.js" for name, _, _ in runs), *(task.path.name for task in tasks)]
+    require_own(directory, map(glob.escape, names))
     engine = _add_engine(directory, lessons) if playground else None  # first, because a download may fail
-    (directory / "runs").mkdir(parents=True, exist_ok=True)
     recordings = asyncio.run(_record(directory / "runs", runs, jobs, on_recorded))
 
     by_chapter: dict[str, list[CourseLesson]] = {}
     for lesson, entry in entries.items():
         by_chapter.setdefault(entry["chapter"], []).append(lesson)
-        if lesson.is_own and entry["kind"] == "exercise":
-            (directory / lesson.path.name).write_text(
-                task_text(read_document(read_text(lesson.path))), encoding="utf-8"
-            )
+    for task in tasks:
+        write_own(directory / task.path.name, task_text(read_document(read_text(task.path))))
     texts = [
         _for_notes(lesson, entries[lesson], recordings[lesson.name], solutions=solutions)
         for members in by_chapter.values()
         for lesson in members
     ]
-    (notes or directory / NOTES_FILE).write_text(teachers_notes(texts), encoding="utf-8")
+    remove_own(directory, [NOTES_FILE])  # earlier releases published them
+    write_named(notes, teachers_notes(texts))
     questions = {chapter.title: chapter.question for chapter in chapters()}
     contents = [
         {"title": title or "More", "question": questions.get(title, ""), "lessons": [member.name for member in members]}
@@ -106,7 +112,7 @@ def write_course(
     if playground:
         library["assignments"] = assignment_entries()
     page = standalone_page({"library": library, "engine": engine})
-    (directory / "index.html").write_text(page, encoding="utf-8")
+    write_own(directory / "index.html", page)
     return sum(path.stat().st_size for path in directory.rglob("*") if path.is_file())
 
 
@@ -130,7 +136,7 @@ async def _record(
             messages: list[str] = []
             await workers.run_job("run", {"query": Source(scenario=str(path), variant=variant).query}, messages.append)
             packed = await asyncio.to_thread(pack, messages, 9)
-        (folder / f"{name}.js").write_text(f'document.currentScript.dataset.packed = "{packed}";\n', encoding="utf-8")
+        write_own(folder / f"{name}.js", f'document.currentScript.dataset.packed = "{packed}";\n')
         recordings[name] = _Recording(packed, _moments(messages))
         on_recorded(name)
 

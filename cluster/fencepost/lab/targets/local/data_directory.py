@@ -15,6 +15,7 @@ from typing import Any
 
 from fencepost.lab.errors import LabError
 from fencepost.lab.home import SCHEMAS_FILE, SETTINGS_FILE, last_data_directory, remove_if_empty
+from fencepost.lab.output_files import remove_own
 from fencepost.lab.private_files import lock_file
 from fencepost.lab.spec import BrokerSpec, ClusterSpec
 from fencepost.runtime.desktop_files import is_desktop_file
@@ -197,11 +198,14 @@ def remove_data(path: Path, owner: str = "", timeout_s: float = 0.0) -> None:
 def _remove_own_files(path: Path) -> None:
     """Remove what the cluster created. The directory stays if the user has put something else into it."""
     stored = _read_cluster_file(path)
-    folders = [*(_nodes(path) if stored is None else [*stored["brokers"], *stored.get("controllers", ())]), "security"]
+    nodes = _nodes(path) if stored is None else [*stored["brokers"], *stored.get("controllers", ())]
     for entry in list(path.iterdir()):
-        if entry.name in folders:
+        if entry.name in nodes:
             shutil.rmtree(entry)
-    for name in (SETTINGS_FILE, SCHEMAS_FILE, f"{SCHEMAS_FILE}.new", _FILE, _LOCK):
+    remove_own(path, [SCHEMAS_FILE, "security/*"])
+    if (path / "security").is_dir():
+        remove_if_empty(path / "security")
+    for name in (SETTINGS_FILE, _FILE, _LOCK):
         (path / name).unlink(missing_ok=True)
     remove_if_empty(path)
 

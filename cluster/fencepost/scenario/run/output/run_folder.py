@@ -16,10 +16,11 @@ from __future__ import annotations
 
 import base64
 import copy
+import glob
 import json
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
-from itertools import chain
+from itertools import chain, product
 from pathlib import Path
 
 import yaml
@@ -39,6 +40,7 @@ from fencepost.analysis.report.summary.of_table import comparison_summary, store
 from fencepost.analysis.report.variants import ComparedRun
 from fencepost.base.release import __version__
 from fencepost.base.trace.events import Traced
+from fencepost.lab.output_files import remove_own, safe_name, write_own, writing
 from fencepost.runtime.cache_directory import CacheDirectory
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.planning.plan import Plan
@@ -56,7 +58,14 @@ WHY_FILE = "why.json"
 PLAIN_EVENTS_MAX = 200_000
 """A longer trace may be compressed. Scripts read the plain files of shorter ones, so the limit must not fall."""
 
-_JSON_LINES_FILES = ("events.jsonl", "operations.jsonl", MESSAGES_FILE)
+FINDINGS_FILE = "findings.json"
+REASSIGNMENT_FILE = "reassignment.json"
+SUMMARY_FILES = (SUMMARY_FILE, PLAYED_FILE)
+
+_JUNIT_FILE = "junit.xml"
+_TRACE_FILES = tuple(f"{name}.jsonl{suffix}" for name in ("events", "operations", "messages") for suffix in ("", ".gz"))
+_RUN_FILES = ("scenario.yaml", "result.json", "metrics.csv", WHY_FILE, *SUMMARY_FILES, *_TRACE_FILES)
+_TOP_NAMES = (REPORT, _JUNIT_FILE, FINDINGS_FILE, REASSIGNMENT_FILE, "logs", *_RUN_FILES)
 
 
 class ReportRecorder:
@@ -89,7 +98,10 @@ class ReportRecorder:
 
 
 class RunFolder:
-    """Saves each run as it ends. Raises OSError if it cannot write. `cache` is a directory for compiled code."""
+    """Saves each run as it ends. Raises OSError if it cannot write, and LabError if a user's file is in the way.
+
+    `cache` is a directory for compiled code. `scenario` is the name of the run without a variant.
+    """
 
     def __init__(
         self,
@@ -99,10 +111,15 @@ class RunFolder:
         has_targets: bool = False,
         may_compress: bool = False,
         cache: Path | None = None,
+        scenario: str = "",
+        report_name: str = REPORT,
     ) -> None:
         self._cache = None if cache is None else CacheDirectory(cache)
         self._may_compress = may_compress
+        self._scenario = scenario
         self.place = place
+        self.report = place / report_name
+        """The path of the HTML report, which `finish` writes."""
         self._has_targets = has_targets
         self._has_variants = has_variants
         self._pages: list[RunPage] = []
@@ -112,20 +129,23 @@ class RunFolder:
         self.newest: Path | None = None
         """The folder of the run that was added last."""
 
-    @property
-    def report(self) -> Path:
-        """The path of the HTML report, which `finish` writes."""
-        return self.place / REPORT
+    def patterns(self, variants: Iterable[str | None] = (None,), targets: Iterable[str] = ("",)) -> list[str]:
+        """Return the files that saving these runs would replace, for `require_own`."""
+        subfolders = [self._subfolder(*run) for run in product(variants, targets)]
+        paths = [subfolder / name for subfolder in subfolders for name in _RUN_FILES]
+        return [self.report.name, _JUNIT_FILE, *SUMMARY_FILES, *(glob.escape(str(path)) for path in paths)]
 
     def add(self, plan: Plan, done: Run, messages: Iterable[Traced] = (), replay: Replay | None = None) -> None:
         """Save one run and its network messages. `replay` is from a `ReportRecorder`."""
+        self._scenario = self._scenario or done.result.scenario
+        place = self.place / self._subfolder(done.result.variant, done.result.target)
+        with writing(place, _RUN_FILES):
+            remove_own(place, _RUN_FILES)  # an earlier run may have had more files
+            self.newest = place
+            self._write(place, plan, done, messages, replay)
+
+    def _write(self, place: Path, plan: Plan, done: Run, messages: Iterable[Traced], replay: Replay | None) -> None:
         result = done.result
-        place = self.place / self._subfolder(result)
-        place.mkdir(parents=True, exist_ok=True)
-        traces = (f"{name}{suffix}" for name in _JSON_LINES_FILES for suffix in ("", ".gz"))
-        for name in (WHY_FILE, *traces):
-            (place / name).unlink(missing_ok=True)  # remove stale files of an earlier run
-        self.newest = place
         resolved = resolved_document(plan, result.seed)
         (place / "scenario.yaml").write_text(_yaml(resolved), encoding="utf-8")
         (place / "result.json").write_text(json.dumps(result.to_json(), indent=2) + "\n", encoding="utf-8")
@@ -145,9 +165,9 @@ class RunFolder:
         self._pages.append(replace(page, metric_rows=()))  # the report has only their charts
         self._resolved = self._resolved or resolved
 
-    def _subfolder(self, result: RunResult) -> Path:
-        variant = (result.variant or result.scenario) if self._has_variants else ""
-        return Path(variant, result.target if self._has_targets else "")
+    def _subfolder(self, variant: str | None, target: str) -> Path:
+        name = safe_name(variant, (self._scenario, *_TOP_NAMES)) if variant else self._scenario
+        return Path(name if self._has_variants else "", target if self._has_targets else "")
 
     def part(self) -> RunFolder:
         """Return the same folder without runs. Another process adds some, and returns it for `merge`."""
@@ -167,34 +187,32 @@ class RunFolder:
         self._findings_html = html
         for name, document in documents.items():
             if document is None:
-                (self.place / name).unlink(missing_ok=True)
+                remove_own(self.place, [name])
             else:
-                (self.place / name).write_text(json.dumps(document, indent=2) + "\n", encoding="utf-8")
+                write_own(self.place / name, json.dumps(document, indent=2) + "\n")
 
     def add_why(self, html: str, findings: Mapping[str, object]) -> None:
         """Add the findings of `--why` to the newest run and to its page of the report."""
         assert self.newest is not None
-        (self.newest / WHY_FILE).write_text(json.dumps(findings, indent=2) + "\n", encoding="utf-8")
+        write_own(self.newest / WHY_FILE, json.dumps(findings, indent=2) + "\n")
         self._pages[-1] = replace(self._pages[-1], why=html)
 
     def finish(self) -> None:
         """Write the report and the JUnit file for the added runs. Does nothing if there are none."""
         if not self._pages:
             return
-        (self.place / "junit.xml").write_text(junit_xml(self._results), encoding="utf-8")
+        write_own(self.place / _JUNIT_FILE, junit_xml(self._results))
         if self._has_variants or self._has_targets:
             runs = [stored_run(ComparedRun.of(result)) for result in self._results]
-            sources = [{"run": self._subfolder(result).as_posix()} for result in self._results]
+            sources = [{"run": self._subfolder(result.variant, result.target).as_posix()} for result in self._results]
             save_summary(self.place, comparison=comparison_summary(runs, sources))
-        self.report.write_text(
-            render_page(self._resolved, self._pages, self._cache, self._findings_html), encoding="utf-8"
-        )
+        write_own(self.report, render_page(self._resolved, self._pages, self._cache, self._findings_html))
 
 
 def save_summary(folder: Path, **parts: object) -> None:
     """Write what the web UI opens first, which replaces whatever an earlier command saved in the folder."""
-    (folder / PLAYED_FILE).unlink(missing_ok=True)
-    (folder / SUMMARY_FILE).write_text(json.dumps({"release": __version__, **parts}) + "\n", encoding="utf-8")
+    remove_own(folder, [PLAYED_FILE])
+    write_own(folder / SUMMARY_FILE, json.dumps({"release": __version__, **parts}) + "\n")
 
 
 def _yaml(document: Document) -> str:

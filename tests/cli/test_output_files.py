@@ -1,0 +1,174 @@
+"""Every command and option that writes leaves the user's files alone, and can write again where it wrote before."""
+
+import json
+
+import pytest
+from tests.cli.in_process import run_in_process
+
+import fencepost
+from fencepost.course.progress import save_answer
+from fencepost.lab import LabError, numbered_cluster
+from fencepost.lab.output_files import MANIFEST, free_path, require_own, safe_name, write_own, write_page, writing
+from fencepost.lab.targets.local.data_directory import DataDirectory, remove_data
+from fencepost.tools.schemas.registry_store import SchemaStore
+
+SCENARIO = """\
+# My own scenario
+lab: v2
+name: shop
+duration: 1s
+cluster: {controllers: 1, topics: {orders: {partitions: 1, replication-factor: 3}}}
+clients: {shop: {produce: orders, rate: 5/s}}
+"""
+PROGRESS = {"format": "fencepost-progress", "student": "Ann", "lessons": {"acks-1-loses": "None"}}
+SERVICE = "--input orders --output invoices --only baseline"
+
+COMMANDS = [
+    *(("run mine.yaml --report out", f"out/{name}") for name in ("scenario.yaml", "metrics.csv", "why.json")),
+    ("run mine.yaml --report out", "out/report.html"),
+    ("run variants.yaml --all-variants --report out", "out/fast/result.json"),
+    ("run variants.yaml --all-variants --report out", "out/fast"),
+    ("run mine.yaml --on sim,local --report out", "out/local/events.jsonl"),
+    ("run mine.yaml --vary acks=1,all --report out", "out/sweep.csv"),
+    ("run mine.yaml --records mine.yaml", "mine.yaml"),
+    ("run mine.yaml --records other.yaml", "other.yaml"),
+    ("run mine.yaml --why --save-variants other.yaml", "other.yaml"),
+    ("learn acks-1-loses --answer 1 --report out", "out/junit.xml"),
+    ("new other.yaml", "other.yaml"),
+    ("export out --only isr-of-one", "out/index.html"),
+    ("export out --only isr-of-one", "out/runs/isr-of-one.js"),
+    ("export out --only isr-of-one", "out-notes.html"),
+    ("export out --only isr-of-one --notes lecture.html", "lecture.html"),
+    ("grade class --output class/ann.json", "class/ann.json"),
+    ("grade class --output class/bob", "class/bob"),
+    ("grade class --output lesson.yaml", "lesson.yaml"),
+    ("progress class/ann.json --name Ann", "class/ann.json"),
+    ("progress notes.txt --name Ann", "notes.txt"),
+    ("test --init", "fencepost-test.yaml"),
+    ("test --copy-example out", "out/outbox/shop.py"),
+    ("test --copy-suite out", "out/01-baseline.yaml"),
+    (f"test {SERVICE} --report out -- true", "out/result.json"),
+    (f"test {SERVICE} --report out -- true", "out/baseline/service-1.log"),
+    ("up --port 0 --ready-file mine.yaml", "mine.yaml"),
+    ("schema-registry --port 0 --file schemas.json", "schemas.json"),
+]
+
+
+@pytest.fixture
+def project(tmp_path, monkeypatch):
+    monkeypatch.setenv("FENCEPOST_HOME", str(tmp_path / "home"))
+    folder = tmp_path / "project"
+    (folder / "class").mkdir(parents=True)
+    (folder / "class" / "ann.json").write_text(json.dumps(PROGRESS))
+    (folder / "mine.yaml").write_text(SCENARIO)
+    (folder / "variants.yaml").write_text(SCENARIO + "variants: {fast: {patch: {}}}\n")
+    return folder
+
+
+def contents(folder):
+    return {path: path.read_bytes() for path in folder.rglob("*") if path.is_file()}
+
+
+def run(project, command):
+    return run_in_process(*command.split(), directory=project)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("command", "in_the_way"), COMMANDS)
+def test_command_is_rejected_before_it_replaces_a_file(project, command, in_the_way):
+    file = project / in_the_way
+    file.parent.mkdir(parents=True, exist_ok=True)
+    if not file.exists():
+        file.write_text("my own work\n")
+    before = contents(project)
+    done = run(project, command)
+    assert done.returncode == 2, done.stderr
+    assert in_the_way in done.stderr
+    assert contents(project) == before
+
+
+@pytest.mark.thorough
+def test_python_api_replaces_only_its_own_files(project):
+    (project / "index.html").write_text("<h1>Mine</h1>")
+    (project / "sweep.csv").write_text("mine")
+    before = contents(project)
+    results = fencepost.sweep(project / "mine.yaml", vary={"acks": [1, "all"]}, jobs=1)
+    with pytest.raises(LabError, match=r"sweep\.csv"):
+        results.save(project)
+    with pytest.raises(LabError, match=r"index\.html"):
+        write_page(project / "index.html", "")
+    assert contents(project) == before
+
+    page = results.save(project / "out")
+    plot = next(page.parent.glob("*.svg"))
+    plot.write_text("retouched")
+    results.save(project / "out")
+    assert plot.read_text() == "retouched" and plot.with_suffix(".2.svg").exists()
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("has_manifest", [True, False], ids=["this release", "0.11.0"])
+def test_own_folder_is_reused_until_a_file_is_edited(project, has_manifest):
+    out = project / "out"
+    assert run(project, "run mine.yaml --report out --records records.csv").returncode == 0
+    if not has_manifest:
+        (out / MANIFEST).unlink()
+    assert run(project, "run mine.yaml --report out --records records.csv --seed 2").returncode == 0
+    assert run(project, "run out --report out --seed 3").returncode == 0
+    assert json.loads((out / "result.json").read_text())["seed"] == 3
+
+    (out / "scenario.yaml").write_text(SCENARIO)
+    assert run(project, "run mine.yaml --report out").returncode == 2
+
+
+@pytest.mark.thorough
+def test_variants_stay_inside_the_folder_and_apart(project):
+    variants = {name: {"patch": {}} for name in ("../..", "shop", "report.html", "acks=1, 50%")}
+    (project / "sent.yaml").write_text(f"{SCENARIO}variants: {json.dumps(variants)}\n")
+    before = set(contents(project.parent))
+    assert run(project, "run sent.yaml --all-variants --jobs 1 --report out").returncode == 0
+    assert all(path.is_relative_to(project / "out") for path in set(contents(project.parent)) - before)
+    assert len(list(project.glob("out/*/result.json"))) == 5
+    assert (project / "out" / "acks=1, 50%").is_dir()
+
+
+@pytest.mark.parametrize("name", ["", ".", "..", "/etc", "a/../..", "a\\b", "a\0", "\udc80", "é" * 200, MANIFEST])
+def test_unsafe_name_becomes_one_short_component(name):
+    safe = safe_name(name)
+    assert safe.replace("-", "").isalnum() and len(safe.encode()) < 255
+
+
+def test_progress_keeps_a_copy_of_changed_answers(project):
+    save_answer("lessons", "acks-1-loses", "All")
+    for _ in range(2):
+        assert run(project, "progress class/ann.json --name Ann").returncode == 0
+    assert [json.loads(path.read_text()) for path in project.glob("class/*.bak")] == [PROGRESS]
+
+
+def test_files_of_a_killed_command_stay_its_own(tmp_path):
+    unfinished = writing(tmp_path, ["*.log"])
+    unfinished.__enter__()
+    (tmp_path / "service-1.log").write_text("started")
+    assert free_path(tmp_path / "service-1.log").name == "service-1.log"
+
+
+def test_link_is_never_followed(tmp_path):
+    write_own(tmp_path / "out" / "report.html", "page")
+    (tmp_path / "out" / "report.html").rename(tmp_path / "kept.html")
+    (tmp_path / "out" / "report.html").symlink_to(tmp_path / "kept.html")
+    with pytest.raises(LabError, match=r"report\.html"):
+        require_own(tmp_path / "out", ["report.html"])
+
+
+@pytest.mark.parametrize("is_own", [True, False])
+def test_purge_removes_security_and_schemas_only_if_the_cluster_wrote_them(tmp_path, is_own):
+    DataDirectory(tmp_path, numbered_cluster(1, 1)).close()
+    (tmp_path / "security").mkdir()
+    (tmp_path / "security" / "ca.pem").write_text("a certificate")
+    (tmp_path / "security" / "notes.txt").write_text("mine")
+    (tmp_path / "schemas.json").write_text(json.dumps(SchemaStore().to_json() if is_own else {"schemas": []}))
+    if is_own:
+        (tmp_path / "security" / "librdkafka.properties").write_text("security.protocol=SSL\n")
+    remove_data(tmp_path)
+    kept = {path.name for path in contents(tmp_path)}
+    assert kept == ({"notes.txt"} if is_own else {"notes.txt", "ca.pem", "schemas.json"})
