@@ -84,7 +84,7 @@ def test_flags_override_the_file_and_merge_pairs(invoke):
     assert service.client["verify"] == {"input": "orders", "output": ["paid"]}
     assert (service.client["run"], service.client["env"]) == (["other"], {"A": "1", "B": "3"})
     assert selected == ["baseline"]
-    assert rerun == ["--env", "B=3", "--output", "paid", "--no-strict"]
+    assert rerun == ["--env", "B={env:B}", "--output", "paid", "--no-strict"]
 
 
 @pytest.mark.thorough

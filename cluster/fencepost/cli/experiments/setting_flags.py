@@ -10,6 +10,7 @@ from typing import Annotated, Any
 import typer
 from typer.core import TyperCommand
 
+from fencepost.scenario.language.programs.secret_values import saved_value
 from fencepost.scenario.language.programs.service_settings import GROUPS, SETTINGS, ServiceSetting
 
 _TYPES: Mapping[str, Any] = {
@@ -67,8 +68,15 @@ def repeatable_flags(flags: Mapping[str, Any]) -> list[str]:
             words.append(f"--{setting.name}" if value else _opposite(setting))
         else:
             for argument in value if isinstance(value, list) else [value]:
-                words += [f"--{setting.name}", str(argument)]
+                words += [f"--{setting.name}", _saved_argument(setting, str(argument))]
     return words
+
+
+def _saved_argument(setting: ServiceSetting, argument: str) -> str:
+    if setting.name not in ("env", "header"):
+        return argument
+    name, _, value = argument.partition("=")
+    return f"{name}={saved_value(name, value, is_header=setting.name == 'header')}"
 
 
 def _opposite(setting: ServiceSetting) -> str:

@@ -23,6 +23,7 @@ from fencepost.cli.show import fitted, say, show_json, show_lines, show_table
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.output_files import create, require_new
 from fencepost.lab.text_files import read_text
+from fencepost.scenario.language.programs.secret_values import from_environment
 from fencepost.scenario.language.programs.service_settings import FILE_NAME
 
 if TYPE_CHECKING:
@@ -122,6 +123,8 @@ def test(
     for fixed_port in ("port", "registry-port"):
         if values.get(fixed_port) and jobs not in (None, 1):
             raise LabError(f"Only one cluster at a time can use --{fixed_port}.", "Remove --jobs.", USAGE)
+    if "env" in values:  # the choice of schedules depends on the placeholders in these values
+        values["env"] = from_environment(values["env"])
     client = program_keys(settings)
     selected = _select(available, settings, client["verify"])
     services = values.get("service", ())

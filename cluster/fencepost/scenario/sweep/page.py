@@ -15,6 +15,7 @@ from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.analysis.report.figures.text import time_legend
 from fencepost.analysis.report.html.templates import environment, source
 from fencepost.lab.output_files import free_path, require_own, write_own, writing
+from fencepost.scenario.language.programs.secret_values import without_secrets
 from fencepost.scenario.run.output.run_folder import REPORT, SUMMARY_FILE, save_summary
 from fencepost.scenario.sweep import plots
 from fencepost.scenario.sweep.remarks import settings_of
@@ -48,7 +49,9 @@ def save_sweep(results: SweepResults, folder: Path) -> Path:
         files[figure] = path.name
         write_own(path, plot_svg(plots.plot_of(results, table, figure)))
     plan, page = results.plan, folder / REPORT
-    scenario = yaml.safe_dump(plan.document, sort_keys=False, allow_unicode=True, default_flow_style=None)
+    scenario = yaml.safe_dump(
+        without_secrets(plan.document), sort_keys=False, allow_unicode=True, default_flow_style=None
+    )
     save_summary(folder, comparison=sweep_summary(results), scenario=scenario)
     html = _template("sweep.html").render(
         results=results,

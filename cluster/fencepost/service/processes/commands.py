@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from fencepost.base.plain_text import shown
 from fencepost.lab.errors import LabError
+from fencepost.service.processes.masking import NO_MASK, Mask
 from fencepost.service.processes.process import Launch, ProcessTree
 
 _TAIL_LINES = 10
@@ -20,12 +21,14 @@ class Completed(NamedTuple):
     stdout: str
     stderr: str
     timeout_s: float
+    mask: Mask = NO_MASK
 
     def error(self, subject: str, remedy: str) -> LabError:
         """Return an error that ends with the command's output."""
         late = f"did not finish within {self.timeout_s:g} s"
         outcome = late if self.status is None else f"failed with status {self.status}"
-        return LabError(with_output(f"{subject} {outcome}.", f"{self.stdout}\n{self.stderr}"), remedy)
+        output = self.mask.in_text(f"{self.stdout}\n{self.stderr}")
+        return LabError(with_output(f"{subject} {outcome}.", output), remedy)
 
     def checked(self, subject: str, remedy: str) -> str:
         """Return the standard output. Raises LabError if the command failed."""
@@ -56,4 +59,4 @@ async def run_command(
         for stream in (stdout, stderr):
             stream.seek(0)
         out, err = (stream.read().decode(errors="replace") for stream in (stdout, stderr))
-        return Completed(tree.status, out, err, timeout_s)
+        return Completed(tree.status, out, err, timeout_s, launch.mask)

@@ -1,4 +1,4 @@
-"""Follow the log files that programs append to, and limit their size."""
+"""Follow the log files that programs append to, limit their size, and mask secrets in them."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from functools import cache
 from pathlib import Path
 
 from fencepost.lab.tasks import cancel_on_exit
+from fencepost.service.processes.masking import NO_MASK, Mask
 from fencepost.service.processes.process import Instance
 
 _LIMIT_BYTES = 8 << 20
@@ -34,11 +35,19 @@ def trim_log(path: Path, limit_bytes: int = _LIMIT_BYTES) -> None:
             log.truncate()
 
 
-class LogReader:
-    """Reads the lines that are appended to a log, and trims it."""
+def mask_log(path: Path, mask: Mask) -> None:
+    """Mask what no reader has seen in a log whose writer has ended."""
+    content = path.read_bytes()
+    if (masked := mask.in_bytes(content)) != content:
+        path.write_bytes(masked)
 
-    def __init__(self, path: Path, limit_bytes: int = _LIMIT_BYTES) -> None:
+
+class LogReader:
+    """Reads the lines that are appended to a log, trims it, and masks them in the file at once."""
+
+    def __init__(self, path: Path, limit_bytes: int = _LIMIT_BYTES, mask: Mask = NO_MASK) -> None:
         self._path = path
+        self._mask = mask
         self._limit_bytes = limit_bytes
         self._position = 0
 
@@ -52,11 +61,15 @@ class LogReader:
             content = log.read(_READ_BYTES_MAX)
         if b"\n" in content or len(content) < _READ_BYTES_MAX:
             content = content[: content.rfind(b"\n") + 1]
+        if (masked := self._mask.in_bytes(content)) != content:
+            with self._path.open("r+b") as log:
+                log.seek(self._position)
+                log.write(masked)
         self._position += len(content)
         if size > self._limit_bytes:
             trim_log(self._path, self._limit_bytes)
             self._position = self._path.stat().st_size
-        return _COLOR.sub("", content.decode(errors="replace")).expandtabs(4).splitlines()
+        return _COLOR.sub("", masked.decode(errors="replace")).expandtabs(4).splitlines()
 
 
 @asynccontextmanager
@@ -69,7 +82,7 @@ async def followed_logs(instances: Sequence[Instance], on_line: Callable[[str, s
             for part, path in instance.logs.items() if instance.is_launched else ():
                 source = f"{instance.name if len(instances) > 1 else ''} {part}".strip()
                 with suppress(FileNotFoundError):  # the program may delete its own log
-                    for line in reader_of(path).new_lines():
+                    for line in reader_of(path, mask=instance.mask).new_lines():
                         on_line(source, line)
 
     async def keep_reading() -> None:

@@ -24,6 +24,7 @@ from fencepost.base.trace.programs import ProgramExited, ProgramStarted
 from fencepost.lab.errors import LabError
 from fencepost.lab.faults.clients import ClientState
 from fencepost.server.node.waiting.shared_future import result_of
+from fencepost.service.processes.masking import NO_MASK, Mask
 
 _POLL_S = 0.05
 _BACKOFF_S = (0.5, 1.0, 2.0, 4.0)
@@ -58,6 +59,7 @@ class Launch:
     container: Container | None = None
     grace_s: float | None = None
     wait_for_dependencies: Callable[[], Awaitable[None]] | None = None
+    mask: Mask = NO_MASK
 
 
 class ProcessTree:
@@ -215,8 +217,11 @@ class Instance:
     Faults may change its state before `launch`, for example to keep it down.
     """
 
-    def __init__(self, name: str, log: Path, grace_s: float, emit: Callable[[TraceEvent], None]) -> None:
+    def __init__(
+        self, name: str, log: Path, grace_s: float, emit: Callable[[TraceEvent], None], mask: Mask = NO_MASK
+    ) -> None:
         self.name = name
+        self.mask = mask
         self.logs = {"": log}
         """The output of each part of a chain, or of the only process."""
         self.state: ClientState = "running"
@@ -311,7 +316,7 @@ class Instance:
     def log_tail(self, count: int = 15) -> list[str]:
         """Return the last lines of the instance's output, safe for a terminal."""
         share = max(count // len(self.logs), _PART_LINES_MIN) if len(self.logs) > 1 else count
-        return [_labelled(part, line) for part, log in self.logs.items() for line in _tail(log)[-share:]]
+        return [_labelled(part, line) for part, log in self.logs.items() for line in _tail(log, self.mask)[-share:]]
 
     async def _wait_for_exit(self, launch: Launch) -> None:
         if tree := self._trees.get(launch.part):
@@ -376,7 +381,7 @@ class Instance:
 
     def _reap(self, part: str, *, requested: bool) -> None:
         status = self._trees.pop(part).close()
-        last_words = exit_quotation(_tail(self.logs[part], self._log_starts[part]))
+        last_words = exit_quotation(_tail(self.logs[part], self.mask, self._log_starts[part]))
         self._emit(ProgramExited(self.name, status, requested, _labelled(part, last_words)))
 
 
@@ -394,13 +399,13 @@ def exit_quotation(lines: Sequence[str]) -> str:
     return " | ".join([*errors[-1:], "...", *last] if errors and errors[-1] not in last else last)
 
 
-def _tail(path: Path, start: int = 0) -> list[str]:
+def _tail(path: Path, mask: Mask, start: int = 0) -> list[str]:
     if not path.exists():
         return []
     with path.open("rb") as log:
         size = log.seek(0, os.SEEK_END)
         log.seek(max(start if start <= size else 0, size - _TAIL_BYTES))  # the log may have been trimmed
-        lines = log.read().decode(errors="replace").expandtabs(4).splitlines()
+        lines = mask.in_bytes(log.read()).decode(errors="replace").expandtabs(4).splitlines()
     return [shown(line, 300) for line in lines if line.strip()]
 
 

@@ -19,6 +19,7 @@ from fencepost.lab.errors import LabError
 from fencepost.lab.faults.clients import ClientState
 from fencepost.scenario.language.programs.program import DockerNetwork, Program
 from fencepost.service.processes.commands import run_command
+from fencepost.service.processes.masking import NO_MASK, Mask
 from fencepost.service.processes.process import Instance
 from fencepost.service.processes.proxy import Address
 from fencepost.service.running.http_sink import HttpSink
@@ -93,14 +94,19 @@ class Deployment:
         logs: Path,
         *,
         network: DockerNetwork | None = None,
+        mask: Mask = NO_MASK,
     ) -> None:
         self.name = name
         self.program = program
-        self.surroundings = Surroundings(program, target.bootstrap, scratch, network)
+        self.surroundings = Surroundings(program, target.bootstrap, scratch, network, mask)
         self.client_ids: set[str] = set()
         self.instances = [
             Instance(
-                instance_name, logs / f"{instance_name}.log", program.grace / US_PER_SECOND, partial(target.emit, name)
+                instance_name,
+                logs / f"{instance_name}.log",
+                program.grace / US_PER_SECOND,
+                partial(target.emit, name),
+                mask,
             )
             for instance_name in program.instance_names(name)
         ]

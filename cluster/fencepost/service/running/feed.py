@@ -111,6 +111,7 @@ class Feeder:
         if 200 <= status < 300:
             return None
         is_permanent = status < 500 and status not in _RETRIABLE_STATUSES
+        body = self._deployment.surroundings.mask.in_text(body)
         return _SubmitFailure(LabError(with_output(f"{subject} got status {status}.", body), remedy), is_permanent)
 
 

@@ -26,7 +26,9 @@ from fencepost.lab.targets.interface import ObservesClients
 from fencepost.lab.tasks import cancel_on_exit
 from fencepost.scenario.language.planning.plan import OperationAction, Plan
 from fencepost.scenario.language.programs.program import ERRORS, REGISTRY, RESPONSES, Verify
+from fencepost.scenario.language.programs.secret_values import saved_program
 from fencepost.service.processes.logs import followed_logs
+from fencepost.service.processes.masking import Mask
 from fencepost.service.recording.live_activity import LiveActivity
 from fencepost.service.recording.proxied_activity import ProxiedActivity
 from fencepost.service.recording.recording import RecordedScenario, Recording
@@ -159,16 +161,17 @@ class Programs:
         recording = replace(recording, doubt=doubt, profile=profile, scenario=scenario, removed_members=removed)
         recording = recording.with_activity(activity, program.verify)
         assert self._plan.execution is not None
+        mask = Mask.for_records(self._plan.document["clients"][name])
         if directory := self._plan.execution.directory:
-            save_recording(recording, recording_path(directory, name))
+            save_recording(mask.in_data(recording), recording_path(directory, name))
         answer = await run_check(recording, program.verify, program.cwd)
-        self.results[name] = evaluate(recording, program.verify, answer)
+        self.results[name] = mask.in_data(evaluate(recording, program.verify, answer))
 
     def _recorded_scenario(self, name: str) -> RecordedScenario:
         plan = self._plan
         return RecordedScenario(
             plan.scenario.description,
-            plan.document["clients"][name]["verify"],
+            saved_program(plan.document["clients"][name])["verify"],
             [check.id for check in plan.checks],
             has_dependencies=bool(plan.programs[name].dependencies),
         )
@@ -216,7 +219,8 @@ class Programs:
         registry_url = start_registry(self._resources) if has_registry else ""
         for name, program in self._plan.programs.items():
             network = self._plan.execution.network
-            deployment = Deployment(name, program, self._target, scratch / name, logs, network=network)
+            mask = Mask.for_logs(self._plan.document["clients"][name])
+            deployment = Deployment(name, program, self._target, scratch / name, logs, network=network, mask=mask)
             self._deployments[name] = deployment
             await self._resources.enter_async_context(
                 followed_logs(deployment.instances, partial(self._on_log_line, name))

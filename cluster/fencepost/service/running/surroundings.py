@@ -16,8 +16,10 @@ from pathlib import Path
 from fencepost.lab.http_proxy import loopback_exemptions
 from fencepost.lab.targets.local.ports import HeldPorts
 from fencepost.scenario.language.programs.program import ANY_PORT, REGISTRY, DockerNetwork, Program
+from fencepost.scenario.language.programs.secret_values import from_environment
 from fencepost.service.compose.network import PrivateNetwork
 from fencepost.service.compose.project import ComposeProject, read_model
+from fencepost.service.processes.masking import NO_MASK, Mask
 from fencepost.service.processes.process import Launch
 from fencepost.service.processes.proxy import Address, Proxy
 from fencepost.service.recording.placeholders import fill
@@ -38,7 +40,15 @@ _CONTAINER_PORT = re.compile(r"(?<!\$)\{([\w.-]+):(\d+)\}")
 class Surroundings:
     """`scratch` is the program's `{dir}`, which survives restarts and is deleted with the cluster."""
 
-    def __init__(self, program: Program, bootstrap: str, scratch: Path, network: DockerNetwork | None = None) -> None:
+    def __init__(
+        self,
+        program: Program,
+        bootstrap: str,
+        scratch: Path,
+        network: DockerNetwork | None = None,
+        mask: Mask = NO_MASK,
+    ) -> None:
+        self.mask = mask
         self.scratch = scratch.resolve()
         self.registry_url = ""
         self.proxies: dict[str, Proxy] = {}
@@ -155,7 +165,7 @@ class Surroundings:
                 values[f"{name}:{port_text}"] = address
         for number in range(1, program.instances + 1):
             values = self.values(number, is_proxied=True)
-            variables = {name: fill(text, values) for name, text in program.env.items()}
+            variables = {name: fill(text, values) for name, text in from_environment(program.env).items()}
             project.set_variables(number, {"FENCEPOST_INSTANCE": str(number), **variables})
         await project.start()
 
@@ -173,12 +183,12 @@ class Surroundings:
             "FENCEPOST_INSTANCE": str(values["instance"]),
             "FENCEPOST_UNIQUE": self._unique,
             "TMPDIR": str(temporary),
-            **{name: fill(value, values) for name, value in self._program.env.items()},
+            **{name: fill(value, values) for name, value in from_environment(self._program.env).items()},
             **(self._project.environment if self._project else {}),
         }
         java_options = environment.get("JAVA_TOOL_OPTIONS", "")
         environment["JAVA_TOOL_OPTIONS"] = f'-Djava.io.tmpdir="{temporary}" {java_options}'.rstrip()
-        return Launch([fill(word, values) for word in command], environment, self._program.cwd, part)
+        return Launch([fill(word, values) for word in command], environment, self._program.cwd, part, mask=self.mask)
 
     def _brokers(self) -> list[Address]:
         return [Address.parse(text) for text in self._bootstrap.split(",")]

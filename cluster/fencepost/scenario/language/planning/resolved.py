@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.planning.plan import Plan
+from fencepost.scenario.language.programs.secret_values import without_secrets
 from fencepost.scenario.language.solutions import without_solution
 
 
 def resolved_document(plan: Plan, seed: int) -> Document:
     """Return the scenario with its variant and seed applied, so that `fencepost run` on it repeats the run."""
-    document = dict(without_solution(plan.document))
+    document = without_secrets(without_solution(plan.document))
     document.pop("variants", None)
     document.pop("sweep", None)
     document.pop("imported", None)

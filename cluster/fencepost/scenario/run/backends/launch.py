@@ -37,6 +37,7 @@ from fencepost.scenario.language.planning.target_support import (
     unsupported_features,
     with_few_controllers,
 )
+from fencepost.scenario.language.programs.secret_values import saved_override
 from fencepost.scenario.run.phases.external_programs import launcher_of
 from fencepost.scenario.run.phases.lab import Lab
 from fencepost.scenario.run.phases.overtime import SIMULATED_S_MAX
@@ -119,7 +120,7 @@ def replay_command(file: Path, on: str, seed: int, variant: str | None, override
     words = ["fencepost", "run", str(file), "--on", on, "--seed", str(seed)]
     words += [] if variant is None else ["--variant", variant]
     for override in overrides:
-        words += ["--set", override]
+        words += ["--set", saved_override(override)]
     return shlex.join(words)
 
 

@@ -24,6 +24,7 @@ from itertools import chain, product
 from pathlib import Path
 
 import yaml
+from msgspec import structs
 
 from fencepost.analysis.clients.trace_model import TraceModel
 from fencepost.analysis.cluster.metrics.series import metrics_csv
@@ -40,11 +41,13 @@ from fencepost.analysis.report.summary.of_table import comparison_summary, store
 from fencepost.analysis.report.variants import ComparedRun
 from fencepost.base.release import __version__
 from fencepost.base.trace.events import Traced
+from fencepost.base.trace.programs import BatchReceived
 from fencepost.lab.output_files import remove_own, safe_name, write_own, writing
 from fencepost.runtime.cache_directory import CacheDirectory
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.resolved import resolved_document
+from fencepost.scenario.language.programs.secret_values import stated_values
 from fencepost.scenario.run.checks.guarantees import setting_of
 from fencepost.scenario.run.output.message_log import MessageLog
 from fencepost.scenario.run.output.run_files import in_batches, write_chunks, write_events
@@ -151,7 +154,7 @@ class RunFolder:
         (place / "result.json").write_text(json.dumps(result.to_json(), indent=2) + "\n", encoding="utf-8")
         save_summary(place, summary=run_summary(result))
         compress = self._may_compress and len(done.trace) > PLAIN_EVENTS_MAX
-        write_events(place / "events.jsonl", done.trace, compress=compress)
+        write_events(place / "events.jsonl", _saved_trace(plan, done.trace), compress=compress)
         if messages:
             write_events(place / MESSAGES_FILE, messages, compress=compress)
         lines = chain([json.dumps(setting_to_json(setting_of(plan)))], to_lines(done.history or history_of(done.trace)))
@@ -213,6 +216,18 @@ def save_summary(folder: Path, **parts: object) -> None:
     """Write what the web UI opens first, which replaces whatever an earlier command saved in the folder."""
     remove_own(folder, [PLAYED_FILE])
     write_own(folder / SUMMARY_FILE, json.dumps({"release": __version__, **parts}) + "\n")
+
+
+def _saved_trace(plan: Plan, trace: Iterable[Traced]) -> Iterable[Traced]:
+    """Omit the content of batches if it could have a program's secrets. Compression would defeat a mask."""
+    if not any(stated_values(plan.document["clients"][name]) for name in plan.programs):
+        return trace
+    return (
+        structs.replace(traced, event=structs.replace(traced.event, content=""))
+        if isinstance(traced.event, BatchReceived)
+        else traced
+        for traced in trace
+    )
 
 
 def _yaml(document: Document) -> str:
