@@ -140,3 +140,17 @@ steps:
   - {{id: crash, after: late + 3s, kill: brokers, for: 3s}}
 """
     assert run(text).result.duplicates == 5
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("stated", "replicas"), [("", 3), (", offsets.topic.replication.factor: 1", 1)])
+def test_internal_topic_gets_replicas_on_later_brokers_unless_its_factor_is_stated(stated, replicas):
+    text = f"""
+duration: 10s
+cluster: {{brokers: 1, topics: {{orders: {{replicas: [[b1]]}}}}, config: {{offsets.topic.num.partitions: 1{stated}}}}}
+clients: {{p1: {{produce: orders, rate: 2/s}}, r1: {{consume: orders, group: shop}}}}
+steps: [{{id: grow, at: 5s, add-broker: [b2, b3, b4]}}]
+expect: [{{id: replicated, finally: "isr(__consumer_offsets-0).size == {replicas}"}}]
+"""
+    result = run(text, safeguards=True).result
+    assert result.exit_code == 0, terminal_text(result)

@@ -14,6 +14,7 @@ from fencepost.rpc.sharing_pb2_grpc import ShareStatesStub, add_ShareStatesServi
 from fencepost.rpc.transactions_pb2_grpc import TransactionsStub, add_TransactionsServicer_to_server
 from fencepost.server.broker import BrokerContext, KafkaListener
 from fencepost.server.broker.capacity.broker_capacity import BrokerCapacity
+from fencepost.server.broker.forwarding.internal_replicas import InternalReplicas
 from fencepost.server.metadata import MetadataDelta, delta_between
 from fencepost.server.node import rpc_types
 from fencepost.server.node.config import NodeConfig
@@ -89,6 +90,7 @@ class BrokerRole:
         self._peers.register_service(
             ShareStatesStub, self._sharing, ("ReadState", "WriteState", "BeginState", "DeleteState", "LatestOffset")
         )
+        self._internal_replicas = InternalReplicas(self._context, config.node_id)
         self._listener = KafkaListener(self._context)
         self.interim_listener = InterimListener(config, runtime, self._context)
         self.auto_joining_quorum: Quorum | None = None
@@ -203,3 +205,5 @@ class BrokerRole:
             self._replication.on_delta(delta)
         is_starting = self.lifecycle.state in (BrokerState.NOT_RUNNING, BrokerState.STARTING, BrokerState.RECOVERY)
         self._context.image_changed(is_catching_up=is_starting)
+        if self._was_unfenced:
+            self._internal_replicas.image_changed()
