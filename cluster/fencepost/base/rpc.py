@@ -12,7 +12,7 @@ from typing import Any
 from msgspec import Struct
 
 ACCEPTS_CHUNKS = ("fencepost-accepts", "chunks")
-"""The header of a broker that can fetch metadata in chunks. Releases before 0.7.0 do not send it."""
+"""The header of a broker that can fetch metadata in chunks. The lab reads all of it at once."""
 
 
 class StatusCode(IntEnum):

@@ -24,7 +24,7 @@ def error_for(response, monkeypatch):
     ours, theirs = socket.socketpair()
     monkeypatch.setattr(client, "_connect", lambda *_: ours)
     with theirs:
-        theirs.sendall(json.dumps(response).encode() + b"\n")
+        theirs.sendall(json.dumps({"release": release.__version__, **response}).encode() + b"\n")
     with pytest.raises(LabError) as raised:
         client.send_command("shop", "break")
     return raised.value
@@ -47,6 +47,6 @@ def test_failure_is_a_bug_only_if_the_installation_is_unchanged(change, tmp_path
     assert ("fencepost down --name shop" in error.remedy) == (change != "none")
 
 
-def test_traceback_of_an_earlier_release_becomes_advice(monkeypatch):
-    error = {"cause": "Traceback (most recent call last):\nImportError", "remedy": "", "exit_code": 4}
-    assert error_for({"error": error}, monkeypatch).remedy.startswith("Restart the cluster")
+@pytest.mark.parametrize("response", [{"release": "0.1.0"}, {"release": None, "error": {"cause": "Unknown command."}}])
+def test_supervisor_of_another_release_needs_a_restart(response, monkeypatch):
+    assert error_for(response, monkeypatch).remedy.startswith("Restart the cluster")

@@ -98,7 +98,7 @@ def test_snapshot_resumes_after_a_silent_connection(late):
     run_simulation(main, 1)
 
 
-def test_broker_of_an_earlier_release_gets_the_whole_snapshot():
+def test_caller_that_accepts_no_chunks_gets_the_whole_snapshot():
     async def main(simulation):
         cluster = await cluster_without(simulation, "b1", SNAPSHOTS, acls_per_entry=10)
         role = cluster.controllers["c1"]

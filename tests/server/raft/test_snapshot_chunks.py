@@ -1,4 +1,4 @@
-"""A large snapshot reaches a follower in chunks, despite losses, restarts and followers of earlier releases."""
+"""A large snapshot reaches a follower in chunks, despite losses and restarts."""
 
 from random import Random
 
@@ -7,9 +7,9 @@ from lone_voter import LoneVoter, disk, disks, elected
 from msgspec.structs import replace
 
 from fencepost.base.limits import METADATA_CHUNK_BYTES_MAX as CHUNK_BYTES
-from fencepost.server.raft import HardState, Restored, Snapshot, from_protobuf, to_protobuf
+from fencepost.server.raft import HardState, Restored, Snapshot
 from fencepost.server.raft.chunks import ChunkBuffer, ChunkSource
-from fencepost.server.raft.messages import InstallSnapshot, InstallSnapshotChunk, Message
+from fencepost.server.raft.messages import InstallSnapshotChunk
 
 DATA = Random(1).randbytes(3 * CHUNK_BYTES + 1)
 
@@ -89,15 +89,6 @@ def test_transfer_continues_while_the_log_follows_its_snapshot(monkeypatch, entr
     leader.node.compact(DATA[::-1])
     finish(leader, follower, heartbeat(leader))
     assert follower.node.snapshot.last_index == installed_index
-
-
-def test_follower_of_an_earlier_release_gets_the_whole_snapshot():
-    leader, follower = leader_with(DATA), empty_follower()
-    exchange(leader, follower, heartbeat(leader))
-    sent = to_protobuf(Message(1, 2, 2, heartbeat(leader)))
-    sent.install_snapshot.ClearField("part")  # such a follower skips the unknown field
-    assert exchange(leader, follower, from_protobuf(sent).body) == InstallSnapshot(leader.node.snapshot, round=3)
-    assert follower.node.snapshot is None
 
 
 def test_bytes_that_do_not_match_their_checksum_are_requested_again():

@@ -24,7 +24,7 @@ def ps(name: NameOption = DEFAULT, as_json: JsonOption = False) -> None:
     if as_json:
         show_json(status)
         return
-    has_racks = any(node.get("rack") for node in status["nodes"])  # a supervisor of an earlier release sends none
+    has_racks = any(node["rack"] for node in status["nodes"])
     rows = [
         (
             node["name"],
@@ -35,7 +35,7 @@ def ps(name: NameOption = DEFAULT, as_json: JsonOption = False) -> None:
             node["pid"],
             node["kafka"],
             node["rpc"],
-            *([node.get("rack")] if has_racks else []),
+            *([node["rack"]] if has_racks else []),
         )
         for node in status["nodes"]
     ]

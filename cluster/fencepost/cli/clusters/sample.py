@@ -73,7 +73,7 @@ def stop(name: NameOption = DEFAULT, as_json: JsonOption = False) -> None:
 
 def _report(rows: list[dict[str, Any]], as_json: bool) -> None:
     producer, *consumers = rows
-    is_pending = producer.get("acks_pending")  # a supervisor of an earlier release does not send it
+    is_pending = producer["acks_pending"]
     if is_pending:
         waited = f"{samples.CHANGE_TIMEOUT_S:g} s"
         say(f"Warning: after {waited}, {producer['name']} has not yet sent a record with acks={producer['acks']}.")

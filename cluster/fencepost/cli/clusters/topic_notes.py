@@ -13,7 +13,6 @@ from fencepost.analysis.views.headline.partition_text import partition_headline,
 from fencepost.analysis.views.headline.status import Condition, PartitionStatus
 from fencepost.analysis.views.headline.topic_text import earlier_loss
 from fencepost.base.plain_text import shown
-from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.supervisor.client import send_command
 from fencepost.ui.live.clock import time_of_day
 
@@ -37,12 +36,7 @@ def topic_notes(cluster: str, rows: list[dict[str, Any]]) -> Iterator[str]:
 
 def _traced_statuses(cluster: str) -> tuple[dict[str, PartitionStatus], float]:
     """Return the statuses that the supervisor measures during an experiment, and their time zero."""
-    try:
-        traced = send_command(cluster, "partition-statuses")
-    except LabError as error:
-        if error.exit_code != USAGE:
-            raise
-        return {}, 0.0  # the supervisor is of an earlier release
+    traced = send_command(cluster, "partition-statuses")
     statuses = msgspec.convert(traced["statuses"], list[PartitionStatus])
     return {status.partition: status for status in statuses}, traced["origin_s"]
 

@@ -80,7 +80,7 @@ class ClusterWatch(Recording):
         """Read the sample clients, which are listed even while they are down."""
         try:
             self.samples = await asyncio.to_thread(list_samples, self.name)
-        except LabError:  # an earlier release has none, and `follow_cluster` reports a cluster that has stopped
+        except LabError:  # `follow_cluster` reports a cluster that has stopped
             self.samples = []
 
     def add(self, message: Mapping[str, Any]) -> None:

@@ -9,6 +9,7 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any
 
+from fencepost.base.release import __version__
 from fencepost.lab.errors import LabError
 from fencepost.lab.home import SOCKET_FILE, cluster_home, cluster_names, last_end, last_start
 from fencepost.lab.platform_support import is_posix, require_posix
@@ -19,17 +20,22 @@ RENEW_EVERY_S = 2.0
 
 
 def send_command(name: str, command: str, **arguments: Any) -> Any:
-    """Send a command and return its result. Raises LabError if it fails or the cluster is not running."""
+    """Send a command and return its result. Raises LabError if it fails or the cluster is not running.
+
+    A supervisor of another release runs only `down`. Every release understands that request without the envelope.
+    """
     request = {"command": command, **arguments}
+    needs_same_release = command != "down"
+    if needs_same_release:
+        request = {"release": __version__, "request": request}
     with _explained_errors(name), _connect(name, request) as connection, connection.makefile("rb") as reader:
         line = reader.readline()
     if not line:
         raise LabError(f"The supervisor of {name} exited before it responded.", "See `fencepost ps`.")
     response = json.loads(line)
+    if needs_same_release and response.get("release") != __version__:
+        raise restart_needed(name, last_start(name)[0] or "fencepost up")
     if error := response.get("error"):
-        # Until 0.7.0, a supervisor did not notice an upgrade, and sent an unmarked traceback.
-        if "is_bug" not in error and error["cause"].startswith("Traceback"):
-            raise restart_needed(name, last_start(name)[0] or "fencepost up")
         raise LabError(error["cause"], error["remedy"], error["exit_code"])
     return response["result"]
 

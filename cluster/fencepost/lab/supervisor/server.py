@@ -20,6 +20,7 @@ from typing import Any
 from fencepost.base.addresses import (
     host_and_port,
 )
+from fencepost.base.release import __version__
 from fencepost.base.security.listeners import Listener
 from fencepost.lab.errors import COULD_NOT_START, USAGE, LabError
 from fencepost.lab.home import (
@@ -248,7 +249,9 @@ class Supervisor:
             if request is not None and (stream := self.streams.get(str(request.get("stream")))):
                 await stream(reader, writer)
             elif request is not None:
-                writer.write(json.dumps(await self._respond(request)).encode() + b"\n")
+                is_same_release = request.get("release", __version__) == __version__
+                response = await self._respond(request.get("request", request)) if is_same_release else {}
+                writer.write(json.dumps({"release": __version__, **response}).encode() + b"\n")
                 await writer.drain()
         except (ConnectionError, asyncio.IncompleteReadError, asyncio.LimitOverrunError):
             pass  # the client disconnected, or sent an unterminated line
@@ -262,12 +265,12 @@ class Supervisor:
             return {"error": {"cause": error.cause, "remedy": error.remedy, "exit_code": error.exit_code}}
         except Exception:  # noqa: BLE001  # sent to the client: the log of a temporary cluster is deleted
             cause, remedy = traceback.format_exc().rstrip(), "This is a bug in Fencepost."
-            return {"error": {"cause": cause, "remedy": remedy, "exit_code": COULD_NOT_START, "is_bug": True}}
+            return {"error": {"cause": cause, "remedy": remedy, "exit_code": COULD_NOT_START}}
 
     async def execute(self, name: str, /, **arguments: Any) -> Any:
         """Run one of `commands`, for the control socket or the HTTP API. Raises LabError."""
         if name not in self.commands:
-            remedy = "It may be older, or started without --trace: restart it with `fencepost up --trace`."
+            remedy = "It may have started without --trace: restart it with `fencepost up --trace`."
             raise LabError(f"This cluster does not know the command {name}.", remedy, USAGE)
         try:
             return await self.commands[name](arguments)

@@ -97,7 +97,7 @@ class DynamicLeader(Leader):
         """Make the next change towards a quorum of all live controllers (Kafka: `controller.quorum.auto.join.enable`).
 
         A single voter adds none until there can be three, because two would depend on each other. It also waits until
-        each live broker is a controller: one of release 0.8.0 is not, and could follow no other leader.
+        each live broker has caught up with the quorum.
         """
         if not self._has_committed_in_term() or self._has_uncommitted_change():
             return

@@ -137,7 +137,7 @@ class Leader:
         elif progress.on_accepted(reply.match_index, reply.round):
             self.advance_commit()
         if progress.snapshot_transfer is not None:
-            self._continue_snapshot(source, progress.snapshot_transfer, reply, now_ms)
+            self._continue_snapshot(source, progress.snapshot_transfer, reply)
         if progress.match_index == self._state.log.last_index:
             progress.on_caught_up()
         if reply.directory_id is not None:
@@ -171,10 +171,10 @@ class Leader:
 
     # --- snapshots (paper, section 7)
 
-    def _send_snapshot(self, peer: NodeId, progress: PeerProgress, now_ms: int, *, whole: bool = False) -> None:
+    def _send_snapshot(self, peer: NodeId, progress: PeerProgress, now_ms: int) -> None:
         snapshot = self._state.snapshot
         assert snapshot is not None, "a log is compacted only after a snapshot"
-        if whole or not needs_chunks(snapshot.data):
+        if not needs_chunks(snapshot.data):
             progress.send_snapshot(snapshot.last_index, now_ms)
             self._state.send(peer, InstallSnapshot(snapshot=snapshot, round=self._round))
         else:
@@ -182,12 +182,8 @@ class Leader:
             progress.send_snapshot(snapshot.last_index, now_ms, transfer)
             self._state.send(peer, transfer.heartbeat(self._round))
 
-    def _continue_snapshot(
-        self, peer: NodeId, transfer: SnapshotTransfer, reply: AppendEntriesReply, now_ms: int
-    ) -> None:
-        if transfer.is_unsupported(reply):
-            self._send_snapshot(peer, self.progress[peer], now_ms, whole=True)
-        elif (chunk := transfer.next_chunk(reply, self._round)) is not None:
+    def _continue_snapshot(self, peer: NodeId, transfer: SnapshotTransfer, reply: AppendEntriesReply) -> None:
+        if (chunk := transfer.next_chunk(reply, self._round)) is not None:
             self._state.send(peer, chunk)
 
     def _heartbeat_during_snapshot(self, peer: NodeId, progress: PeerProgress, now_ms: int) -> None:

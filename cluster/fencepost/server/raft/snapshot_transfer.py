@@ -35,10 +35,6 @@ class SnapshotTransfer:
         self._sent_position, self._sent_round = position, current_round
         return self._request(self._source.chunk_at(position), current_round)
 
-    def is_unsupported(self, reply: AppendEntriesReply) -> bool:
-        """Whether the follower responded to a chunk without a position, as releases before 0.7.0 do."""
-        return reply.success and reply.received is None and reply.round > self._sent_round
-
     def _request(self, chunk: Chunk, current_round: int) -> InstallSnapshotChunk:
         return InstallSnapshotChunk(
             last_index=self._snapshot.last_index,

@@ -162,7 +162,7 @@ def read_activities(name: str) -> dict[str, Activity]:
             node: Activity.FromString(bytes.fromhex(encoded))
             for node, encoded in send_command(name, "activity").items()
         }
-    except LabError as error:  # the supervisor may be of an earlier release
+    except LabError as error:  # the cluster may be stopping
         log.info("The page of %s lacks its brokers' activity: %s", name, error.cause)
         return {}
 

@@ -110,7 +110,7 @@ def _read_memory(name: str) -> tuple[MonitorMemory | None, float]:
     """Return what the supervisor has measured so far, and its trace's time zero in seconds since 1970."""
     try:
         response = send_command(name, "headline-memory")
-    except LabError as error:  # the supervisor may be of an earlier release
+    except LabError as error:  # the cluster may be stopping
         log.info("The headlines of %s lack earlier waits and losses: %s", name, error.cause)
         return None, 0.0
     return msgspec.convert(response["memory"], MonitorMemory), response["origin_s"]
@@ -193,7 +193,7 @@ class _LiveFrames:
     def list_clients(self, reports: _Reports) -> None:
         """Add a frame if the connected clients have changed."""
         if not reports and "connected" not in self._frames.state:
-            return  # the brokers are of release 0.4.0, or have been down since the page opened
+            return  # the brokers have been down since the page opened
         self._frames.begin(self._now_us, "")
         self._frames.connections.update(reports, is_running)
         if (frame := self._frames.end()) is not None:

@@ -13,7 +13,7 @@ from fencepost.cli.servers.container_health import report_health
 from fencepost.cli.servers.kafka_image.settings import Settings
 from fencepost.cli.servers.kafka_image.storage import load_membership, save_membership
 from fencepost.cli.servers.kafka_image.zookeeper import ZooKeeper
-from fencepost.cli.servers.kafka_image.zookeeper_registry import Registration, Roster, legacy_origin
+from fencepost.cli.servers.kafka_image.zookeeper_registry import Registration, Roster
 from fencepost.lab.errors import LabError
 from fencepost.runtime.live.processes.node_process import RunningNode
 from fencepost.server.metadata import MetadataImage
@@ -77,10 +77,8 @@ class _Member:
         node, roster = self._node, self._roster
         brokers = node.image.brokers if node.ready else {}  # until then, they may be outdated
         registered = [Voter(NodeId(node_id), broker.rpc.host, broker.rpc.port) for node_id, broker in brokers.items()]
-        was_migrated = self._own.origin in map(legacy_origin, node.config.voters)
-        newcomers = [] if was_migrated else registered  # a broker of release 0.8.0 is no controller
         latest = registered if roster is None else [member.address for member in roster.members]
-        addresses = {voter.node_id: voter for voter in (*newcomers, *node.config.voters, *latest, self._own.address)}
+        addresses = {voter.node_id: voter for voter in (*registered, *node.config.voters, *latest, self._own.address)}
         return tuple(addresses[node_id] for node_id in sorted(addresses))
 
     def _refresh(self) -> None:

@@ -99,8 +99,6 @@ class Registry:
         """Store or replace a registration."""
         if not self.add(broker):
             self._session.set(self._path(broker.address.node_id), msgspec.json.encode(broker))
-        if broker.origin == legacy_origin(broker.address) and self._session.get(self._legacy_path):
-            self._session.set(self._legacy_path, str(broker.address).encode())  # for brokers that are not upgraded yet
 
     def claim(self, roster: Roster, origin: str) -> bool:
         """Make a cluster the current one. Return False if another broker has done that since `roster` was read."""

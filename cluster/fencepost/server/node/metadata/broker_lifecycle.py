@@ -170,8 +170,8 @@ class BrokerLifecycle:
     async def _wait_to_vote(self, has_joined_quorum: Callable[[], bool]) -> None:
         """Stay fenced until this node votes, because an operator takes a full ISR as the sign that another may fail.
 
-        A broker with data waits only briefly. In a rolling upgrade from 0.8.0, it cannot vote before the last one.
-        So does an empty one while too few others serve, because they may start only once it is healthy.
+        A broker with data waits only briefly. So does an empty one while too few others serve, because they
+        may start only once it is healthy.
         """
         start_ms = self._runtime.clock.monotonic_ms()
         while len(self._follower.image.brokers) >= FAULT_TOLERANT_VOTERS:
@@ -181,7 +181,7 @@ class BrokerLifecycle:
             expects_vote = self._started_empty and others + 1 >= FAULT_TOLERANT_VOTERS
             timeout_ms = self._registration_timeout_ms // 2 if expects_vote else _BRIEF_VOTE_WAIT_MS
             if self._runtime.clock.monotonic_ms() - start_ms >= timeout_ms:
-                _logger.warning("this broker does not vote yet: that needs three connected brokers, and none of 0.8.0")
+                _logger.warning("this broker does not vote yet: that needs three connected brokers")
                 return
             await asyncio.sleep(_VOTE_POLL_S)
 

@@ -2,7 +2,7 @@
 
 Addresses are reused, so a connection can lead to another node, or to another cluster. Each call therefore names its
 recipient in a header, and any other node rejects the call before it reads a request. A stream is checked once, when it
-opens, so its messages cost nothing more. Releases before 0.7.0 neither send nor check the header.
+opens, so its messages cost nothing more.
 """
 
 from __future__ import annotations

@@ -179,11 +179,7 @@ class RaftPeer:
         """Make one round trip. Raises the runtime's `rpc_error`."""
         request = ProbeRequest(source=self._own_id, both_directions=both_directions)
         async with self._link.lease() as lease:
-            try:
-                await lease.stub(RaftStub).Probe(request, timeout=self._request_timeout_s)
-            except self._runtime.rpc_error as error:
-                if error.code().name != "UNIMPLEMENTED":  # the response of a release before 0.6.0
-                    raise
+            await lease.stub(RaftStub).Probe(request, timeout=self._request_timeout_s)
 
     def _requeue_last(self) -> None:
         """Requeue the last message, because a call consumes one even if it fails to connect.
