@@ -470,7 +470,7 @@ class Activity(_message.Message):
     CONNECTIONS_FIELD_NUMBER: _builtins.int
     LISTS_CONNECTIONS_FIELD_NUMBER: _builtins.int
     lists_connections: _builtins.bool
-    """false for a node that is no broker, did not respond, or runs 0.4.0"""
+    """false for a node that is no broker, or did not respond"""
     @_builtins.property
     def segments(self) -> _containers.RepeatedCompositeFieldContainer[Global___Activity.Segments]: ...
     @_builtins.property

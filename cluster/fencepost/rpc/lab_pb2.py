@@ -15,47 +15,55 @@ _sym_db = _symbol_database.Default()
 
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x17\x66\x65ncepost/rpc/lab.proto\x12\rfencepost.lab\"\xc5\x02\n\x08LinkRule\x12\x0e\n\x06source\x18\x01 \x01(\t\x12\x0e\n\x06target\x18\x02 \x01(\t\x12\x0b\n\x03\x63ut\x18\x03 \x01(\x08\x12\x12\n\nlatency_ms\x18\x04 \x01(\x01\x12\x11\n\tjitter_ms\x18\x05 \x01(\x01\x12\x11\n\tdrop_rate\x18\x06 \x01(\x01\x12\x0c\n\x04\x61pis\x18\x07 \x03(\t\x12\x14\n\x0c\x64istribution\x18\x08 \x01(\t\x12\x16\n\x0e\x64uplicate_rate\x18\t \x01(\x01\x12\x14\n\x0creorder_rate\x18\n \x01(\x01\x12\x11\n\tbandwidth\x18\x0b \x01(\x01\x12\x0c\n\x04held\x18\x0c \x01(\x08\x12\r\n\x05\x66\x61ult\x18\r \x01(\t\x12\x0e\n\x06\x65xempt\x18\x0e \x03(\t\x12\x12\n\nblackholes\x18\x0f \x01(\x08\x12\x16\n\x0ewaits_for_disk\x18\x10 \x01(\x08\x12\x14\n\x0cstays_silent\x18\x11 \x01(\x08\"=\n\x13SetLinkRulesRequest\x12&\n\x05rules\x18\x01 \x03(\x0b\x32\x17.fencepost.lab.LinkRule\"\x13\n\x11SetLinkRulesReply\"\xb6\x01\n\x08\x44iskRule\x12\x0c\n\x04node\x18\x01 \x01(\t\x12\x0c\n\x04kind\x18\x02 \x01(\t\x12\x12\n\noperations\x18\x03 \x03(\t\x12\r\n\x05\x66iles\x18\x04 \x03(\t\x12\x0c\n\x04rate\x18\x05 \x01(\x01\x12\x12\n\nlatency_ms\x18\x06 \x01(\x01\x12\x11\n\tjitter_ms\x18\x07 \x01(\x01\x12\x16\n\x0e\x63\x61pacity_bytes\x18\x08 \x01(\x03\x12\r\n\x05\x66\x61ult\x18\t \x01(\t\x12\x0f\n\x07\x66olders\x18\n \x03(\t\"N\n\tClockRule\x12\x0c\n\x04node\x18\x01 \x01(\t\x12\x11\n\toffset_ms\x18\x02 \x01(\x01\x12\r\n\x05\x64rift\x18\x03 \x01(\x01\x12\x11\n\tperiod_ms\x18\x04 \x01(\x01\"\xc2\x02\n\x0bRequestRule\x12\x0c\n\x04node\x18\x01 \x01(\t\x12\r\n\x05\x66\x61ult\x18\x02 \x01(\t\x12\x0f\n\x07\x63lients\x18\x03 \x03(\t\x12\x0c\n\x04\x61pis\x18\x04 \x03(\t\x12\r\n\x05\x65rror\x18\x05 \x01(\t\x12\x13\n\x0bloses_reply\x18\x06 \x01(\x08\x12\r\n\x05holds\x18\x07 \x01(\x08\x12\x12\n\nlatency_ms\x18\x08 \x01(\x01\x12\x11\n\tjitter_ms\x18\t \x01(\x01\x12\x0e\n\x06inward\x18\n \x01(\x08\x12\x0c\n\x04rate\x18\x0b \x01(\x01\x12\r\n\x05\x63ount\x18\x0c \x01(\x05\x12\x14\n\x0c\x64istribution\x18\r \x01(\t\x12\x0e\n\x06\x65xempt\x18\x0e \x03(\t\x12\x0e\n\x06ledger\x18\x0f \x01(\t\x12\x16\n\x0ewaits_for_disk\x18\x10 \x01(\x08\x12\x0e\n\x06topics\x18\x11 \x03(\t\x12\x12\n\npartitions\x18\x12 \x03(\t\"1\n\x0f\x43\x65rtificateRule\x12\x0c\n\x04node\x18\x01 \x01(\t\x12\x10\n\x08keystore\x18\x02 \x01(\t\"m\n\x0c\x43\x61pacityRule\x12\x0c\n\x04node\x18\x01 \x01(\t\x12\x17\n\x0frequest_time_us\x18\x02 \x01(\x03\x12\x14\n\x0chandler_rate\x18\x03 \x01(\x01\x12\x11\n\tbandwidth\x18\x04 \x01(\x01\x12\r\n\x05\x66\x61ult\x18\x05 \x01(\t\"\xf8\x01\n\x13SetNodeRulesRequest\x12%\n\x04\x64isk\x18\x01 \x03(\x0b\x32\x17.fencepost.lab.DiskRule\x12\'\n\x05\x63lock\x18\x02 \x03(\x0b\x32\x18.fencepost.lab.ClockRule\x12,\n\x08requests\x18\x03 \x03(\x0b\x32\x1a.fencepost.lab.RequestRule\x12\x34\n\x0c\x63\x65rtificates\x18\x04 \x03(\x0b\x32\x1e.fencepost.lab.CertificateRule\x12-\n\x08\x63\x61pacity\x18\x05 \x03(\x0b\x32\x1b.fencepost.lab.CapacityRule\"\x13\n\x11SetNodeRulesReply\"\x1c\n\x1a\x45xpireElectionTimerRequest\"/\n\x18\x45xpireElectionTimerReply\x12\x13\n\x0bhas_expired\x18\x01 \x01(\x08\" \n\x0fReadHitsRequest\x12\r\n\x05\x65nded\x18\x01 \x03(\t\"P\n\tFaultHits\x12\r\n\x05\x66\x61ult\x18\x01 \x01(\t\x12\r\n\x05\x63ount\x18\x02 \x01(\x03\x12\x11\n\tpeers_hit\x18\x03 \x03(\t\x12\x12\n\npeers_seen\x18\x04 \x03(\t\"9\n\rReadHitsReply\x12(\n\x06\x66\x61ults\x18\x01 \x03(\x0b\x32\x18.fencepost.lab.FaultHits\"\x12\n\x10LosePowerRequest\"\x10\n\x0eLosePowerReply2\xb3\x03\n\x03Lab\x12T\n\x0cSetLinkRules\x12\".fencepost.lab.SetLinkRulesRequest\x1a .fencepost.lab.SetLinkRulesReply\x12T\n\x0cSetNodeRules\x12\".fencepost.lab.SetNodeRulesRequest\x1a .fencepost.lab.SetNodeRulesReply\x12H\n\x08ReadHits\x12\x1e.fencepost.lab.ReadHitsRequest\x1a\x1c.fencepost.lab.ReadHitsReply\x12i\n\x13\x45xpireElectionTimer\x12).fencepost.lab.ExpireElectionTimerRequest\x1a\'.fencepost.lab.ExpireElectionTimerReply\x12K\n\tLosePower\x12\x1f.fencepost.lab.LosePowerRequest\x1a\x1d.fencepost.lab.LosePowerReplyb\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x17\x66\x65ncepost/rpc/lab.proto\x12\rfencepost.lab\"\xc5\x02\n\x08LinkRule\x12\x0e\n\x06source\x18\x01 \x01(\t\x12\x0e\n\x06target\x18\x02 \x01(\t\x12\x0b\n\x03\x63ut\x18\x03 \x01(\x08\x12\x12\n\nlatency_ms\x18\x04 \x01(\x01\x12\x11\n\tjitter_ms\x18\x05 \x01(\x01\x12\x11\n\tdrop_rate\x18\x06 \x01(\x01\x12\x0c\n\x04\x61pis\x18\x07 \x03(\t\x12\x14\n\x0c\x64istribution\x18\x08 \x01(\t\x12\x16\n\x0e\x64uplicate_rate\x18\t \x01(\x01\x12\x14\n\x0creorder_rate\x18\n \x01(\x01\x12\x11\n\tbandwidth\x18\x0b \x01(\x01\x12\x0c\n\x04held\x18\x0c \x01(\x08\x12\r\n\x05\x66\x61ult\x18\r \x01(\t\x12\x0e\n\x06\x65xempt\x18\x0e \x03(\t\x12\x12\n\nblackholes\x18\x0f \x01(\x08\x12\x16\n\x0ewaits_for_disk\x18\x10 \x01(\x08\x12\x14\n\x0cstays_silent\x18\x11 \x01(\x08\"\xb9\x01\n\x13SetLinkRulesRequest\x12&\n\x05rules\x18\x01 \x03(\x0b\x32\x17.fencepost.lab.LinkRule\x12G\n\x0bremaining_s\x18\x02 \x03(\x0b\x32\x32.fencepost.lab.SetLinkRulesRequest.RemainingSEntry\x1a\x31\n\x0fRemainingSEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\x01:\x02\x38\x01\"\x13\n\x11SetLinkRulesReply\"\xb6\x01\n\x08\x44iskRule\x12\x0c\n\x04node\x18\x01 \x01(\t\x12\x0c\n\x04kind\x18\x02 \x01(\t\x12\x12\n\noperations\x18\x03 \x03(\t\x12\r\n\x05\x66iles\x18\x04 \x03(\t\x12\x0c\n\x04rate\x18\x05 \x01(\x01\x12\x12\n\nlatency_ms\x18\x06 \x01(\x01\x12\x11\n\tjitter_ms\x18\x07 \x01(\x01\x12\x16\n\x0e\x63\x61pacity_bytes\x18\x08 \x01(\x03\x12\r\n\x05\x66\x61ult\x18\t \x01(\t\x12\x0f\n\x07\x66olders\x18\n \x03(\t\"]\n\tClockRule\x12\x0c\n\x04node\x18\x01 \x01(\t\x12\x11\n\toffset_ms\x18\x02 \x01(\x01\x12\r\n\x05\x64rift\x18\x03 \x01(\x01\x12\x11\n\tperiod_ms\x18\x04 \x01(\x01\x12\r\n\x05\x66\x61ult\x18\x05 \x01(\t\"\xc2\x02\n\x0bRequestRule\x12\x0c\n\x04node\x18\x01 \x01(\t\x12\r\n\x05\x66\x61ult\x18\x02 \x01(\t\x12\x0f\n\x07\x63lients\x18\x03 \x03(\t\x12\x0c\n\x04\x61pis\x18\x04 \x03(\t\x12\r\n\x05\x65rror\x18\x05 \x01(\t\x12\x13\n\x0bloses_reply\x18\x06 \x01(\x08\x12\r\n\x05holds\x18\x07 \x01(\x08\x12\x12\n\nlatency_ms\x18\x08 \x01(\x01\x12\x11\n\tjitter_ms\x18\t \x01(\x01\x12\x0e\n\x06inward\x18\n \x01(\x08\x12\x0c\n\x04rate\x18\x0b \x01(\x01\x12\r\n\x05\x63ount\x18\x0c \x01(\x05\x12\x14\n\x0c\x64istribution\x18\r \x01(\t\x12\x0e\n\x06\x65xempt\x18\x0e \x03(\t\x12\x0e\n\x06ledger\x18\x0f \x01(\t\x12\x16\n\x0ewaits_for_disk\x18\x10 \x01(\x08\x12\x0e\n\x06topics\x18\x11 \x03(\t\x12\x12\n\npartitions\x18\x12 \x03(\t\"1\n\x0f\x43\x65rtificateRule\x12\x0c\n\x04node\x18\x01 \x01(\t\x12\x10\n\x08keystore\x18\x02 \x01(\t\"m\n\x0c\x43\x61pacityRule\x12\x0c\n\x04node\x18\x01 \x01(\t\x12\x17\n\x0frequest_time_us\x18\x02 \x01(\x03\x12\x14\n\x0chandler_rate\x18\x03 \x01(\x01\x12\x11\n\tbandwidth\x18\x04 \x01(\x01\x12\r\n\x05\x66\x61ult\x18\x05 \x01(\t\"\xf4\x02\n\x13SetNodeRulesRequest\x12%\n\x04\x64isk\x18\x01 \x03(\x0b\x32\x17.fencepost.lab.DiskRule\x12\'\n\x05\x63lock\x18\x02 \x03(\x0b\x32\x18.fencepost.lab.ClockRule\x12,\n\x08requests\x18\x03 \x03(\x0b\x32\x1a.fencepost.lab.RequestRule\x12\x34\n\x0c\x63\x65rtificates\x18\x04 \x03(\x0b\x32\x1e.fencepost.lab.CertificateRule\x12-\n\x08\x63\x61pacity\x18\x05 \x03(\x0b\x32\x1b.fencepost.lab.CapacityRule\x12G\n\x0bremaining_s\x18\x06 \x03(\x0b\x32\x32.fencepost.lab.SetNodeRulesRequest.RemainingSEntry\x1a\x31\n\x0fRemainingSEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\x01:\x02\x38\x01\"\x13\n\x11SetNodeRulesReply\"\x1c\n\x1a\x45xpireElectionTimerRequest\"/\n\x18\x45xpireElectionTimerReply\x12\x13\n\x0bhas_expired\x18\x01 \x01(\x08\" \n\x0fReadHitsRequest\x12\r\n\x05\x65nded\x18\x01 \x03(\t\"P\n\tFaultHits\x12\r\n\x05\x66\x61ult\x18\x01 \x01(\t\x12\r\n\x05\x63ount\x18\x02 \x01(\x03\x12\x11\n\tpeers_hit\x18\x03 \x03(\t\x12\x12\n\npeers_seen\x18\x04 \x03(\t\"9\n\rReadHitsReply\x12(\n\x06\x66\x61ults\x18\x01 \x03(\x0b\x32\x18.fencepost.lab.FaultHits\"\x12\n\x10LosePowerRequest\"\x10\n\x0eLosePowerReply2\xb3\x03\n\x03Lab\x12T\n\x0cSetLinkRules\x12\".fencepost.lab.SetLinkRulesRequest\x1a .fencepost.lab.SetLinkRulesReply\x12T\n\x0cSetNodeRules\x12\".fencepost.lab.SetNodeRulesRequest\x1a .fencepost.lab.SetNodeRulesReply\x12H\n\x08ReadHits\x12\x1e.fencepost.lab.ReadHitsRequest\x1a\x1c.fencepost.lab.ReadHitsReply\x12i\n\x13\x45xpireElectionTimer\x12).fencepost.lab.ExpireElectionTimerRequest\x1a\'.fencepost.lab.ExpireElectionTimerReply\x12K\n\tLosePower\x12\x1f.fencepost.lab.LosePowerRequest\x1a\x1d.fencepost.lab.LosePowerReplyb\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
 _builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, 'fencepost.rpc.lab_pb2', _globals)
 if not _descriptor._USE_C_DESCRIPTORS:
   DESCRIPTOR._loaded_options = None
+  _globals['_SETLINKRULESREQUEST_REMAININGSENTRY']._loaded_options = None
+  _globals['_SETLINKRULESREQUEST_REMAININGSENTRY']._serialized_options = b'8\001'
+  _globals['_SETNODERULESREQUEST_REMAININGSENTRY']._loaded_options = None
+  _globals['_SETNODERULESREQUEST_REMAININGSENTRY']._serialized_options = b'8\001'
   _globals['_LINKRULE']._serialized_start=43
   _globals['_LINKRULE']._serialized_end=368
-  _globals['_SETLINKRULESREQUEST']._serialized_start=370
-  _globals['_SETLINKRULESREQUEST']._serialized_end=431
-  _globals['_SETLINKRULESREPLY']._serialized_start=433
-  _globals['_SETLINKRULESREPLY']._serialized_end=452
-  _globals['_DISKRULE']._serialized_start=455
-  _globals['_DISKRULE']._serialized_end=637
-  _globals['_CLOCKRULE']._serialized_start=639
-  _globals['_CLOCKRULE']._serialized_end=717
-  _globals['_REQUESTRULE']._serialized_start=720
-  _globals['_REQUESTRULE']._serialized_end=1042
-  _globals['_CERTIFICATERULE']._serialized_start=1044
-  _globals['_CERTIFICATERULE']._serialized_end=1093
-  _globals['_CAPACITYRULE']._serialized_start=1095
-  _globals['_CAPACITYRULE']._serialized_end=1204
-  _globals['_SETNODERULESREQUEST']._serialized_start=1207
-  _globals['_SETNODERULESREQUEST']._serialized_end=1455
-  _globals['_SETNODERULESREPLY']._serialized_start=1457
-  _globals['_SETNODERULESREPLY']._serialized_end=1476
-  _globals['_EXPIREELECTIONTIMERREQUEST']._serialized_start=1478
-  _globals['_EXPIREELECTIONTIMERREQUEST']._serialized_end=1506
-  _globals['_EXPIREELECTIONTIMERREPLY']._serialized_start=1508
-  _globals['_EXPIREELECTIONTIMERREPLY']._serialized_end=1555
-  _globals['_READHITSREQUEST']._serialized_start=1557
-  _globals['_READHITSREQUEST']._serialized_end=1589
-  _globals['_FAULTHITS']._serialized_start=1591
-  _globals['_FAULTHITS']._serialized_end=1671
-  _globals['_READHITSREPLY']._serialized_start=1673
-  _globals['_READHITSREPLY']._serialized_end=1730
-  _globals['_LOSEPOWERREQUEST']._serialized_start=1732
-  _globals['_LOSEPOWERREQUEST']._serialized_end=1750
-  _globals['_LOSEPOWERREPLY']._serialized_start=1752
-  _globals['_LOSEPOWERREPLY']._serialized_end=1768
-  _globals['_LAB']._serialized_start=1771
-  _globals['_LAB']._serialized_end=2206
+  _globals['_SETLINKRULESREQUEST']._serialized_start=371
+  _globals['_SETLINKRULESREQUEST']._serialized_end=556
+  _globals['_SETLINKRULESREQUEST_REMAININGSENTRY']._serialized_start=507
+  _globals['_SETLINKRULESREQUEST_REMAININGSENTRY']._serialized_end=556
+  _globals['_SETLINKRULESREPLY']._serialized_start=558
+  _globals['_SETLINKRULESREPLY']._serialized_end=577
+  _globals['_DISKRULE']._serialized_start=580
+  _globals['_DISKRULE']._serialized_end=762
+  _globals['_CLOCKRULE']._serialized_start=764
+  _globals['_CLOCKRULE']._serialized_end=857
+  _globals['_REQUESTRULE']._serialized_start=860
+  _globals['_REQUESTRULE']._serialized_end=1182
+  _globals['_CERTIFICATERULE']._serialized_start=1184
+  _globals['_CERTIFICATERULE']._serialized_end=1233
+  _globals['_CAPACITYRULE']._serialized_start=1235
+  _globals['_CAPACITYRULE']._serialized_end=1344
+  _globals['_SETNODERULESREQUEST']._serialized_start=1347
+  _globals['_SETNODERULESREQUEST']._serialized_end=1719
+  _globals['_SETNODERULESREQUEST_REMAININGSENTRY']._serialized_start=507
+  _globals['_SETNODERULESREQUEST_REMAININGSENTRY']._serialized_end=556
+  _globals['_SETNODERULESREPLY']._serialized_start=1721
+  _globals['_SETNODERULESREPLY']._serialized_end=1740
+  _globals['_EXPIREELECTIONTIMERREQUEST']._serialized_start=1742
+  _globals['_EXPIREELECTIONTIMERREQUEST']._serialized_end=1770
+  _globals['_EXPIREELECTIONTIMERREPLY']._serialized_start=1772
+  _globals['_EXPIREELECTIONTIMERREPLY']._serialized_end=1819
+  _globals['_READHITSREQUEST']._serialized_start=1821
+  _globals['_READHITSREQUEST']._serialized_end=1853
+  _globals['_FAULTHITS']._serialized_start=1855
+  _globals['_FAULTHITS']._serialized_end=1935
+  _globals['_READHITSREPLY']._serialized_start=1937
+  _globals['_READHITSREPLY']._serialized_end=1994
+  _globals['_LOSEPOWERREQUEST']._serialized_start=1996
+  _globals['_LOSEPOWERREQUEST']._serialized_end=2014
+  _globals['_LOSEPOWERREPLY']._serialized_start=2016
+  _globals['_LOSEPOWERREPLY']._serialized_end=2032
+  _globals['_LAB']._serialized_start=2035
+  _globals['_LAB']._serialized_end=2470
 # @@protoc_insertion_point(module_scope)

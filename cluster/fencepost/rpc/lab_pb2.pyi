@@ -95,17 +95,43 @@ Global___LinkRule: _TypeAlias = LinkRule  # noqa: Y015
 class SetLinkRulesRequest(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
+    @_typing.final
+    class RemainingSEntry(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
+
+        KEY_FIELD_NUMBER: _builtins.int
+        VALUE_FIELD_NUMBER: _builtins.int
+        key: _builtins.str
+        value: _builtins.float
+        def __init__(
+            self,
+            *,
+            key: _builtins.str = ...,
+            value: _builtins.float = ...,
+        ) -> None: ...
+        _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
+
     RULES_FIELD_NUMBER: _builtins.int
+    REMAINING_S_FIELD_NUMBER: _builtins.int
     @_builtins.property
     def rules(self) -> _containers.RepeatedCompositeFieldContainer[Global___LinkRule]: ...
+    @_builtins.property
+    def remaining_s(self) -> _containers.ScalarMap[_builtins.str, _builtins.float]:
+        """by fault: the node then drops its rules, in case the watcher is gone"""
+
     def __init__(
         self,
         *,
         rules: _abc.Iterable[Global___LinkRule] | None = ...,
+        remaining_s: _abc.Mapping[_builtins.str, _builtins.float] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["rules", b"rules"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["remaining_s", b"remaining_s", "rules", b"rules"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -187,10 +213,12 @@ class ClockRule(_message.Message):
     OFFSET_MS_FIELD_NUMBER: _builtins.int
     DRIFT_FIELD_NUMBER: _builtins.int
     PERIOD_MS_FIELD_NUMBER: _builtins.int
+    FAULT_FIELD_NUMBER: _builtins.int
     node: _builtins.str
     offset_ms: _builtins.float
     drift: _builtins.float
     period_ms: _builtins.float
+    fault: _builtins.str
     def __init__(
         self,
         *,
@@ -198,10 +226,11 @@ class ClockRule(_message.Message):
         offset_ms: _builtins.float = ...,
         drift: _builtins.float = ...,
         period_ms: _builtins.float = ...,
+        fault: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["drift", b"drift", "node", b"node", "offset_ms", b"offset_ms", "period_ms", b"period_ms"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["drift", b"drift", "fault", b"fault", "node", b"node", "offset_ms", b"offset_ms", "period_ms", b"period_ms"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -345,11 +374,32 @@ Global___CapacityRule: _TypeAlias = CapacityRule  # noqa: Y015
 class SetNodeRulesRequest(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
+    @_typing.final
+    class RemainingSEntry(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
+
+        KEY_FIELD_NUMBER: _builtins.int
+        VALUE_FIELD_NUMBER: _builtins.int
+        key: _builtins.str
+        value: _builtins.float
+        def __init__(
+            self,
+            *,
+            key: _builtins.str = ...,
+            value: _builtins.float = ...,
+        ) -> None: ...
+        _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
+
     DISK_FIELD_NUMBER: _builtins.int
     CLOCK_FIELD_NUMBER: _builtins.int
     REQUESTS_FIELD_NUMBER: _builtins.int
     CERTIFICATES_FIELD_NUMBER: _builtins.int
     CAPACITY_FIELD_NUMBER: _builtins.int
+    REMAINING_S_FIELD_NUMBER: _builtins.int
     @_builtins.property
     def disk(self) -> _containers.RepeatedCompositeFieldContainer[Global___DiskRule]: ...
     @_builtins.property
@@ -360,6 +410,10 @@ class SetNodeRulesRequest(_message.Message):
     def certificates(self) -> _containers.RepeatedCompositeFieldContainer[Global___CertificateRule]: ...
     @_builtins.property
     def capacity(self) -> _containers.RepeatedCompositeFieldContainer[Global___CapacityRule]: ...
+    @_builtins.property
+    def remaining_s(self) -> _containers.ScalarMap[_builtins.str, _builtins.float]:
+        """as for link rules"""
+
     def __init__(
         self,
         *,
@@ -368,10 +422,11 @@ class SetNodeRulesRequest(_message.Message):
         requests: _abc.Iterable[Global___RequestRule] | None = ...,
         certificates: _abc.Iterable[Global___CertificateRule] | None = ...,
         capacity: _abc.Iterable[Global___CapacityRule] | None = ...,
+        remaining_s: _abc.Mapping[_builtins.str, _builtins.float] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["capacity", b"capacity", "certificates", b"certificates", "clock", b"clock", "disk", b"disk", "requests", b"requests"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["capacity", b"capacity", "certificates", b"certificates", "clock", b"clock", "disk", b"disk", "remaining_s", b"remaining_s", "requests", b"requests"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

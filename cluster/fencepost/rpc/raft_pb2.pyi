@@ -441,7 +441,7 @@ class InstallSnapshot(_message.Message):
     def snapshot(self) -> Global___Snapshot: ...
     @_builtins.property
     def part(self) -> Global___SnapshotChunk:
-        """in place of a large `snapshot`; a release before 0.7.0 treats the message as a heartbeat"""
+        """in place of a large `snapshot`"""
 
     def __init__(
         self,

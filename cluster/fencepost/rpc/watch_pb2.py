@@ -15,15 +15,15 @@ _sym_db = _symbol_database.Default()
 
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x19\x66\x65ncepost/rpc/watch.proto\x12\x0f\x66\x65ncepost.watch\"\x11\n\x0fIdentifyRequest\"\xa7\x01\n\x06Member\x12\x0f\n\x07node_id\x18\x01 \x01(\x05\x12\x0c\n\x04name\x18\x02 \x01(\t\x12\x11\n\tis_broker\x18\x03 \x01(\x08\x12\x15\n\ris_controller\x18\x04 \x01(\x08\x12\x0c\n\x04host\x18\x05 \x01(\t\x12\x10\n\x08rpc_port\x18\x06 \x01(\x05\x12\x0c\n\x04rack\x18\x07 \x01(\t\x12\x12\n\nkafka_host\x18\x08 \x01(\t\x12\x12\n\nkafka_port\x18\t \x01(\x05\"\xf0\x01\n\x08Identity\x12\x0f\n\x07release\x18\x01 \x01(\t\x12\x12\n\ncluster_id\x18\x02 \x01(\t\x12%\n\x04node\x18\x03 \x01(\x0b\x32\x17.fencepost.watch.Member\x12&\n\x05peers\x18\x04 \x03(\x0b\x32\x17.fencepost.watch.Member\x12\x10\n\x08protocol\x18\x05 \x01(\t\x12\x0f\n\x07profile\x18\x06 \x01(\t\x12\x0f\n\x07\x63onfigs\x18\x07 \x03(\t\x12*\n\x06\x66\x61ults\x18\x08 \x01(\x0b\x32\x1a.fencepost.watch.FaultNote\x12\x10\n\x08watchers\x18\t \x03(\t\"\xf6\x01\n\x0cTraceRequest\x12\x0f\n\x07watcher\x18\x01 \x01(\t\x12\'\n\x06\x64\x65tail\x18\x02 \x01(\x0e\x32\x17.fencepost.watch.Detail\x12\x12\n\nfrom_start\x18\x03 \x01(\x08\x12\x15\n\rknown_process\x18\x04 \x01(\t\x12\x0c\n\x04\x66\x65\x65\x64\x18\x08 \x01(\t\x12\x0f\n\x07sent_us\x18\x05 \x01(\x03\x12\x10\n\x08messages\x18\x06 \x01(\x08\x12\x0e\n\x06\x66reeze\x18\x07 \x01(\x08\x12\x15\n\rnote_unsynced\x18\t \x01(\x08\x12\x10\n\x08position\x18\n \x01(\x03\x12\x17\n\x0forders_by_cause\x18\x0b \x01(\x08\"\x95\x02\n\nTraceBatch\x12\x0e\n\x06\x65vents\x18\x01 \x01(\x0c\x12\x0e\n\x06now_us\x18\x02 \x01(\x03\x12\x17\n\x0frequest_sent_us\x18\x03 \x01(\x03\x12\x1b\n\x13request_received_us\x18\x04 \x01(\x03\x12\x10\n\x08position\x18\n \x01(\x03\x12\x12\n\nis_exiting\x18\x0b \x01(\x08\x12\x0f\n\x07process\x18\x05 \x01(\t\x12\x15\n\ris_from_start\x18\x06 \x01(\x08\x12\x12\n\ncluster_id\x18\x07 \x01(\t\x12\x0f\n\x07node_id\x18\x08 \x01(\x05\x12\x0f\n\x07release\x18\t \x01(\t\x12\x12\n\nis_resumed\x18\x0c \x01(\x08\x12\x19\n\x11\x63\x61n_note_unsynced\x18\r \x01(\x08\"\"\n\x0f\x45ndTraceRequest\x12\x0f\n\x07watcher\x18\x01 \x01(\t\"\x0f\n\rEndTraceReply\"0\n\x0eReadLogRequest\x12\x0f\n\x07process\x18\x01 \x01(\t\x12\r\n\x05start\x18\x02 \x01(\x03\"G\n\x08LogLines\x12\x0f\n\x07process\x18\x01 \x01(\t\x12\x0b\n\x03\x65nd\x18\x02 \x01(\x03\x12\x0e\n\x06missed\x18\x03 \x01(\x03\x12\r\n\x05lines\x18\x04 \x03(\t\"=\n\tFaultNote\x12\x0f\n\x07watcher\x18\x01 \x01(\t\x12\x0f\n\x07version\x18\x02 \x01(\x03\x12\x0e\n\x06\x66\x61ults\x18\x03 \x01(\t\"\x13\n\x11SetFaultNoteReply*B\n\x06\x44\x65tail\x12\x0f\n\x0b\x44\x45TAIL_NONE\x10\x00\x12\x12\n\x0e\x44\x45TAIL_SUMMARY\x10\x01\x12\x13\n\x0f\x44\x45TAIL_COMPLETE\x10\x02\x32\xfe\x02\n\x05Watch\x12G\n\x08Identify\x12 .fencepost.watch.IdentifyRequest\x1a\x19.fencepost.watch.Identity\x12G\n\x05Trace\x12\x1d.fencepost.watch.TraceRequest\x1a\x1b.fencepost.watch.TraceBatch(\x01\x30\x01\x12L\n\x08\x45ndTrace\x12 .fencepost.watch.EndTraceRequest\x1a\x1e.fencepost.watch.EndTraceReply\x12\x45\n\x07ReadLog\x12\x1f.fencepost.watch.ReadLogRequest\x1a\x19.fencepost.watch.LogLines\x12N\n\x0cSetFaultNote\x12\x1a.fencepost.watch.FaultNote\x1a\".fencepost.watch.SetFaultNoteReplyb\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x19\x66\x65ncepost/rpc/watch.proto\x12\x0f\x66\x65ncepost.watch\"\x11\n\x0fIdentifyRequest\"\xa7\x01\n\x06Member\x12\x0f\n\x07node_id\x18\x01 \x01(\x05\x12\x0c\n\x04name\x18\x02 \x01(\t\x12\x11\n\tis_broker\x18\x03 \x01(\x08\x12\x15\n\ris_controller\x18\x04 \x01(\x08\x12\x0c\n\x04host\x18\x05 \x01(\t\x12\x10\n\x08rpc_port\x18\x06 \x01(\x05\x12\x0c\n\x04rack\x18\x07 \x01(\t\x12\x12\n\nkafka_host\x18\x08 \x01(\t\x12\x12\n\nkafka_port\x18\t \x01(\x05\"\xf0\x01\n\x08Identity\x12\x0f\n\x07release\x18\x01 \x01(\t\x12\x12\n\ncluster_id\x18\x02 \x01(\t\x12%\n\x04node\x18\x03 \x01(\x0b\x32\x17.fencepost.watch.Member\x12&\n\x05peers\x18\x04 \x03(\x0b\x32\x17.fencepost.watch.Member\x12\x10\n\x08protocol\x18\x05 \x01(\t\x12\x0f\n\x07profile\x18\x06 \x01(\t\x12\x0f\n\x07\x63onfigs\x18\x07 \x03(\t\x12*\n\x06\x66\x61ults\x18\x08 \x01(\x0b\x32\x1a.fencepost.watch.FaultNote\x12\x10\n\x08watchers\x18\t \x03(\t\"\xf6\x01\n\x0cTraceRequest\x12\x0f\n\x07watcher\x18\x01 \x01(\t\x12\'\n\x06\x64\x65tail\x18\x02 \x01(\x0e\x32\x17.fencepost.watch.Detail\x12\x12\n\nfrom_start\x18\x03 \x01(\x08\x12\x15\n\rknown_process\x18\x04 \x01(\t\x12\x0c\n\x04\x66\x65\x65\x64\x18\x08 \x01(\t\x12\x0f\n\x07sent_us\x18\x05 \x01(\x03\x12\x10\n\x08messages\x18\x06 \x01(\x08\x12\x0e\n\x06\x66reeze\x18\x07 \x01(\x08\x12\x15\n\rnote_unsynced\x18\t \x01(\x08\x12\x10\n\x08position\x18\n \x01(\x03\x12\x17\n\x0forders_by_cause\x18\x0b \x01(\x08\"\x80\x02\n\nTraceBatch\x12\x0e\n\x06\x65vents\x18\x01 \x01(\x0c\x12\x0e\n\x06now_us\x18\x02 \x01(\x03\x12\x17\n\x0frequest_sent_us\x18\x03 \x01(\x03\x12\x1b\n\x13request_received_us\x18\x04 \x01(\x03\x12\x10\n\x08position\x18\n \x01(\x03\x12\x12\n\nis_exiting\x18\x0b \x01(\x08\x12\x0f\n\x07process\x18\x05 \x01(\t\x12\x15\n\ris_from_start\x18\x06 \x01(\x08\x12\x12\n\ncluster_id\x18\x07 \x01(\t\x12\x0f\n\x07node_id\x18\x08 \x01(\x05\x12\x0f\n\x07release\x18\t \x01(\t\x12\x12\n\nis_resumed\x18\x0c \x01(\x08J\x04\x08\r\x10\x0e\"\"\n\x0f\x45ndTraceRequest\x12\x0f\n\x07watcher\x18\x01 \x01(\t\"\x0f\n\rEndTraceReply\"0\n\x0eReadLogRequest\x12\x0f\n\x07process\x18\x01 \x01(\t\x12\r\n\x05start\x18\x02 \x01(\x03\"G\n\x08LogLines\x12\x0f\n\x07process\x18\x01 \x01(\t\x12\x0b\n\x03\x65nd\x18\x02 \x01(\x03\x12\x0e\n\x06missed\x18\x03 \x01(\x03\x12\r\n\x05lines\x18\x04 \x03(\t\"=\n\tFaultNote\x12\x0f\n\x07watcher\x18\x01 \x01(\t\x12\x0f\n\x07version\x18\x02 \x01(\x03\x12\x0e\n\x06\x66\x61ults\x18\x03 \x01(\t\"\x13\n\x11SetFaultNoteReply*B\n\x06\x44\x65tail\x12\x0f\n\x0b\x44\x45TAIL_NONE\x10\x00\x12\x12\n\x0e\x44\x45TAIL_SUMMARY\x10\x01\x12\x13\n\x0f\x44\x45TAIL_COMPLETE\x10\x02\x32\xfe\x02\n\x05Watch\x12G\n\x08Identify\x12 .fencepost.watch.IdentifyRequest\x1a\x19.fencepost.watch.Identity\x12G\n\x05Trace\x12\x1d.fencepost.watch.TraceRequest\x1a\x1b.fencepost.watch.TraceBatch(\x01\x30\x01\x12L\n\x08\x45ndTrace\x12 .fencepost.watch.EndTraceRequest\x1a\x1e.fencepost.watch.EndTraceReply\x12\x45\n\x07ReadLog\x12\x1f.fencepost.watch.ReadLogRequest\x1a\x19.fencepost.watch.LogLines\x12N\n\x0cSetFaultNote\x12\x1a.fencepost.watch.FaultNote\x1a\".fencepost.watch.SetFaultNoteReplyb\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
 _builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, 'fencepost.rpc.watch_pb2', _globals)
 if not _descriptor._USE_C_DESCRIPTORS:
   DESCRIPTOR._loaded_options = None
-  _globals['_DETAIL']._serialized_start=1267
-  _globals['_DETAIL']._serialized_end=1333
+  _globals['_DETAIL']._serialized_start=1246
+  _globals['_DETAIL']._serialized_end=1312
   _globals['_IDENTIFYREQUEST']._serialized_start=46
   _globals['_IDENTIFYREQUEST']._serialized_end=63
   _globals['_MEMBER']._serialized_start=66
@@ -33,19 +33,19 @@ if not _descriptor._USE_C_DESCRIPTORS:
   _globals['_TRACEREQUEST']._serialized_start=479
   _globals['_TRACEREQUEST']._serialized_end=725
   _globals['_TRACEBATCH']._serialized_start=728
-  _globals['_TRACEBATCH']._serialized_end=1005
-  _globals['_ENDTRACEREQUEST']._serialized_start=1007
-  _globals['_ENDTRACEREQUEST']._serialized_end=1041
-  _globals['_ENDTRACEREPLY']._serialized_start=1043
-  _globals['_ENDTRACEREPLY']._serialized_end=1058
-  _globals['_READLOGREQUEST']._serialized_start=1060
-  _globals['_READLOGREQUEST']._serialized_end=1108
-  _globals['_LOGLINES']._serialized_start=1110
-  _globals['_LOGLINES']._serialized_end=1181
-  _globals['_FAULTNOTE']._serialized_start=1183
-  _globals['_FAULTNOTE']._serialized_end=1244
-  _globals['_SETFAULTNOTEREPLY']._serialized_start=1246
-  _globals['_SETFAULTNOTEREPLY']._serialized_end=1265
-  _globals['_WATCH']._serialized_start=1336
-  _globals['_WATCH']._serialized_end=1718
+  _globals['_TRACEBATCH']._serialized_end=984
+  _globals['_ENDTRACEREQUEST']._serialized_start=986
+  _globals['_ENDTRACEREQUEST']._serialized_end=1020
+  _globals['_ENDTRACEREPLY']._serialized_start=1022
+  _globals['_ENDTRACEREPLY']._serialized_end=1037
+  _globals['_READLOGREQUEST']._serialized_start=1039
+  _globals['_READLOGREQUEST']._serialized_end=1087
+  _globals['_LOGLINES']._serialized_start=1089
+  _globals['_LOGLINES']._serialized_end=1160
+  _globals['_FAULTNOTE']._serialized_start=1162
+  _globals['_FAULTNOTE']._serialized_end=1223
+  _globals['_SETFAULTNOTEREPLY']._serialized_start=1225
+  _globals['_SETFAULTNOTEREPLY']._serialized_end=1244
+  _globals['_WATCH']._serialized_start=1315
+  _globals['_WATCH']._serialized_end=1697
 # @@protoc_insertion_point(module_scope)

@@ -229,7 +229,6 @@ class TraceBatch(_message.Message):
     NODE_ID_FIELD_NUMBER: _builtins.int
     RELEASE_FIELD_NUMBER: _builtins.int
     IS_RESUMED_FIELD_NUMBER: _builtins.int
-    CAN_NOTE_UNSYNCED_FIELD_NUMBER: _builtins.int
     events: _builtins.bytes
     """JSON lines, stamped with the node's monotonic clock"""
     now_us: _builtins.int
@@ -252,8 +251,6 @@ class TraceBatch(_message.Message):
     release: _builtins.str
     is_resumed: _builtins.bool
     """the events follow the requested position, and none is missing"""
-    can_note_unsynced: _builtins.bool
-    """release 0.6.0 cannot"""
     def __init__(
         self,
         *,
@@ -269,11 +266,10 @@ class TraceBatch(_message.Message):
         node_id: _builtins.int = ...,
         release: _builtins.str = ...,
         is_resumed: _builtins.bool = ...,
-        can_note_unsynced: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["can_note_unsynced", b"can_note_unsynced", "cluster_id", b"cluster_id", "events", b"events", "is_exiting", b"is_exiting", "is_from_start", b"is_from_start", "is_resumed", b"is_resumed", "node_id", b"node_id", "now_us", b"now_us", "position", b"position", "process", b"process", "release", b"release", "request_received_us", b"request_received_us", "request_sent_us", b"request_sent_us"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["cluster_id", b"cluster_id", "events", b"events", "is_exiting", b"is_exiting", "is_from_start", b"is_from_start", "is_resumed", b"is_resumed", "node_id", b"node_id", "now_us", b"now_us", "position", b"position", "process", b"process", "release", b"release", "request_received_us", b"request_received_us", "request_sent_us", b"request_sent_us"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -24,6 +24,7 @@ class ClockRule:
     offset_ms: float = 0.0
     drift: float = 0.0
     period_ms: float = 0.0
+    fault: str = ""
 
 
 class SkewedClock:

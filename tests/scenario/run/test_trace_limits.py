@@ -94,7 +94,15 @@ def test_clock_estimate_is_within_its_error_also_after_a_jump(offsets_us):
 )
 def test_attached_run_sees_only_clients_that_use_its_topics_or_that_it_names(event, is_included):
     plan = make_plan(DOCUMENT | {"expect": [{"id": "committed", "always": "errors(client:named, Produce) == 0"}]})
-    assert RunScope(plan).includes(event) == is_included
+    assert RunScope(plan, "-run-").in_scope(event) == (event if is_included else None)
+
+
+def test_attached_run_tells_its_transactional_id_from_that_of_an_application():
+    producer = {"produce": "b1-orders", "transactional-id": "billing", "transaction": "1s"}
+    scope = RunScope(make_plan(DOCUMENT | {"clients": DOCUMENT["clients"] | {"tx": producer}}), "-run-")
+    stated = TransactionStateChanged("billing", "Ongoing", 1, 0)
+    assert scope.in_scope(TransactionStateChanged("billing-run-17", "Ongoing", 1, 0)) == stated
+    assert scope.in_scope(stated) is None
 
 
 @pytest.mark.thorough

@@ -151,9 +151,6 @@ def _announce(supervisor: Supervisor, ready: Mapping[str, Any], *, has_processes
         typer.echo(f"export FENCEPOST_URL={shlex.quote(supervisor.http['url'])}")
         typer.echo(f"export FENCEPOST_TOKEN={shlex.quote(supervisor.http['token'])}")
         say(f"Web UI: {supervisor.http['ui']}")
-    if unsupported := supervisor.target.tracing.unsupported:
-        say(f"{unsupported} Faults work, but top and the web UI need the same release.")
-    else:
-        say(f"See it: fencepost top{named}")
+    say(f"See it: fencepost top{named}")
     say(f"Break it: fencepost break {'kill' if has_processes else 'isolate'} {spec.brokers[0].name}{named}")
     say(f"Heal and detach: fencepost down{named}" if detach else "Ctrl-C heals and detaches.")

@@ -21,6 +21,7 @@ inconclusive. A caller that prefers an error calls `require_effect` first.
 from __future__ import annotations
 
 import asyncio
+import time
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial
@@ -33,6 +34,7 @@ from fencepost.base.own_clients import OPERATOR
 from fencepost.base.security.tls import CertificateRule
 from fencepost.base.trace.events import StepEnded
 from fencepost.base.trace.faults import HealingBegan
+from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.client.security import ClientSecurity
 from fencepost.lab.errors import USAGE, LabError, sentence
 from fencepost.lab.faults.clients import ClientControl
@@ -261,9 +263,11 @@ class FaultInjector:
         order = replace(order, clients=(*self._clients, *order.clients))
         return FaultRecord(fault_id, order, order.targets, (*self._target.node_names, LAB, OPERATOR))
 
-    async def break_(self, fault_id: str, order: ResolvedFault) -> FaultRecord:
-        """Check, prepare and inject a fault. Raises LabError."""
+    async def break_(self, fault_id: str, order: ResolvedFault, lasts_us: int | None = None) -> FaultRecord:
+        """Check, prepare and inject a fault that the caller heals after `lasts_us`. Raises LabError."""
         self.check(order)
+        if self._attached is not None:
+            self._attached.set_end(fault_id, None if lasts_us is None else time.time() + lasts_us / US_PER_SECOND)
         return await self.inject(self.prepare(fault_id, order))
 
     async def inject(self, fault: FaultRecord) -> FaultRecord:

@@ -46,7 +46,7 @@ class RuleBuilder:
         if order.verb.startswith("disk-"):
             return self._disk_rules(fault_id, order)
         if order.verb == "clock":
-            return Rules(nodes=[_clock_rule(name, order) for name in order.names])
+            return Rules(nodes=[replace(_clock_rule(name, order), fault=fault_id) for name in order.names])
         if order.verb == "limit":
             return Rules(nodes=[_capacity_rule(name, fault_id, order) for name in order.names if name in self._brokers])
         link_rules, requests = self._traffic_rules(order)

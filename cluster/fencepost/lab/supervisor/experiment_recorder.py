@@ -106,7 +106,6 @@ class ExperimentRecorder:
 
     async def _observing(self, timeout_s: float = 20.0) -> ExperimentObserver:
         """Begin to observe if necessary. Raises LabError."""
-        self._target.tracing.require_support()
         if self._observer is not None and await self._tracing.renew() is not self._trace:
             await self.close()  # its trace has just expired
         if self._task is None or self._task.done():

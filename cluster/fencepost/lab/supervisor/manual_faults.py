@@ -193,6 +193,8 @@ class ManualFaults:
 
     async def _adopt(self, faults: str) -> None:
         for stored in decode_faults(faults):
+            for_ms = stored.origin.get("request", {}).get("for_ms")
+            self._set_end(stored.fault_id, stored.origin["since_ms"] + for_ms if for_ms else None)
             fault = await self._table.adopt(stored)
             if fault is None:
                 continue
@@ -203,6 +205,10 @@ class ManualFaults:
             self._target.emit(LAB, manual.fired)
             if manual.until_ms is not None:
                 self._heal_after(fault.fault_id, max(0, manual.until_ms - _now_ms()) / 1000)
+
+    def _set_end(self, fault_id: str, until_ms: int | None) -> None:
+        if isinstance(self._target, Attached):
+            self._target.set_end(fault_id, None if until_ms is None else until_ms / 1000)
 
     def _unreached(self, order: ResolvedFault) -> list[str]:
         """Return a warning for each node that has not received a fault's rules."""
@@ -229,6 +235,7 @@ class ManualFaults:
         await self._table.require_effect(order)
         with self._recorded(request, order) as manual:
             earlier_stops = len(self._target.failed_stops)
+            self._set_end(manual.fault_id, manual.until_ms)
             await self._table.inject(manual.fault)
             manual.warnings = (*self._target.failed_stops[earlier_stops:], *self._unreached(order))
             manual.warnings += self._older_controllers() if request.written.get("version") else ()

@@ -52,7 +52,6 @@ class TraceSubscriptions:
 
     async def renew(self) -> TraceLog:
         """Start tracing if necessary, and keep tracing for a few more seconds. Raises LabError."""
-        self._target.tracing.require_support()
         if self._ending is not None:
             self._ending.cancel()  # it may not have run yet
         async with self._lock:

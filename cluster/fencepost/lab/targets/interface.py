@@ -164,6 +164,12 @@ class Attached(Protocol):
     def check_fault(self, verb: str, names: Sequence[str]) -> None:
         """Raise LabError if a fault cannot be applied to these nodes and clients."""
 
+    def set_end(self, fault_id: str, end_s: float | None) -> None:
+        """Let the nodes end a fault that outlasts a time, in seconds since 1970. Call it before setting its rules."""
+
+    def transactional_id(self, stated: str) -> str:
+        """Return the ID that a producer of the lab uses in place of the stated one."""
+
     async def record_faults(self, faults: str) -> None:
         """Store the list of active faults on the nodes. Raises LabError if another watcher has faults."""
 

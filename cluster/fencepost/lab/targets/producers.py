@@ -18,7 +18,7 @@ from fencepost.client.timing import now_ms
 from fencepost.lab.client.kafka_client import NoResponse, split_address
 from fencepost.lab.errors import LabError
 from fencepost.lab.targets.admin_client import ExternalCluster, client_security
-from fencepost.lab.targets.interface import Target
+from fencepost.lab.targets.interface import Attached, Target
 from fencepost.protocol.wire import ApiKey, Message
 
 REJECTIONS = frozenset(
@@ -40,16 +40,23 @@ def bootstrap_of(target: Target) -> list[tuple[str, int]]:
     return [split_address(address) for address in target.bootstrap.split(",")]
 
 
+def own_transactional_id(target: Target, stated: str) -> str:
+    """Return the ID for a run's producer. Initializing one that an application uses would fence that application."""
+    if isinstance(target, ExternalCluster):
+        return f"{stated}-{target.run_id}"
+    return target.transactional_id(stated) if isinstance(target, Attached) else stated
+
+
 def new_producer(
     target: Target, name: str, properties: Mapping[str, str], security: Security | None = None
 ) -> Producer:
     """Return a producer with a client ID and Java properties. By default it logs in as the user of that name."""
     properties = {**properties, "client.id": name}
     security = security or client_security(target, name, "SCRAM-SHA-256")
+    if "transactional.id" in properties:
+        properties["transactional.id"] = own_transactional_id(target, properties["transactional.id"])
     if not isinstance(target, ExternalCluster):
         return Producer(ProducerConfig.from_properties(properties), bootstrap_of(target), security)
-    if "transactional.id" in properties:  # initializing an ID that an application uses would fence that application
-        properties["transactional.id"] += f"-{target.run_id}"
     config = ProducerConfig.from_properties(properties)
     return Producer(config, bootstrap_of(target), security, partial(_GuardedNetwork, target))
 

@@ -33,8 +33,8 @@ def test_node_that_replayed_the_last_change_is_not_behind_a_snapshot():
 
 @pytest.mark.parametrize(
     ("release", "is_watchable"),
-    [("", False), ("0.5.0", False), ("0.6.0", True), ("0.7.0", True), ("0.10.3", True), ("0.11.0", False)],
+    [("", False), ("0.9.0", False), ("0.10.0", True), ("0.10.3", True), ("0.11.0", False)],
 )
-def test_watcher_follows_every_release_from_0_6_to_its_own(monkeypatch, release, is_watchable):
+def test_watcher_follows_only_its_own_minor_release(monkeypatch, release, is_watchable):
     monkeypatch.setattr(trace_stream, "__version__", "0.10.0")
     assert trace_stream.can_watch(release) == is_watchable

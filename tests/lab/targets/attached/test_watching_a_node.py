@@ -27,8 +27,8 @@ from fencepost.base.trace.events import NodeConfigured, NodeReady, NodeStarted, 
 from fencepost.lab.errors import LabError
 from fencepost.lab.security.credentials import prepare_access
 from fencepost.lab.supervisor.manual_faults import BreakRequest, ManualFaults
-from fencepost.lab.supervisor.trace_subscriptions import TraceSubscriptions
 from fencepost.lab.targets.attached import fault_notes, remote
+from fencepost.lab.targets.attached import target as attached_target
 from fencepost.lab.targets.attached.discovery import discover
 from fencepost.lab.targets.attachment import find_target
 from fencepost.lab.targets.local.rpc import open_lab_channel
@@ -325,20 +325,28 @@ async def test_faults_that_cannot_work_are_rejected_with_a_remedy(tmp_path):
 
 
 @in_event_loop
-async def test_node_that_cannot_stream_accepts_faults_and_only_watching_fails(tmp_path):
+async def test_node_of_another_release_is_rejected(tmp_path, monkeypatch):
+    monkeypatch.setattr(watch_service, "__version__", "0.10.0")
     async with StubNode(tmp_path) as node:
-        target = (await find_target(node.address))(name="", directory=None, trace=False)
-        target.tracing.unsupported = "n0 runs Fencepost 0.5.0."
-        try:
-            await target.start()
-            faults = ManualFaults(target)
-            await faults.break_(ISOLATE)
-            assert node.runtime.links.active
-            assert not (await discover(node.address, "")).seed.watchers
-            with pytest.raises(LabError, match="n0 runs Fencepost"):
-                await TraceSubscriptions(target, faults, tmp_path).subscribe()
-        finally:
-            await target.close()
+        with pytest.raises(LabError, match=r"runs Fencepost 0\.10\.0, and this is"):
+            await find_target(node.address)
+
+
+@pytest.mark.thorough
+@in_event_loop
+async def test_node_ends_timed_faults_without_their_watcher(tmp_path, monkeypatch):
+    monkeypatch.setattr(attached_target, "_HEALING_GRACE_S", 0)
+    monkeypatch.setattr(ManualFaults, "_heal_after", lambda *_: None)  # as if it were killed
+    async with StubNode(tmp_path) as node, watcher(node) as (target, _):
+        faults, node_faults = ManualFaults(target), node.runtime.faults
+        await faults.break_(BreakRequest("clock", ("n0",), {"drift": 0.1}))
+        lasting = node_faults._rules
+        for verb, settings in (("isolate", {}), ("clock", {"bump": 5000}), ("disk-slow", {"latency": 1000})):
+            await faults.break_(BreakRequest(verb, ("n0",), settings, for_ms=1000))
+        assert len(node_faults._rules) > len(lasting)
+        await until(lambda: not node.runtime.links.active and node_faults._rules == lasting)
+        await target._push_rules(["n0"])
+        assert (node.runtime.links.active, node_faults._rules) == (False, lasting)
 
 
 @in_event_loop

@@ -51,10 +51,6 @@ class NotANode(LabError):
     """A port accepts connections, but does not respond as a node's RPC port."""
 
 
-class NodeTooOld(LabError):
-    """A node has no service for watchers. It still reports its state and accepts faults."""
-
-
 @dataclass(frozen=True, slots=True)
 class FoundCluster:
     """`members` are in the order of their IDs. `seed` is the response of the node whose address was given."""
@@ -144,7 +140,7 @@ async def identify(host: str, port: int, key: str, token: str) -> Identity:
                 cause = f"{address} did not respond within {_TIMEOUT_S:g} s."
                 raise NodeUnreachable(cause, f"Check that the node runs. {_PORT_REMEDY}") from None
             if error.code() == grpc.StatusCode.UNIMPLEMENTED and await _is_older_node(channel):
-                raise NodeTooOld(_other_release(address, "0.5.0 or older"), _RELEASE_REMEDY) from None
+                raise LabError(_other_release(address, "0.5.0 or older"), _RELEASE_REMEDY) from None
             raise await asyncio.to_thread(_connection_error, host, port, key) from None
     if not can_watch(identity.release):
         raise LabError(_other_release(address, identity.release), _RELEASE_REMEDY)

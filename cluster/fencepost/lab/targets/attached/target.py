@@ -7,16 +7,23 @@ import logging
 from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
 from contextlib import AsyncExitStack, suppress
+from itertools import count
 from typing import Any
+from uuid import uuid4
 
+from fencepost.base.config.configs import Configs
 from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.base.ids import TopicPartition
+from fencepost.base.key_hash import key_hash
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.spec import ClusterSpec
 from fencepost.lab.targets.attached.fault_notes import FaultNotes, FaultsInUse
 from fencepost.lab.targets.local.target import LocalTarget
 from fencepost.lab.targets.stored_replica import StoredReplica
 from fencepost.rpc.watch_pb2 import Identity
+
+_HEALING_GRACE_S = 2.0
+"""A watcher that is alive heals a fault first, so that its trace has the end."""
 
 log = logging.getLogger(__name__)
 
@@ -31,6 +38,8 @@ class AttachedTarget(LocalTarget, ABC):
         super().__init__(spec, **options)
         self.after_start: Callable[[], Awaitable[None]] | None = None
         self.on_faults_released: Callable[[], None] = lambda: None
+        self.id_suffix = f"-{uuid4().hex[:12]}-"
+        """It follows the stated part of the transactional IDs of this watcher's producers."""
         self.remarks: list[str] = []
         """What the user should know about the nodes that were found."""
         self.before_close = AsyncExitStack()
@@ -107,6 +116,19 @@ class AttachedTarget(LocalTarget, ABC):
         for name in names:
             if needs_rules and self.tracing.problem(name):
                 raise LabError(f"{name} is unreachable, so it cannot apply {verb}.", "See `fencepost ps`.")
+
+    def set_end(self, fault_id: str, end_s: float | None) -> None:
+        """Let the nodes end a fault that outlasts a time, in seconds since 1970."""
+        if end_s is None:
+            self._rules.ends_s.pop(fault_id, None)  # an earlier fault may have had this ID
+        else:
+            self._rules.ends_s[fault_id] = end_s + _HEALING_GRACE_S
+
+    def transactional_id(self, stated: str) -> str:
+        """Return an ID that no application uses. It has the stated one's coordinator, which selectors compute."""
+        partitions = Configs.of(self.spec.properties, self.spec.profile).integer("transaction.state.log.num.partitions")
+        candidates = (f"{stated}{self.id_suffix}{number}" for number in count())
+        return next(name for name in candidates if key_hash(name) % partitions == key_hash(stated) % partitions)
 
     async def record_faults(self, faults: str) -> None:
         """Store the list of active faults on the nodes. Raises LabError if another watcher has faults."""

@@ -18,7 +18,7 @@ from fencepost.base.security.listeners import PLAINTEXT
 from fencepost.lab.errors import COULD_NOT_START, USAGE, LabError
 from fencepost.lab.private_files import write_privately
 from fencepost.lab.targets import damage
-from fencepost.lab.targets.attached.discovery import NodeTooOld, NodeUnreachable, NotANode, configs_of, identify
+from fencepost.lab.targets.attached.discovery import NodeUnreachable, NotANode, configs_of, identify
 from fencepost.lab.targets.attached.target import AttachedTarget
 from fencepost.lab.targets.docker.engine import ALIVE, engine_errors, open_engine
 from fencepost.lab.targets.docker.launcher import Containers
@@ -248,10 +248,6 @@ class ComposeTarget(AttachedTarget, DockerTarget):
                 for peer in identity.peers
                 if peer.node_id not in self.node_ids.values()
             ]
-        if self.tracing.is_complete:
-            self.tracing.require_support()
-        if self.tracing.unsupported:
-            await self._push_rules(alive)  # such nodes keep no list of faults, so those of a killed watcher end here
         self._is_identified = True
 
     async def _identify(self, name: str) -> Identity | None:
@@ -261,9 +257,6 @@ class ComposeTarget(AttachedTarget, DockerTarget):
         while self.is_running(name):
             try:
                 return await identify(address.host, address.rpc_port, self.access.identity, self._calls.token_for(name))
-            except NodeTooOld as error:
-                self.tracing.unsupported = error.cause
-                break
             except (NodeUnreachable, NotANode) as error:  # the relay accepts a connection before the node listens
                 if time.monotonic() > deadline_s:
                     remedy = f"See `docker logs {self._compose.containers[name].name}`."
@@ -311,8 +304,6 @@ class ComposeTarget(AttachedTarget, DockerTarget):
                     self.tracing.node_runs(node.record.name, is_starting=True)
                 for name in filter(self.tracing.problem, self.node_names):
                     await self._refresh_address(name)  # another program may have reconnected it
-            if restarted and self.tracing.unsupported:  # no stream reports the new process, which has no rules
-                await self._push_rules([node.record.name for node in restarted])
         except LabError as error:
             logging.getLogger(__name__).warning("Cannot follow the project's containers: %s", error.cause)
 

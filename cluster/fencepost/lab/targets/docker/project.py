@@ -111,7 +111,7 @@ def spec_of(nodes: Sequence[ComposeNode]) -> ClusterSpec:
 
 
 def _record_of_variables(variables: Mapping[str, str]) -> NodeRecord:
-    """Describe a node that has the variables of `fencepost node`. Images of earlier releases write no record."""
+    """Describe a node that has the variables of `fencepost node`. A read-only container has no record."""
 
     def option(name: str, default: object = "") -> str:
         return variables.get(f"FENCEPOST_{name}") or str(default)

@@ -12,7 +12,6 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.targets.local.replayed_metadata import KnownMetadata
 from fencepost.lab.targets.local.rpc import NodeCalls
 from fencepost.lab.targets.local.trace_stream import Subscription, TraceStream
@@ -44,8 +43,6 @@ class NodeTracing:
         self.is_complete = is_complete
         self.uses_files = subscription.has_trace_files = is_complete and not is_remote
         self.subscription = subscription
-        self.unsupported = ""
-        """Why the nodes cannot stream their events, if they cannot. Set it before `node_runs`."""
         self._calls = calls
         self._directory = directory
         self._is_remote = self._keeps_streams_open = is_remote
@@ -118,8 +115,7 @@ class NodeTracing:
         if not self._is_remote or stream is None:
             return False
         await stream.catch_up()  # it may be starting
-        if stream.can_note_unsynced:
-            await stream.catch_up(freeze=True, note_unsynced=True)
+        await stream.catch_up(freeze=True, note_unsynced=True)
         return stream.is_frozen
 
     def network_changed(self, name: str, *, is_connected: bool) -> None:
@@ -137,12 +133,6 @@ class NodeTracing:
             stream.note_unreceived()
         assert self.merge.recording is not None
         return self.merge.recording
-
-    def require_support(self) -> None:
-        """Raise LabError if the nodes cannot stream their events."""
-        if self.unsupported:
-            remedy = "Watching needs the same release: run `docker compose up -d --build`, and attach again."
-            raise LabError(self.unsupported, remedy, USAGE)
 
     def follow(self) -> None:
         """Follow the nodes for a supervisor. They trace at least a summary, beginning with their state."""
@@ -178,8 +168,6 @@ class NodeTracing:
 
     @property
     def _needs_streams(self) -> bool:
-        if self.unsupported:
-            return False
         return self._keeps_streams_open or self.is_watched or self.subscription.messages
 
     def _set_detail(self, detail: Detail.ValueType) -> None:

@@ -154,15 +154,25 @@ class NodeCalls:
         return await self._call(name, WatchStub, "SetFaultNote", note) is not None
 
     async def set_rules(
-        self, name: str, links: Sequence[LinkRule], node: Sequence[NodeRule] = (), timeout_s: float = _RULES_S
+        self,
+        name: str,
+        links: Sequence[LinkRule],
+        node: Sequence[NodeRule] = (),
+        remaining_s: Mapping[str, float] | None = None,
+        timeout_s: float = _RULES_S,
     ) -> bool:
-        """Replace all rules in one node's process. Returns whether it responded."""
-        request = lab_pb2.SetLinkRulesRequest(rules=[rule_to_message(rule) for rule in links])
+        """Replace all rules in one node's process. Returns whether it responded.
+
+        The node itself ends each fault of `remaining_s` after that time.
+        """
+        request = lab_pb2.SetLinkRulesRequest(rules=[rule_to_message(rule) for rule in links], remaining_s=remaining_s)
+        node_request = node_rules_to_message(node)
+        node_request.remaining_s.update(request.remaining_s)
         # Both requests wait, because the link may replace its connection between them.
         send = partial(self._call, name, LabStub, timeout_s=timeout_s, wait_for_ready=True)
         if await send("SetLinkRules", request) is None:
             return False
-        return await send("SetNodeRules", node_rules_to_message(node)) is not None
+        return await send("SetNodeRules", node_request) is not None
 
     async def read_hits(self, name: str, ended: Sequence[str]) -> Sequence[lab_pb2.FaultHits]:
         """Return a node's running hit counts. Without a response there are none, which can only understate hits."""

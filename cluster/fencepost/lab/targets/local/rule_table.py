@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import shutil
 import tempfile
+import time
 from collections.abc import AsyncIterator, Callable, Iterable, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import replace
@@ -35,6 +36,8 @@ class RuleTable:
         log_remedy: Callable[[str], str],
         shares_files: bool,
     ) -> None:
+        self.ends_s: dict[str, float] = {}
+        """When the nodes themselves end a fault, in seconds since 1970."""
         self._calls = calls
         self._collector = collector
         self._awake = awake
@@ -112,7 +115,10 @@ class RuleTable:
         links = self.link_rules
         self._collector.start_polling()
         self._outdated |= dict.fromkeys(names)  # if this call is cancelled, the next one must reach them
-        responded = await asyncio.gather(*(self._calls.set_rules(name, links, self.rules_of(name)) for name in names))
+        faults = self._link_rules.keys() | self._node_rules.keys()
+        remaining_s = {fault: self.ends_s[fault] - time.time() for fault in faults if fault in self.ends_s}
+        updates = (self._calls.set_rules(name, links, self.rules_of(name), remaining_s) for name in names)
+        responded = await asyncio.gather(*updates)
         silent = [
             name
             for name, has_responded in zip(names, responded, strict=True)

@@ -43,9 +43,6 @@ _CLOCK_SAMPLES = 8
 _SUMMARY_WAIT_US = 1_000_000
 """How long a display waits for one node's events before it shows the others'."""
 
-_OLDEST_WATCHABLE_RELEASE = (0, 6)
-"""Its nodes stream their traces, but neither resume a stream nor keep a logical clock."""
-
 
 @dataclass(slots=True)
 class Subscription:
@@ -57,7 +54,8 @@ class Subscription:
     on_connected: Callable[[str, bool], None] = lambda _name, _is_new_process: None
     detail: watch_pb2.Detail.ValueType = watch_pb2.DETAIL_NONE
     messages: bool = False
-    keeps: Callable[[TraceEvent], bool] = lambda _event: True
+    in_scope: Callable[[TraceEvent], TraceEvent | None] = lambda event: event
+    """Returns an event as the watcher wants it, or None to drop it."""
     clock_error_us: int = 0
     """How wrong the time of an event may have been. It stays 0 while all nodes share this machine's clock."""
     estimated_until_us: int = -1
@@ -95,7 +93,6 @@ class TraceStream:
         self.problem = ""
         """Why the node is unreachable, if it is."""
         self.clock = ClockOffset()
-        self.can_note_unsynced = False
         self.is_frozen = False
         """Whether the node has sent all its events, and waits to be killed."""
         self._name = name
@@ -305,8 +302,10 @@ class TraceStream:
             event = traced.event
             if isinstance(event, ClockAdvanced):
                 self._clock_jump = ClockJump(traced.time_us, event.logical_us)
-            elif (self._replay is None or self._replay.keeps(event)) and self._subscription.keeps(event):
-                events.append(Traced(self._advance_to(traced.time_us), self._name, event))
+                continue
+            is_new = self._replay is None or self._replay.keeps(event)
+            if is_new and (wanted := self._subscription.in_scope(event)) is not None:
+                events.append(Traced(self._advance_to(traced.time_us), self._name, wanted))
         self._advance_to(batch.now_us)
         self._position, self._is_exiting = batch.position, batch.is_exiting
         self.is_frozen = batch.request_sent_us == self._freeze_sent_us
@@ -365,7 +364,7 @@ class TraceStream:
             has_gap = not (first.is_resumed or self._subscription.has_trace_files)
             self._emit(max(time_us, self._interrupted_us), TraceResumed(self._name, has_gap))
         is_new_process = first.process != self._process
-        self._process, self.can_note_unsynced = first.process, first.can_note_unsynced
+        self._process = first.process
         self._is_connected, self._is_starting, self.problem = True, False, ""
         self._subscription.on_connected(self._name, is_new_process)
 
@@ -385,7 +384,7 @@ class TraceStream:
 
 def can_watch(release: str) -> bool:
     """Whether this watcher knows a node's events and fault rules, which change only with the minor version."""
-    return _OLDEST_WATCHABLE_RELEASE <= _major_and_minor(release) <= _major_and_minor(__version__)
+    return _major_and_minor(release) == _major_and_minor(__version__)
 
 
 def _major_and_minor(release: str) -> tuple[int, ...]:
@@ -396,8 +395,6 @@ async def _end_of(call: Any) -> str:
     match await call.code():
         case grpc.StatusCode.OK:
             return "the watcher fell behind"
-        case grpc.StatusCode.UNIMPLEMENTED:
-            return "it runs Fencepost 0.5.0 or older"
         case grpc.StatusCode.RESOURCE_EXHAUSTED:
             return str(await call.details())
     return "the connection failed"

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import asyncio
 import os
 import signal
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import fields
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from fencepost.base.capacity import CapacityRule
 from fencepost.base.security.tls import CertificateRule
@@ -21,6 +22,30 @@ if TYPE_CHECKING:  # the supervisor needs only the wire form, and starts faster 
     from fencepost.runtime.live.faults.link_table import LinkTable
 
 _Rule = TypeVar("_Rule", LinkRule, DiskRule, ClockRule, RequestRule, CertificateRule, CapacityRule)
+
+
+_Timed = TypeVar("_Timed", LinkRule, NodeRule)
+
+
+class _TimedRules(Generic[_Timed]):
+    """Applies rules, and drops those of a fault whose time is up."""
+
+    def __init__(self, apply: Callable[[list[_Timed]], None]) -> None:
+        self._apply: Callable[[list[_Timed]], None] = apply
+        self._rules: list[_Timed] = []
+        self._timers: list[asyncio.TimerHandle] = []
+
+    def replace(self, rules: list[_Timed], remaining_s: Mapping[str, float]) -> None:
+        for timer in self._timers:
+            timer.cancel()
+        loop = asyncio.get_running_loop()
+        self._timers = [loop.call_later(left, self._drop, {fault}) for fault, left in remaining_s.items() if left > 0]
+        self._rules = rules
+        self._drop({fault for fault, left in remaining_s.items() if left <= 0})
+
+    def _drop(self, faults: set[str]) -> None:
+        self._rules = [rule for rule in self._rules if isinstance(rule, CertificateRule) or rule.fault not in faults]
+        self._apply(self._rules)
 
 
 class LabService(lab_pb2_grpc.LabServicer):
@@ -38,10 +63,12 @@ class LabService(lab_pb2_grpc.LabServicer):
         self._table = table
         self._faults = faults
         self._note_unsynced = note_unsynced
+        self._link_rules = _TimedRules[LinkRule](table.replace)
+        self._node_rules = _TimedRules[NodeRule](faults.replace)
 
     async def SetLinkRules(self, request: lab_pb2.SetLinkRulesRequest, _context: object) -> lab_pb2.SetLinkRulesReply:
         """Apply the rules before responding."""
-        self._table.replace(rule_from_message(rule) for rule in request.rules)
+        self._link_rules.replace([rule_from_message(rule) for rule in request.rules], request.remaining_s)
         return lab_pb2.SetLinkRulesReply()
 
     async def SetNodeRules(self, request: lab_pb2.SetNodeRulesRequest, _context: object) -> lab_pb2.SetNodeRulesReply:
@@ -51,7 +78,7 @@ class LabService(lab_pb2_grpc.LabServicer):
         for limit in request.capacity:
             if limit.fault:
                 self._table.hits.track(limit.fault)
-        self._faults.replace(node_rules_from_message(request))
+        self._node_rules.replace(node_rules_from_message(request), request.remaining_s)
         return lab_pb2.SetNodeRulesReply()
 
     async def ReadHits(self, request: lab_pb2.ReadHitsRequest, _context: object) -> lab_pb2.ReadHitsReply:

@@ -176,7 +176,6 @@ class WatchService(watch_pb2_grpc.WatchServicer):
             node_id=self.node.config.node_id,
             release=__version__,
             is_resumed=is_resumed,
-            can_note_unsynced=True,
         )
         if is_resumed or request.detail == watch_pb2.DETAIL_NONE:
             return batch

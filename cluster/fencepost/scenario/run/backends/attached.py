@@ -12,6 +12,8 @@ from dataclasses import replace
 from datetime import timedelta
 from functools import partial
 
+from msgspec import structs
+
 from fencepost.analysis.report.remarks import Remark, remarks_of
 from fencepost.base.errors import ErrorCode
 from fencepost.base.own_clients import OWN_CLIENTS, POLLER
@@ -75,7 +77,7 @@ async def _run(
             require_published(client_security(target).routes, f"Without `library: java`, {name}")
     target.spec = plan.cluster
     subscription = target.tracing.subscription
-    subscription.keeps = RunScope(plan).includes
+    subscription.in_scope = RunScope(plan, target.id_suffix).in_scope
     target.tracing.merge.recording = TraceRecording()
     target.after_start = partial(_prepare, plan, target)
     if on_event is not None:
@@ -100,23 +102,34 @@ async def _run(
 class RunScope:
     """The topics, groups and clients of a plan, among all those of the cluster."""
 
-    def __init__(self, plan: Plan) -> None:
+    def __init__(self, plan: Plan, id_suffix: str) -> None:
+        self._id_suffix = id_suffix
         clients = plan.clients.values()
         self._topics = {*(topic.name for topic in plan.cluster.topics), *INTERNAL_TOPICS}
         self._groups = {*groups_of(plan), *(client.group for client in clients if client.group)}
         self._accepts_any_client = plan.script is not None  # it can add clients and checks at any time
         conditions = [*(check.expression for check in plan.checks), *(step.when for step in plan.steps)]
+        self._stated_ids = {
+            client.transactional_id or name for name, client in plan.clients.items() if client.is_transactional
+        }
         self._names = {
             *OWN_CLIENTS,
             *plan.clients,
-            *(client.transactional_id for client in clients),
             *(step.id for step in plan.steps if step.verb == "produce"),
             *(check.scope.client for check in plan.checks if check.scope.client),
             # Without the events of that client, `errors(client:billing) == 0` would always hold.
             *(name for condition in conditions if condition for name in condition.subjects),
         }
 
-    def includes(self, event: TraceEvent) -> bool:
+    def in_scope(self, event: TraceEvent) -> TraceEvent | None:
+        """Return a node's event with the transactional ID that the plan states, or None if it is of another run."""
+        stated_id, suffix, _ = getattr(event, "transactional_id", "").partition(self._id_suffix)
+        if suffix:
+            return structs.replace(event, transactional_id=stated_id)
+        is_of_namesake = stated_id in self._stated_ids and getattr(event, "topic", "") not in self._topics
+        return event if self._includes(event) and not is_of_namesake else None
+
+    def _includes(self, event: TraceEvent) -> bool:
         """Whether a node's event concerns the run."""
         topic, group = getattr(event, "topic", ""), getattr(event, "group", "")
         if topic or group:

@@ -522,7 +522,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
             spared=order.spared,
             blocks_link=order.blocks_link,
         )
-        fault = await self.faults.break_(fault_id, order)
+        fault = await self.faults.break_(fault_id, order, step.lasts_us)
         self.idle_steps.record(step, fault)
         if fault.hits is not None:
             self._hits[fault_id] = fault.hits

@@ -10,18 +10,18 @@ from aiokafka.errors import KafkaError, NodeNotReadyError
 from fencepost.lab import LabError, Target
 from fencepost.lab.client.kafka_client import NoResponse
 from fencepost.lab.targets.admin_client import ExternalCluster
+from fencepost.lab.targets.producers import own_transactional_id
 from fencepost.protocol.wire import ApiKey
 from fencepost.scenario.workloads.libraries.aiokafka_internals import producer_with_backoff
 
 
 def new_producer(target: Target, **arguments: Any) -> AIOKafkaProducer:
     """Return `AIOKafkaProducer(**arguments)`, with safeguards if the cluster is external."""
+    if arguments.get("transactional_id") is not None:
+        arguments["transactional_id"] = own_transactional_id(target, arguments["transactional_id"])
     if not isinstance(target, ExternalCluster):
         return producer_with_backoff(**arguments)
     cluster: ExternalCluster = target
-    if arguments.get("transactional_id") is not None:
-        # Initializing an ID that an application uses would fence that application.
-        arguments["transactional_id"] += f"-{cluster.run_id}"
     producer = producer_with_backoff(**arguments)
     send = producer.client.send
 

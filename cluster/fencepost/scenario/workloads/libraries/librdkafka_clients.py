@@ -23,6 +23,7 @@ from fencepost.lab import Target
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.targets.admin_client import ExternalCluster, client_security
 from fencepost.lab.targets.interface import HasCertificates
+from fencepost.lab.targets.producers import own_transactional_id
 from fencepost.runtime.python_process import python_environment
 from fencepost.scenario.language.keys.client_configs import (
     ASSIGNORS,
@@ -117,6 +118,8 @@ class RemoteClient:
     def __init__(self, target: Target, name: str, role: str, config: dict[str, Any]) -> None:
         security = client_security(target, name, "SCRAM-SHA-256")
         config |= {"bootstrap.servers": target.bootstrap, "client.id": name, "security.protocol": security.protocol}
+        if "transactional.id" in config:
+            config["transactional.id"] = own_transactional_id(target, config["transactional.id"])
         if security.mechanism:
             config["sasl.mechanism"] = security.mechanism
             config |= {"sasl.username": security.user, "sasl.password": security.password}
