@@ -153,4 +153,4 @@ steps: [{{id: grow, at: 5s, add-broker: [b2, b3, b4]}}]
 expect: [{{id: replicated, finally: "isr(__consumer_offsets-0).size == {replicas}"}}]
 """
     result = run(text, safeguards=True).result
-    assert result.exit_code == 0, terminal_text(result)
+    assert [check.outcome for check in result.checks if check.id == "replicated"] == ["holds"], terminal_text(result)

@@ -19,6 +19,7 @@ VARIABLES = {
     "FENCEPOST_SEEDS": "The number of seeds for each simulated test",
     "FENCEPOST_TOKEN": "The token of the [HTTP API](../http.md). Default: random",
     "FENCEPOST_NODE_FILE": "The file in which a node in the image describes itself for `fencepost attach`",
+    "FENCEPOST_RPC_PASSWORD": "With the variables of a Kafka image, the password that protects the gRPC port",
     "FENCEPOST_READY_FILE": "The file that `fencepost container` creates when the cluster is ready",
     "FENCEPOST_URL": "Printed by `up --http`: the address of the HTTP API",
     "FENCEPOST_RELAY_IMAGE": "The image that forwards connections to the brokers in a [Compose test](../compose.md)",
