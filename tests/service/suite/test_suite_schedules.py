@@ -363,6 +363,22 @@ def test_summary_names_the_setting_that_would_check_more(keys, has_dependencies,
     assert report.blind_spot in report.to_html()
 
 
+@pytest.mark.parametrize(
+    ("keys", "gap"),
+    [
+        ({"contract": {"latest": {"key": "id", "fields": ["name"]}}}, "a lost update"),
+        ({"contract": {"totals": {"output": "count"}}}, "lost amounts"),
+        ({"contract": {"expect": {"out": 2}}}, "a repeat in place of another output"),
+        ({"guarantee": "exactly-once"}, "a duplicate that a timer sends"),
+        ({"contract": {"expect": {"out": 1}, "totals": {"output": "count"}}}, ""),
+    ],
+)
+def test_summary_names_only_the_errors_that_its_contract_could_hide(keys, gap):
+    verify = Verify.model_validate({"input": "in", "output": ["out"]} | keys)
+    report = SuiteReport("app", verify, [], [], [ScheduleOutcome("baseline", "", ServiceResult())], 1)
+    assert report.blind_spot.count("Not checked") == report.blind_spot.count(f"Not checked: {gap}") == bool(gap)
+
+
 @pytest.mark.parametrize("writer", ["baseline", "db-down"])
 @pytest.mark.parametrize(("rejected", "is_named"), [((), True), (("out",), True), (("retry",), False)])
 def test_summary_names_written_topics_in_which_no_write_failed(writer, rejected, is_named):

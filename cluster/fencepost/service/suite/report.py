@@ -18,7 +18,13 @@ from fencepost.scenario.language.programs.contract import Contract
 from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.result import SERVICE_FIELDS, ServiceResult, Status, counted
 from fencepost.service.suite.pages import CLUSTER_PAGE, PAGE, render
-from fencepost.service.suite.wording import contract_sentence, harm_sentence, locations_sentence, short_timeline
+from fencepost.service.suite.wording import (
+    contract_sentence,
+    harm_sentence,
+    hidden_errors,
+    locations_sentence,
+    short_timeline,
+)
 from fencepost.service.verdict.proposal import one_line, unchecked
 from fencepost.service.verdict.unreturned_errors import unreturned_summary
 
@@ -65,7 +71,8 @@ class ScheduleOutcome:
             details += short_timeline(finding.histories[0]) if finding is shown_in_full else []
             parts = {"Cause": finding.cause.text, "Look for": finding.cause.look_for, "Fix": finding.cause.fix}
             details += [f"{title}: {text}" for title, text in parts.items() if text]
-        details += filter(None, [result.facts_of_failure, *result.expired_waits])
+        details += filter(None, [result.facts_of_failure])
+        details += [f"Not checked: {gap}" for gap in result.expired_waits]
         if result.unreturned_errors:
             details.append(unreturned_summary(result.unreturned_errors, withholds=result.withholds_errors))
         head = f"{TEST_LABELS[result.status]}  {self.name:{name_width}}  {prefix}{summary}"
@@ -240,8 +247,10 @@ class SuiteReport:
         if not self.verify.has_input:
             gaps.append("records that the service drops before it sends them. Give it input with --feed.")
         elif self.verify.results is not None and not self.has_dependencies:
-            gaps.append("a slow or failing data store. If it is a server, name it with --dependency.")
+            gap = "a slow or failing data store, and so a commit just before a fast write to it."
+            gaps.append(f"{gap} If it is a server, name it with --dependency.")
         gaps += filter(None, [self._untested_writes(), self._unreached_error_path()])
+        gaps += hidden_errors(self.verify, Contract.model_validate(self.contract or {}))
         is_proposed = self.verify.compare == "auto" and not self.verify.contract.is_complete
         if is_proposed and any(outcome.result.profile.has_unchecked_total for outcome in self.outcomes):
             gaps.append("a number that grows in the output. If it is a count or a sum, state it in `totals`.")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from fencepost.scenario.language.programs.contract import Contract
 from fencepost.scenario.language.programs.program import Verify
@@ -36,6 +36,21 @@ def contract_sentence(verify: Verify, contract: Contract) -> str:
     clauses += ["the check command passes"] if contract.check else []
     exception = f" An input may go to {' or '.join(contract.dead_letter)} instead." if contract.dead_letter else ""
     return f"{'; '.join(clauses)}.{exception}"
+
+
+def hidden_errors(verify: Verify, contract: Contract) -> Iterator[str]:
+    """Yield the losses and duplicates that no schedule would notice under a contract. They follow `Not checked:`."""
+    is_counted = contract.counts_outputs  # that shows the loss of any input, whatever the final values are
+    if contract.latest and not is_counted:
+        yield "a lost update that a later input overwrites. With {entity} in the key, each key gets only three inputs."
+    if contract.totals and not is_counted:
+        yield "lost amounts that cancel out in a total, such as a credit and an equal debit."
+    counts = [*(contract.pattern or ()), *(count for counts in contract.expect.values() for count in counts)]
+    counts += [count for alternative in contract.one_of for count in alternative.values()]
+    if max(counts, default=1) > 1:
+        yield "a repeat in place of another output of the same input, if a field such as a timestamp changes."
+    if verify.has_input and verify.guarantee != "at-least-once":
+        yield "a duplicate that a timer sends after every input has its output."
 
 
 def harm_sentence(result: ServiceResult) -> str:

@@ -1,4 +1,4 @@
-"""Report the waits that a limit ended. The service might have lost a record if they had lasted longer."""
+"""Name what a run did not try, because a limit ended a wait."""
 
 from __future__ import annotations
 
@@ -9,15 +9,14 @@ from fencepost.service.recording.recording import Ending
 
 
 def expired_waits(ending: Ending, verify: Verify) -> Iterator[str]:
-    """Yield what happened in each such wait, with the setting that extends it."""
+    """Yield what each such wait left out, with the setting that extends it. The texts follow `Not checked:`."""
     if ending.undecided_s:
         yield (
-            f"Writes were denied until the limit of {ending.undecided_s:.0f} s, and the service had not given up. "
-            f"If it does so later, set {verify.setting_name('outage')} above that time."
+            f"what the service does if writes stay denied beyond the limit of {ending.undecided_s:.0f} s. "
+            f"If it retries for longer and then gives up, set {verify.setting_name('outage')} above that time."
         )
     if ending.unsettled_s:
         yield (
-            f"The service had not moved on when the stall timeout of {ending.unsettled_s:.0f} s ended the wait, so a "
-            f"restart may have replayed a record that it would skip. To wait longer, set "
-            f"{verify.setting_name('stall-timeout')}."
+            f"what the service does after a pause of more than {ending.unsettled_s:.0f} s, when it was restarted. "
+            f"To wait longer, set {verify.setting_name('stall-timeout')}."
         )
