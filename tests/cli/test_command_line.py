@@ -109,12 +109,13 @@ def test_unencodable_characters_are_escaped(tmp_path: Path, monkeypatch: pytest.
 
 
 @pytest.mark.thorough
-def test_closed_output_pipe_is_not_an_error(tmp_path: Path) -> None:
+@pytest.mark.parametrize(("arguments", "code"), [(["scenarios"], 0), (["run", "demo", "--no-report"], 141)])
+def test_closed_output_pipe_is_an_error_only_before_a_verdict(tmp_path: Path, arguments: list[str], code: int) -> None:
     reader, writer = os.pipe()
     os.close(reader)
     environment = {**os.environ, "FENCEPOST_HOME": str(tmp_path), "PYTHONPATH": str(ROOT / "cluster")}
-    command = [sys.executable, "-c", "from fencepost.cli import main; main()", "scenarios"]
-    assert subprocess.run(command, env=environment, stdout=writer, check=False, timeout=60).returncode == 0
+    command = [sys.executable, "-c", "from fencepost.cli import main; main()", *arguments]
+    assert subprocess.run(command, env=environment, stdout=writer, check=False, timeout=60).returncode == code
     os.close(writer)
 
 

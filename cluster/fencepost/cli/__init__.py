@@ -3,7 +3,8 @@
 Standard output is for data and standard error for messages. Only the requested command is imported, so that `fencepost
 ps` stays fast.
 
-Exit codes: 0 as expected, 1 a verdict differs, 2 usage, 3 inconclusive, 4 could not start or continue, 130 interrupted.
+Exit codes: 0 as expected, 1 a verdict differs, 2 usage, 3 inconclusive, 4 could not start or continue, 130 interrupted,
+141 the output was closed before the verdict.
 """
 
 from __future__ import annotations
@@ -23,6 +24,8 @@ __all__ = ["exit_code_of", "main"]
 
 _COULD_NOT_START = 4
 _INTERRUPTED = 130
+_CLOSED_OUTPUT = 141  # a shell's code for SIGPIPE
+_WITH_VERDICT = frozenset({"run", "test", "explore", "replay", "check", "validate", "learn", "assignment", "grade"})
 _WORKER_KILLED = (
     "fencepost: A worker process was killed before it had finished. The system does that when memory runs out.\n"
     "Use fewer workers, such as --jobs 1, or a smaller scenario."
@@ -102,11 +105,11 @@ def _run(arguments: list[str]) -> int:
             _module("servers", "container").run_if_kafka_node()
         app(args=arguments, prog_name="fencepost")
 
-    return exit_code_of(run)
+    return exit_code_of(run, has_verdict=not _WITH_VERDICT.isdisjoint(arguments[:1]))
 
 
-def exit_code_of(command: Callable[[], object]) -> int:
-    """Run a command, and turn its error into a message and an exit code."""
+def exit_code_of(command: Callable[[], object], *, has_verdict: bool = False) -> int:
+    """Run a command, and turn its error into a message and an exit code. With `has_verdict`, 0 means a pass."""
     import typer
 
     from fencepost.cli.show import print_error
@@ -116,7 +119,7 @@ def exit_code_of(command: Callable[[], object]) -> int:
         command()
     except SystemExit as stop:
         if isinstance(stop.__context__, BrokenPipeError):  # the pipe was closed, as in `fencepost logs | head`
-            return 0
+            return _CLOSED_OUTPUT if has_verdict else 0
         return stop.code if isinstance(stop.code, int) else 1
     except LabError as error:
         print_error(f"fencepost: {error.cause}\n{error.remedy}")
