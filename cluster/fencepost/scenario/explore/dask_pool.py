@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import pickle
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import CancelledError
 from contextlib import contextmanager
-from functools import partial
 from itertools import islice
 from types import TracebackType
 from typing import Any, TypeVar
@@ -15,7 +15,7 @@ from typing import Any, TypeVar
 from distributed import Client, KilledWorker, as_completed
 
 from fencepost.lab.errors import COULD_NOT_START, LabError
-from fencepost.scenario.explore.dask_subprocess import call_in_subprocess, source_digest
+from fencepost.scenario.explore.dask_subprocess import call_with_same_code, different_code_error, source_digest
 from fencepost.scenario.explore.trial import Failure, Trial, fails_alike, try_document
 from fencepost.scenario.language.document import Document
 
@@ -85,8 +85,9 @@ class DaskPool:
                 self._client.cancel(futures)
 
     def _submit(self, function: Callable[..., object], *arguments: object) -> Any:
-        # Dask searches plain arguments for its own collections, and rebuilds them.
-        return self._client.submit(partial(call_in_subprocess, function, *arguments), pure=False)
+        return self._client.submit(
+            call_with_same_code, source_digest(), pickle.dumps((function, *arguments)), pure=False
+        )
 
     @contextmanager
     def _reporting_losses(self) -> Iterator[None]:
@@ -109,7 +110,4 @@ class DaskPool:
             raise LabError(f"The scheduler at {address} has no workers.", f"Start some: dask worker {address}")
         unlike = [worker for worker, digest in digests.items() if digest != source_digest()]
         if unlike:
-            cause = f"{', '.join(unlike)}: Fencepost is missing or has a different version."
-            raise LabError(
-                cause, "Install the same wheel on every machine, and start its worker again.", COULD_NOT_START
-            )
+            raise different_code_error(", ".join(unlike))

@@ -5,6 +5,7 @@ A seed replays only if no other thread runs, which a Dask worker does not guaran
 
 from __future__ import annotations
 
+import pickle
 from collections.abc import Callable
 from functools import cache
 from hashlib import blake2b
@@ -14,7 +15,7 @@ from socket import gethostname
 from threading import local
 from typing import TypeVar
 
-from fencepost.lab.errors import LabError
+from fencepost.lab.errors import COULD_NOT_START, LabError
 from fencepost.runtime.worker import Worker, WorkerExited
 from fencepost.scenario.explore.process_pool import TRIALS_PER_WORKER
 
@@ -30,6 +31,22 @@ def source_digest() -> str:
     for path in sorted(root.rglob("*.py")):
         digest.update(path.relative_to(root).as_posix().encode() + path.read_bytes())
     return digest.hexdigest()
+
+
+def different_code_error(workers: str) -> LabError:
+    """Return the error for workers whose source code is not that of the search."""
+    cause = f"{workers}: Fencepost is missing or has a different version."
+    return LabError(cause, "Install the same wheel on every machine, and start its worker again.", COULD_NOT_START)
+
+
+def call_with_same_code(digest: str, task: bytes) -> object:
+    """Run a pickled function and its arguments. Raises LabError if this worker's source code has another digest.
+
+    A worker can join at any time, so every task checks that. Other code might fail to unpickle the task.
+    """
+    if digest != source_digest():
+        raise different_code_error(f"A worker on {gethostname()}")
+    return call_in_subprocess(*pickle.loads(task))
 
 
 def call_in_subprocess(function: Callable[..., _Result], *arguments: object) -> _Result:
