@@ -596,9 +596,9 @@ def test_path_that_is_set_twice_suggests_a_sweep(command):
 
 
 @pytest.mark.parametrize(
-    ("vary", "name", "value"), [(["acks=1"], "lost", None), ([], "skipped", None), ([], "lost", 0)]
+    ("vary", "name", "value"), [(["acks=1"], "lost", None), ([], "skipped", None), ([], "lost", None)]
 )
-def test_zero_of_an_inconclusive_run_is_empty_except_in_the_released_columns_of_seeds(vary, name, value):
+def test_zero_of_an_inconclusive_run_is_empty(vary, name, value):
     (row,) = results_with(planned(*vary), [("inconclusive", 0)], Figure(name)).rows()
     assert row[name] == value
 

@@ -21,11 +21,8 @@ from fencepost.scenario.sweep.distribution import headline_of
 from fencepost.scenario.sweep.remarks import with_rows
 from fencepost.scenario.sweep.runs import CRASHED, MeasuredRun
 
-_LATENCIES = (Figure("p50"), Figure("p99"))
-_FIRST_FIGURES = (*map(Figure, ("acked", "failed", "unknown", "lost", "duplicates", "leaderless")), *_LATENCIES)
-"""Scripts read these columns by position."""
-_LAST_BEFORE_REPLAY = Figure("p99")
-"""Figures that are defined after this one follow `problem` and `replay`, so that released columns do not move."""
+_FIRST_FIGURES = tuple(map(Figure, ("acked", "failed", "unknown", "lost", "duplicates", "leaderless", "p50", "p99")))
+"""Every row begins with these, whatever the scenario measures."""
 
 _WINDOW = (Figure("window_from"), Figure("window_until"))
 _LOSSES = frozenset(map(Figure, ("lost", "dropped", "skipped")))
@@ -66,21 +63,14 @@ class SweepResults:
     def rows(self) -> Iterator[dict[str, Any]]:
         """Yield each run for CSV, JSON and pandas. All have the same keys, with None for what was not measured."""
         further = [figure for figure in in_order(self._figures) if figure not in _FIRST_FIGURES]
-        before_replay = [figure for figure in further if figure.rank <= _LAST_BEFORE_REPLAY.rank]
-        after_replay = further[len(before_replay) :]
         for run in self.runs():
             values = run.conclusive_figures.values
-            # Scripts that read `--seeds` expect numbers in its first columns, whatever the verdict.
-            first_values = values if self.plan.variations else run.figures.values
             row: dict[str, Any] = {"variant": run.combination.variant or "", "seed": run.seed, "verdict": run.verdict}
-            row |= {figure.name: first_values.get(figure) for figure in _FIRST_FIGURES}
-            if row["acked"] == 0:  # these columns have always had 0 then
-                row |= {figure.name: values[figure] or 0.0 for figure in _LATENCIES}
+            row |= {figure.name: values.get(figure) for figure in _FIRST_FIGURES}
             for variation, text in zip(self.plan.variations, run.combination.values, strict=True):
                 row[variation.name] = int(text) if type(read_value(text)) is int else text
-            row |= {figure.name: values.get(figure) for figure in before_replay}
+            row |= {figure.name: values.get(figure) for figure in further}
             row |= {"problem": run.problem, "replay": self.replay(run)}
-            row |= {figure.name: values.get(figure) for figure in after_replay}
             yield row | {"lower_bounds": "; ".join(run.figures.lower_bound_names())}
 
     def table(self) -> Table:
@@ -148,7 +138,7 @@ class SweepResults:
         return max(harmed, key=lambda run: harm_amounts(run.figures), default=None)
 
     def moments_hint(self, setting: str = "the key step-jitter: 500ms") -> str:
-        """Return a caveat if several seeds passed with their steps at the same times, or else an empty string."""
+        """Return a hint if several seeds passed with their steps at the same times, or else an empty string."""
         if self.plan.repeats_moments and self.verdict is PASS:
             return f"All seeds tried the same moments. To vary them, add {setting}"
         return ""

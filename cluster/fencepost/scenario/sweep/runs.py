@@ -9,7 +9,7 @@ from fencepost.analysis.report.fault_duration import is_among
 from fencepost.analysis.report.figures.measurement import Figures, figures_of, waits_by_role, with_checked_terms
 from fencepost.analysis.report.remarks import Remark
 from fencepost.analysis.report.variants import verdict_label
-from fencepost.analysis.verdicts import BY_NAME, INCONCLUSIVE, PASS
+from fencepost.analysis.verdicts import BY_NAME, PASS
 from fencepost.lab.errors import COULD_NOT_START, USAGE, LabError
 from fencepost.runtime.collector import is_out_of_memory
 from fencepost.scenario.errors import ScenarioError
@@ -84,7 +84,7 @@ class MeasuredRun:
         figures = self.figures
         for whole, parts in waits_by_role(figures.values).items():
             figures = figures.with_greatest(whole, parts)
-        if self.verdict == INCONCLUSIVE.run and self.is_untried:
+        if self.is_untried:
             return replace(figures, values={figure: value or None for figure, value in figures.values.items()})
         return figures
 
