@@ -140,6 +140,23 @@ class FaultDurations:
         return self._heal_us if execution.ended_us is None else execution.ended_us
 
 
+def active_timed_faults(
+    steps: Sequence[PlannedStep], moments: Steps, at_us: int
+) -> Iterator[tuple[StepExecution, int]]:
+    """Yield each fault with a `for` that was active at a time, and when it was due to end.
+
+    The last firing of a step that repeats for good is left out, because every run ends during some firing.
+    """
+    for step in steps:
+        if step.lasts_us is None or not isinstance(step.action, FaultAction):
+            continue
+        is_endless = step.every is not None and step.every.count is None
+        for firing in range(1 if is_endless else moments.times_fired(step.id)):
+            fault = moments.execution(step.id, firing)
+            if fault is not None and (fault.ended_us is None or fault.ended_us > at_us):
+                yield fault, fault.fired_us + step.lasts_us
+
+
 def unreached_settings(steps: Sequence[PlannedStep], moments: Steps) -> Iterator[tuple[str, str]]:
     """Yield the path of each fault that had no effect and of each unreached count or period, with what happened."""
     missed = moments.misses()

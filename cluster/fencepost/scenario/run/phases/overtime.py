@@ -1,7 +1,8 @@
 """Lets the open waits of a run end: at `duration` the load stops, and the faults stay.
 
 That lasts until nothing waits, or the longest timeout of what waits has passed. What still waits then has not
-recovered, and every other wait is exact. A real cluster waits only briefly. A record that a producer sends after the
+recovered, and every other wait is exact. A real cluster waits only briefly, but lets each fault with a `for` last as
+stated. A record that a producer sends after the
 duration is a probe: its wait is measured, but it is in no count.
 """
 
@@ -10,6 +11,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Collection, Iterable, Sequence
 
+from fencepost.analysis.cluster.steps import StepExecution
 from fencepost.analysis.outages.queries.unfinished import (
     UnfinishedWait,
     awaits_arrival,
@@ -18,7 +20,7 @@ from fencepost.analysis.outages.queries.unfinished import (
     waiting_now,
 )
 from fencepost.base.config.configs import Configs
-from fencepost.base.trace.events import LoadStopped, OvertimeBegan
+from fencepost.base.trace.events import LoadStopped, OvertimeBegan, StepEnded
 from fencepost.base.units import US_PER_SECOND
 from fencepost.client.consumer.config import ConsumerConfig
 from fencepost.client.producer.config import ProducerConfig
@@ -28,11 +30,13 @@ from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.run.checks.evaluation import Evaluation
 from fencepost.scenario.run.checks.open_checks import OpenChecks
+from fencepost.scenario.run.phases.fault_durations import active_timed_faults
 from fencepost.scenario.workloads.clients import Workloads
 
 SIMULATED_S_MAX = 900.0
 """A timeout may be set to weeks, as Kafka Streams does for delivery.timeout.ms."""
-REAL_S_MAX = 5.0
+REAL_FAULTS_S_MAX = 900.0
+REAL_WAITS_S_MAX = 5.0
 
 _POLL_S = 0.5
 _NEXT_RECORD_S_MAX = 300.0
@@ -41,14 +45,14 @@ _REACTION_S = 10
 """The time that a run leaves after a timeout, for the election, rebalance or retry that follows it."""
 
 
-def may_have_overtime(plan: Plan, backend: str) -> bool:
-    """Whether a run's faults may stay beyond its duration. Users' own code decides for itself when it is done.
+def may_have_overtime(plan: Plan) -> bool:
+    """Whether a run's faults may stay beyond its duration. Users' own code decides for itself when it is done."""
+    return plan.script is None and not plan.programs and plan.scenario.overtime is not False
 
-    A few seconds on a real cluster would only spoil a story that needs the healing on time, or half drain a backlog.
-    """
-    if plan.script is not None or plan.programs or plan.scenario.overtime is False:
-        return False
-    if backend == "sim" or plan.scenario.overtime:
+
+def _awaits_real_waits(plan: Plan) -> bool:
+    """Whether waits prolong a real run. A few seconds could spoil a story's timing, or half drain a backlog."""
+    if plan.scenario.overtime:
         return True
     final = (check.expression for check in plan.checks if check.expression and check.kind == "finally")
     checks_backlog = any(side.term.measure in ("lag", "reads") for own in final for side in own.sensitivities)
@@ -71,7 +75,7 @@ class OvertimePhase:
         checks, waits = self._checks(), self._unfinished_waits()
         is_waiting = any(wait.is_of_application for wait in waits)
         if not self._is_simulated:
-            return is_waiting
+            return (is_waiting and _awaits_real_waits(self._plan)) or bool(self._timed_faults())
         pending = pending_records(self._evaluation.outages, self._target.now_us())
         is_waiting |= any(record.follows_late_record for record in pending)
         return (is_waiting and self._measures_waits) or bool(checks.without_load(waits) or self._loaded(checks, waits))
@@ -80,7 +84,7 @@ class OvertimePhase:
         """Keep the load for the checks that need it, and then let the open waits end under the faults."""
         checks, waits, began_us = self._checks(), self._unfinished_waits(), self._target.now_us()
         loaded = self._loaded(checks, waits)
-        until_us = began_us + round((SIMULATED_S_MAX if self._is_simulated else REAL_S_MAX) * US_PER_SECOND)
+        until_us = began_us + round(SIMULATED_S_MAX * US_PER_SECOND)
         self._workloads.end_duration()
         self._target.emit(LAB, OvertimeBegan(tuple(sorted(checks.without_load(waits) | loaded)), tuple(sorted(loaded))))
         while loaded and self._target.now_us() < until_us:
@@ -88,9 +92,29 @@ class OvertimePhase:
             loaded &= self._checks().needing_load()
         self._workloads.stop_load()
         self._target.emit(LAB, LoadStopped())
-        if self._is_simulated and checks.of_waits:
+        if not self._is_simulated:
+            await self.let_faults_end()
+            until_us = self._target.now_us() + round(REAL_WAITS_S_MAX * US_PER_SECOND)
+        elif checks.of_waits:
             await self._try_last_fault()
         self._evaluation.end.has_outlasted_timeouts = await self._let_waits_end(until_us)
+
+    async def let_faults_end(self) -> None:
+        """On a real cluster, wait for the faults that are active and have a `for`."""
+        faults = [] if self._is_simulated else self._timed_faults()
+        await self._evaluation.observer.until_true(
+            lambda: all(fault.ended_us is not None for fault in faults),
+            [StepEnded.kind],
+            round((REAL_FAULTS_S_MAX + _REACTION_S) * US_PER_SECOND),
+        )
+
+    def _timed_faults(self) -> list[StepExecution]:
+        """Return the active faults that are due to end soon enough. A lesson ends with its story."""
+        if self._plan.scenario.lesson is not None and not self._plan.scenario.overtime:
+            return []
+        until_us = self._target.now_us() + REAL_FAULTS_S_MAX * US_PER_SECOND
+        active = active_timed_faults(self._plan.steps, self._evaluation.observer.moments, self._target.now_us())
+        return [fault for fault, due_us in active if due_us <= until_us]
 
     def _checks(self) -> OpenChecks:
         return OpenChecks(self._evaluation, self._target.now_us())

@@ -7,7 +7,7 @@ must make progress, and a new consumer reads every record back.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import AsyncExitStack, nullcontext
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -21,7 +21,7 @@ from fencepost.analysis.outages.periods import Period
 from fencepost.analysis.outages.queries.catching_up import awaits_records, behind_readers
 from fencepost.analysis.outcomes.checker import HistoryOperation
 from fencepost.analysis.outcomes.evidence import Evidence
-from fencepost.analysis.report import RunResult
+from fencepost.analysis.report import CheckResult, RunResult
 from fencepost.analysis.report.figures.steady_state import OfferedLoad, RecordTimes, steady_state
 from fencepost.analysis.report.remarks import Remark, remarks_of
 from fencepost.analysis.verdicts import RUN_VERDICTS
@@ -49,11 +49,16 @@ from fencepost.scenario.run.checks.runner_stalls import RunnerStall, RunnerStall
 from fencepost.scenario.run.checks.start_up import with_start_up_advice
 from fencepost.scenario.run.checks.trace_limits import gap_warning, seen_from_outside, with_gaps
 from fencepost.scenario.run.phases.external_programs import programs_of
-from fencepost.scenario.run.phases.fault_durations import FaultDurations, unreached_settings, unreached_starts
+from fencepost.scenario.run.phases.fault_durations import (
+    FaultDurations,
+    active_timed_faults,
+    unreached_settings,
+    unreached_starts,
+)
 from fencepost.scenario.run.phases.incident_chart import ChartRecorder
 from fencepost.scenario.run.phases.incidents import with_incident
 from fencepost.scenario.run.phases.lab import Lab
-from fencepost.scenario.run.phases.overtime import OvertimePhase, may_have_overtime
+from fencepost.scenario.run.phases.overtime import REAL_FAULTS_S_MAX, OvertimePhase, may_have_overtime
 from fencepost.scenario.run.phases.read_back import RECOVERY_US_MAX, ReadBack
 from fencepost.scenario.run.phases.rolling_restarts import rejoin_warnings
 from fencepost.scenario.run.phases.schedule import Schedule
@@ -131,7 +136,7 @@ async def run_plan(
 async def record_plan(plan: Plan, target: Target, seed: int) -> Sequence[Traced]:
     """Like `run_plan`, but return only the trace."""
     has_conditions = plan.script is not None or any(step.when is not None for step in plan.steps)
-    may_read_details = has_conditions or may_have_overtime(plan, target.kind)
+    may_read_details = has_conditions or may_have_overtime(plan)
     async with AsyncExitStack() as stack:
         stack.push_async_callback(target.close)
         runner = _Runner(plan, target, seed, "", None, keeps_details=may_read_details)
@@ -165,7 +170,7 @@ class _Runner:
         self._programs = programs_of(plan, target, self._faults, self._evaluation.ledger, seed)
         self._observer.scope.program_value = self._programs.value
         self.stalls: list[RunnerStall] = []
-        self.has_overtime, self.measures_waits = may_have_overtime(plan, target.kind), True
+        self.has_overtime, self.measures_waits = may_have_overtime(plan), True
         self.narrated: Collection[str] = RUN_VERDICTS
         self._attached_us = 0
         self._locked_out: Collection[str] = ()
@@ -334,8 +339,20 @@ class _Runner:
         evaluation.has_duration = self._plan.script is None
         recovery = check_recovery(failure or self._read_back.stranded_replicas(), evidence.read_back)
         stalls = RunnerStalls.of(self.stalls, self._observer.phases, is_read_back=evidence.read_back)
-        further = [*self._programs.checks(), recovery]
+        further = [*self._programs.checks(), recovery, *self._checks_of_durations()]
         return evaluation.found(evidence, further, self._explain_stall, replace(limits, stalls=stalls))
+
+    def _checks_of_durations(self) -> Iterator[CheckResult]:
+        """Yield an unknown check for a fault on real processes that was too long to wait for."""
+        if self._target.kind == "sim" or self._plan.scenario.overtime is False:
+            return
+        heal_us = self._observer.phases["heal"]
+        active = active_timed_faults(self._plan.steps, self._observer.moments, heal_us)
+        if steps := [
+            fault.event.step for fault, due_us in active if due_us > heal_us + REAL_FAULTS_S_MAX * US_PER_SECOND
+        ]:
+            detail = f"the run ended long before {', '.join(steps)} did. Raise `duration`, or leave out `for`"
+            yield CheckResult("durations", "finally", "every fault lasted as stated", "unknown", "holds", detail)
 
     def _finish(self, found: Sequence[Found], evidence: Evidence) -> Run:
         end = self._evaluation.end
@@ -369,7 +386,10 @@ class _Runner:
             overtime = OvertimePhase(
                 plan, self._target, self._evaluation, workloads, measures_waits=self.measures_waits
             )
-            play = plan.script or Schedule(plan.steps, self._seed, overtime if self.has_overtime else None).play
+            prolong = overtime.let_faults_end if plan.programs and plan.scenario.overtime is not False else None
+            play = (
+                plan.script or Schedule(plan.steps, self._seed, overtime if self.has_overtime else None, prolong).play
+            )
             # A script may read the view at any time, and a condition on a real program reads its current state.
             may_batch = self._target.kind == "sim" and self._plan.script is None
             with self._observer.batching() if may_batch else nullcontext():

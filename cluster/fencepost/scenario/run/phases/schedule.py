@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from random import Random
 
 from fencepost.scenario.language.planning.plan import HealAction, PlannedStep, Repetition, StepTime
@@ -13,9 +13,19 @@ from fencepost.server.node.waiting.shared_future import result_of
 
 
 class Schedule:
-    """Runs the steps of a plan through a `Lab`. During `overtime`, only the steps that have begun go on."""
+    """Runs the steps of a plan through a `Lab`. During `overtime`, only the steps that have begun go on.
 
-    def __init__(self, steps: Sequence[PlannedStep], seed: int, overtime: OvertimePhase | None = None) -> None:
+    `prolong` is awaited at the end of a run that has no overtime.
+    """
+
+    def __init__(
+        self,
+        steps: Sequence[PlannedStep],
+        seed: int,
+        overtime: OvertimePhase | None = None,
+        prolong: Callable[[], Awaitable[None]] | None = None,
+    ) -> None:
+        self._prolong = prolong
         self._overtime = overtime
         self._steps = steps
         self._seed = seed
@@ -59,6 +69,8 @@ class Schedule:
                 if is_load or step.id not in begun:
                     task.cancel()
             await self._overtime.play()
+        elif self._prolong is not None:
+            await self._prolong()
 
     async def _run(self, lab: Lab, step: PlannedStep) -> None:
         await self._trigger(lab, step)
