@@ -10,6 +10,7 @@ from collections.abc import Iterable
 from msgspec import Struct
 
 from fencepost.analysis.cluster.handlers import Handlers, dispatch
+from fencepost.base.trace.clients import ClientConnected, HandshakeFailed
 from fencepost.base.trace.events import REFUSED, TIMED_OUT, StepEnded, StepFired, Traced, base_step
 from fencepost.base.trace.faults import FaultHits, HealingBegan
 from fencepost.base.trace.selection import select
@@ -41,25 +42,35 @@ class Steps:
         """The most hits that an execution of each step has reported so far."""
         self._by_step: dict[str, list[StepExecution]] = {}
         self._ended_us: dict[str, int] = {}
+        self._handshakes: dict[str, int] = {}  # by the ID of each active `expire-certificate`
         self._final_hits: list[tuple[int, FaultHits]] = []
         self.handlers: Handlers = {
             StepFired.kind: self._on_fired,
             HealingBegan.kind: self._on_healing,
             StepEnded.kind: self._on_ended,
             FaultHits.kind: self._on_hits,
+            HandshakeFailed.kind: self._on_handshake,
+            ClientConnected.kind: self._on_handshake,
         }
 
     @classmethod
     def of(cls, trace: Iterable[Traced]) -> Steps:
         """Return the steps of a whole trace."""
         steps = cls()
-        for traced in select(trace, StepFired, HealingBegan, StepEnded, FaultHits):
+        for traced in select(trace, StepFired, HealingBegan, StepEnded, FaultHits, HandshakeFailed, ClientConnected):
             dispatch(steps.handlers, traced)
         return steps
 
     def _on_fired(self, traced: Traced, event: StepFired) -> None:
         execution = self.executions[event.step] = StepExecution(event, traced.time_us)
         self._by_step.setdefault(base_step(event.step), []).append(execution)
+        if event.action == "expire-certificate":
+            self._handshakes[event.step] = 0
+
+    def _on_handshake(self, traced: Traced, event: HandshakeFailed | ClientConnected) -> None:
+        """Count a hit of an expired certificate, which affects only new connections."""
+        for step in self._handshakes:
+            self._handshakes[step] += traced.node in self.executions[step].event.targets
 
     def _on_hits(self, traced: Traced, event: FaultHits) -> None:
         step = base_step(event.step)
@@ -74,6 +85,9 @@ class Steps:
 
     def _on_ended(self, traced: Traced, event: StepEnded) -> None:
         time_us = traced.time_us
+        if (hits := self._handshakes.pop(event.step, None)) is not None:
+            reason = "" if hits else "hit nothing: no new connection needed the certificate"
+            self._on_hits(traced, FaultHits(event.step, hits, final=True, reason=reason))
         self.outcomes.setdefault(event.step, event.outcome)
         if event.step in self.executions and self.executions[event.step].ended_us is None:
             self.executions[event.step].ended_us = time_us

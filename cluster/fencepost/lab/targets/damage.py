@@ -84,7 +84,7 @@ def cut_unsynced(files: NodeFiles) -> None:
 def spoil(
     files: NodeFiles, patterns: Sequence[str], way: str | None, rng: Random, folders: Sequence[str] = ()
 ) -> str | None:
-    """Corrupt one file at a random position and return its path, or None if no file matches.
+    """Corrupt one file at a random position and return its path, or None if no file matches or changes.
 
     The kind of file is drawn first, so that the many logs do not crowd out the single checkpoint.
     """
@@ -100,7 +100,9 @@ def spoil(
     position = rng.randrange(size_bytes) if size_bytes else 0
     if way == "missing":
         files.delete(path)
-    elif way == "empty" or not size_bytes:
+    elif not size_bytes:
+        return None
+    elif way == "empty":
         files.cut(path, 0)
     elif way == "cut":
         files.cut(path, position)

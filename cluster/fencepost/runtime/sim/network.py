@@ -422,6 +422,7 @@ class SimulatedNetwork:
         self.machines: dict[str, Machine] = {}
         self.make_lane: Callable[[SimulatedNetwork, End, End, str | None], Pipe] = Pipe
         self.hits = HitCounter()
+        self.on_rejected_certificate: Callable[[str], None] = lambda _machine: None
         self.has_single_message_rules = False
         self._message_counts: Counter[str] = Counter()  # by fault, for those rules
         self._blackholed: dict[str, list[End]] = {}  # by fault: the ends to reset when it is healed
@@ -555,7 +556,9 @@ class SimulatedNetwork:
         if listener is None:
             far.reset()
             return
-        if any(self.machines[end.machine_name].faults.has_expired_certificate for end in (far, far.peer)):
+        ends = (far.machine_name, far.peer.machine_name)
+        if expired := [name for name in ends if self.machines[name].faults.has_expired_certificate]:
+            self.on_rejected_certificate(expired[0])
             far.peer.has_rejected_certificate = True
             far.reset()
             return
