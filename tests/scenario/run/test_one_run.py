@@ -75,9 +75,9 @@ def test_probe_of_a_late_fault_is_in_no_count():
     }
 
 
-def test_lost_probe_is_reported_and_fails_no_check():
+def test_lost_probe_violates_no_lost_acks_and_is_in_no_count():
     steps = "{at: 3500ms, partition: {old: [leader(orders-0), shop], new: [rest]}}"
-    outcomes = {"finally: no-lost-acks": "holds", "finally: outage(orders) > 1s": "holds"}
+    outcomes = {"finally: no-lost-acks": "violated", "finally: outage(orders) > 1s": "holds"}
     result = run("shop: {produce: orders, rate: 1/s, acks: 1}", steps, outcomes, duration_s=4).result
     assert (result.lost, result.overtime.lost) == (0, 1)
     assert "1 acknowledged probe sent after the duration was lost." in harm.summary(result)

@@ -82,6 +82,28 @@ expect: [{eventually: isr-full, within: 3s, of: crash.end}]
     assert outcomes(result_of(text % "5s"), 1) == ["violated"]
 
 
+@pytest.mark.parametrize(("work", "outcome"), [("1ms", "holds"), ("400ms", "violated")])
+def test_final_lag_leaves_out_the_probe(work, outcome):
+    result = result_of(f"""
+duration: 5s
+clients:
+  shop: {{produce: orders, rate: 5/s}}
+  r1: {{consume: orders, group: g, commit: after, work: {work}, config: {{auto.offset.reset: earliest}}}}
+expect: [{{finally: "metric(lag, group:g) == 0"}}]
+""")
+    assert outcomes(result, 1) == [outcome]
+
+
+@pytest.mark.parametrize(("starts", "verdict"), [("0s", "inconclusive"), ("1500ms", "as-expected")])
+def test_expired_certificate_needs_a_new_connection(starts, verdict):
+    text = f"""
+duration: 3s
+clients: {{shop: {{produce: orders, rate: 5/s, starts: {starts}}}}}
+steps: [{{at: 1200ms, expire-certificate: b1, for: 1s}}]
+"""
+    assert result_of(text, profile="fast, security: both").verdict == verdict
+
+
 def test_deadline_after_a_fault_that_outlasts_the_duration_is_awaited():
     result = result_of("""
 duration: 5s

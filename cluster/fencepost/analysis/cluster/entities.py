@@ -160,6 +160,9 @@ class ObservedPartition(Struct):
     markers: list[int] = field(default_factory=list)
     """The sorted offsets of transaction markers, which consumers never receive."""
 
+    final_probes: list[int] = field(default_factory=list)
+    """The sorted offsets of the probes that tested the healed cluster. They are no reader's backlog."""
+
     highest_end: int = 0
     """The highest end offset of any leader's append, even if it was truncated later."""
 

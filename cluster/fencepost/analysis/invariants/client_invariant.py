@@ -19,6 +19,10 @@ class ClientInvariant(Invariant):
         """Whether a finding counts as a violation. By default, all do."""
         return True
 
+    def probe_findings(self, evidence: Evidence) -> list[Finding]:
+        """Return the findings about probes that violate it, although they are in no count. By default, none do."""
+        return []
+
     def at_end(self, evidence: Evidence) -> None:
         """Report each finding of the anomalies that this invariant forbids, such as a lost record, in order of time.
 
@@ -28,6 +32,8 @@ class ClientInvariant(Invariant):
         kept = [finding for anomaly in self.anomalies for finding in findings.kept.get(anomaly, ())]
         for finding in sorted(filter(self.concerns, kept), key=lambda finding: finding.time_us):
             self.violated(_violation(finding, evidence.since_us))
+        for finding in self.probe_findings(evidence):
+            self.violations.append(_violation(finding, evidence.since_us))
         self.inconclusive = [reason for anomaly in self.anomalies for reason in findings.inconclusive.get(anomaly, ())]
 
 

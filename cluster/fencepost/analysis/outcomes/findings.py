@@ -141,7 +141,7 @@ class Findings:
         self.kept.setdefault(finding.anomaly, []).append(finding)
 
     def add_unless_probe(self, finding: Finding) -> None:
-        """Add a finding about a built-in producer's record. One about a probe is kept apart, and fails no check."""
+        """Add a finding about a built-in producer's record. One about a probe is kept apart, and is not counted."""
         if is_probe(finding.value):
             self.of_probes.append(finding)
         else:

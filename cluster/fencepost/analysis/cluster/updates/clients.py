@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
+
 from fencepost.analysis.cluster.cluster_view import ClusterView, Updates
 from fencepost.analysis.cluster.entities import (
     request_label,
 )
 from fencepost.base.ids import TopicPartition, partition_key
+from fencepost.base.own_clients import PROBE, is_probe
 from fencepost.base.trace.clients import (
     ClientConnected,
     ClientDisconnected,
@@ -64,6 +67,10 @@ def _on_produce_appended(cluster: ClusterView, traced: Traced, event: ProduceApp
     client.outcomes.appended(traced.node, event)
     cluster.mark("MessagesInPerSec", traced.node, event.topic, amount=event.count)
     cluster.mark("BytesInPerSec", traced.node, event.topic, amount=event.size_bytes)
+    if cluster.is_verifying and (event.client == PROBE or is_probe(event.value)):
+        probes = cluster.partition(event.topic, event.partition).final_probes
+        del probes[bisect_left(probes, event.base_offset) :]  # those have been truncated
+        probes.extend(range(event.base_offset, event.base_offset + event.count))
     if event.transactional_id and not cluster.incarnations.is_of_deleted_topic(traced):
         partition = cluster.partition(event.topic, event.partition)
         if event.leader_epoch >= partition.acting_epoch:

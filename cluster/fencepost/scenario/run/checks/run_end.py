@@ -132,7 +132,7 @@ class RunEnd:
         return values
 
     def _limit_on(self, reader: Reader) -> Limit:
-        """Return what steps have done to limit a reader's pace. Brokers do not trace whether a quota was reached."""
+        """Return what steps have done to limit a reader's pace."""
         fired = (step.action for step in self.steps if self.observer.moments.times_fired(step.id))
         operations = (action.operation for action in fired if isinstance(action, OperationAction))
         quotas = (own for own in operations if isinstance(own, Quota) and own.consumer_byte_rate is not None)
