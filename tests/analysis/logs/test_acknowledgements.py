@@ -11,7 +11,7 @@ from fencepost.base.trace.events import NodeStarted, TopicDeleted, Traced
 from fencepost.base.trace.transactions import TransactionEnded
 
 
-def ledger_after(steps):
+def ledger_after(steps, after_compaction=()):
     state = ClusterState()
     model = TraceModel(state, keeps_details=False, follows_reads=False)
     ledger = model.ledger
@@ -20,6 +20,7 @@ def ledger_after(steps):
         traced = Traced(time_us, node, event)
         model.apply(traced)
     ledger.acknowledgements.compact()
+    model.apply(*(Traced(time_us, node, event) for node, event in after_compaction))
     return ledger
 
 
@@ -48,3 +49,10 @@ def test_compaction_keeps_a_fixed_number_of_transactions_and_all_lost_ones(monke
     (account,) = ledger_after(transactions(count)).acknowledgements._by_log.values()
     assert [len(offsets) for offsets in account.acknowledged.values()] == [20]
     assert ledger_after([*transactions(count), *FAILOVER]).acknowledgements.lost_total() == count
+
+
+def test_loss_that_reaches_released_transactions_is_not_undercounted(monkeypatch):
+    monkeypatch.setattr(acknowledgements, "_TRANSACTIONAL_BATCHES_KEPT", 1)
+    monkeypatch.setattr(acknowledgements, "_RANGES_KEPT", 3)
+    assert ledger_after(transactions(10)).acknowledgements.lost_total() == 0
+    assert ledger_after(transactions(10), FAILOVER).acknowledgements.lost_total() is None

@@ -73,3 +73,11 @@ def test_former_owner_with_a_fetch_in_flight_is_no_rival():
     for fetch in (owner, 2), (former, 2), (owner, 3), (owner, 4):
         partition.fetch(*fetch)
     assert partition.unseen_s(15) == 0
+
+
+def test_outsider_that_finds_the_new_leader_first_hides_no_wait():
+    cache, member = connection(), connection()
+    partition, moved = Partition(cache), connection(2, "b2")
+    for fetch in (cache, 1), (member, 1), *((moved, at_s) for at_s in range(2, 9)):
+        partition.fetch(*fetch)
+    assert partition.unseen_s(8) == 6

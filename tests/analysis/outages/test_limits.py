@@ -67,13 +67,6 @@ def test_delay_of_uncommitted_records_that_are_kept_breaks_a_limit(length):
     assert [check.outcome for check in result.checks[:4]] == ["violated"] * 4
 
 
-def test_limit_on_latency_mentions_sends_that_failed_quickly():
-    steps = [{"at": "1s", "fail": "b1", "apis": ["Produce"], "error": "INVALID_RECORD", "for": "1s"}]
-    shop = SHOP | {"config": {"enable.idempotence": False}}
-    result = run({"p": shop}, steps, [{"always": "latency(p, p99) < 500ms"}], duration="3s")
-    assert "Some sends of p failed" in result.checks[0].caveat
-
-
 def test_window_without_records_is_no_evidence():
     values = ("delay(p)", "outage(p)", "latency(p, p99)", "delay(group:g)", "outage(group:g)")
     scope = {"within": "2s", "of": "late"}

@@ -126,13 +126,6 @@ def test_ordinary_loss_fits_on_a_screen_with_its_report_and_closing_line():
     assert "shop sends it" in terminal_text(result, verbose=True)
 
 
-@pytest.mark.parametrize(("acks", "has_caveat"), [(0, True), (1, False)])
-def test_low_latency_without_acknowledgements_passes_with_a_caveat(acks, has_caveat):
-    result = run(SHOP + expecting("latency(shop, max) < 1s"), f"clients/shop/acks={acks}")
-    assert result.checks[0].outcome == "holds"
-    assert ("waits for no acknowledgement" in text_of(result)) == has_caveat
-
-
 @pytest.mark.parametrize("is_started", [False, True])
 @pytest.mark.parametrize("value", ["outage(shop)", "latency(shop, max)"])
 def test_own_producer_that_was_cut_off_exceeds_its_limit(value, is_started):

@@ -48,8 +48,13 @@ def test_outages_of_watched_clients_are_limited(tmp_path, monkeypatch):
         unwatched = Producer({"bootstrap.servers": cluster.bootstrap, "client.id": "other", "log_level": 0})
         unwatched.produce("orders", b"jam")
         unwatched.flush()
-        with pytest.warns(fencepost.PartialPass, match="Only the time in brokers"):
-            cluster.check("latency(other, max) < 10m")
+        cluster.check("latency(other, max) < 10m")
+        with cluster.hold("other -> b1"):
+            unwatched.produce("orders", b"oil")
+            time.sleep(1.5)  # a wait that no broker sees
+        unwatched.flush()
+        with pytest.raises(fencepost.Inconclusive, match="may have waited outside the brokers"):
+            cluster.check("latency(other, max) < 1.4s", timeout="1ms")
         with pytest.raises(fencepost.Inconclusive, match="Record its history"):
             cluster.check("delay(other) < 10m")
 

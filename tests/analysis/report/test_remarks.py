@@ -48,7 +48,7 @@ NOT_IN_TESTS = {"untried", "unfired", "missed", "overlap", "preset", "difference
 def add_every_kind(patch):
     remarks = [Remark(kind, f"remark_{kind}") for kind in get_args(Kind) if kind != "caveat"]
     patch.setattr("fencepost.scenario.run.checks.evaluation.kafka_notes", lambda *_, **__: remarks)
-    patch.setattr("fencepost.scenario.run.checks.doubts.latency_caveat", lambda *_: "remark_caveat")
+    patch.setattr("fencepost.scenario.run.checks.doubts.untried_fault_caveat", lambda *_: "remark_caveat")
 
 
 def omitted(output):

@@ -48,6 +48,8 @@ class _AcknowledgedOffsets(Struct):
     """One log's acknowledgements since the last mark."""
 
     acknowledged: _ByLeader = field(default_factory=lambda: defaultdict(Ranges))
+    released_end: dict[Leadership, int] = field(default_factory=dict)
+    """By leader: the end of the old offsets that `compact` has removed from `acknowledged`."""
     has_workload: bool = False
     transactional: list[LedgerBatch] = field(default_factory=list)
     unsettled: dict[int, list[LedgerBatch]] = field(default_factory=dict)
@@ -86,11 +88,17 @@ class Acknowledgements:
         }
 
     def lost_total(self) -> int | None:
-        """Count the lost records. None if nothing was acknowledged, or a partition with such records has no leader."""
+        """Count the lost records. None if nothing was acknowledged, or a partition with such records has no leader.
+
+        It is also None if a loss reaches back to records that are no longer remembered.
+        """
         partitions = (log.key for log in self._by_log if log.removal is None)
         has_acknowledged = bool(self._by_log) or self._has_forgotten
         if not has_acknowledged or any(self._timeline.model.acting_leader(key) is None for key in partitions):
             return None
+        for log, acked in self._by_log.items():
+            if any(end - 1 not in log.surviving(leader) for leader, end in acked.released_end.items()):
+                return None
         return sum(lost.end - lost.first for log in self._by_log for lost in self._lost(log))
 
     def lost(self, key: TopicPartition, elected: EpochRuns | None = None) -> list[LostRange]:
@@ -186,7 +194,9 @@ class Acknowledgements:
                 if newest_beyond_limit := next(islice(reversed(offsets), _RANGES_KEPT, None), None):
                     needed = Ranges(*(batch.offsets for batch in acked.transactional if batch.leader is leader))
                     old_and_still_stored = log.surviving(leader).below(newest_beyond_limit.stop)
-                    acked.acknowledged[leader] -= old_and_still_stored - needed
+                    if released := offsets & (old_and_still_stored - needed):
+                        acked.released_end[leader] = max(released.end, acked.released_end.get(leader, 0))
+                        acked.acknowledged[leader] -= released
         self._writes.compact([batch for acked in self._by_log.values() for batch in acked.transactional])
         self._timeline.compact()
 

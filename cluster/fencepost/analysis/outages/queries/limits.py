@@ -127,17 +127,17 @@ def _with_unseen_reads(longest: Longest, tracker: OutageTracker, readers: Sequen
 def _with_unseen_sends(
     longest: Longest, tracker: OutageTracker, readers: Sequence[Reader], now_us: int, window: Window
 ) -> Longest:
-    """Bound the time for which readers got no record because a producer without a history could not write."""
+    """Bound the time for which readers got no record because a producer could not write, and did not report that."""
     for reader in readers:
-        for producer in tracker.unrecorded_producers(reader):
+        for producer in (*tracker.unrecorded_producers(reader), *tracker.producers_without_offsets(reader)):
             keys = [key for key in reader.positions if key in producer.partitions]
             for key, certain in _unwritable(tracker, keys, now_us).items():
                 progress_us = reader.positions[key].waits.progress_us()
                 periods = union([*certain, *_untried(tracker, key, now_us)])
                 silences = (part for period in periods for part in period.split_at(progress_us, OUTAGE_US))
                 worst_us = _longest_us(tracker, silences, window)
-                reason = f"{shown(producer.name)} may have waited {_text(worst_us)} to write {key}. Record its history"
-                longest = _with_bound(longest, worst_us, reason)
+                reason = f"{shown(producer.name)} may have waited {_text(worst_us)} to write {key}"
+                longest = _with_bound(longest, worst_us, f"{reason}. Record its history, with acks=1 or all")
     return longest
 
 
@@ -358,17 +358,17 @@ def latency_ms(producers: Sequence[ProducerWaits], fraction: float, now_us: int,
     return max(sample[max(1, ceil(round(fraction * len(sample), 6))) - 1] for sample in samples) / 1000
 
 
-def latency_caveat(tracker: OutageTracker, name: str) -> str:
-    """Return why a producer's measured latency may be low although it could not write, or an empty string."""
-    producers = tracker.sends.named(name)
-    if any(producer.may_use_acks_0 for producer in producers):
-        return f"{shown(name)} waits for no acknowledgement, so its latency does not show whether records arrive"
-    if missed := sum(producer.unsent.missed for producer in producers if producer.unsent.is_notable):
-        return (
-            f"{missed:,} of its records were not sent when due. Each counts only until {shown(name)} could send again"
-        )
-    if not producers or not all(producer.reports_its_sends for producer in producers):
-        return "Only the time in brokers was checked. To include all waits, call cluster.watch(producer, config)"
-    if any(producer.failed_topics(WHOLE_RUN) for producer in producers):
-        return f"Some sends of {shown(name)} failed in this run. Each counts only until its error"
-    return ""
+def unseen_latency_us(tracker: OutageTracker, name: str, now_us: int, window: Window) -> int:
+    """Return for how long a fault may have kept the sends of a producer without a history from reaching a broker.
+
+    That is the longest time in which a fault was active and no send was acknowledged, until the next one was.
+    """
+    outages = (period for track in tracker.cluster.brokers.values() for period in track.periods(now_us))
+    faults, silences = union([*tracker.faults.periods(now_us), *outages]), []
+    for producer in tracker.sends.named(name):
+        if not producer.reports_its_sends:
+            served_us = sorted(time_us for writes in producer.partitions.values() for time_us in writes.served_us)
+            for fault in faults:
+                resumed_us = next((time_us for time_us in served_us if time_us >= fault.ended_us), fault.ended_us)
+                silences += Period(fault.began_us, resumed_us).split_at(served_us, OUTAGE_US)
+    return _longest_of(silences, "", window).length_us

@@ -45,6 +45,11 @@ class FetchStream(Struct, eq=False):
         return 0 if ready_us is None else now_us - max(ready_us, self.began_us)
 
 
+def _has_left(old: ObservedConnection, new: ObservedConnection) -> bool:
+    """Whether a connection's reader needs a new one, because it is closed or leads to a former leader."""
+    return old.closed_us is not None or old.node != new.node
+
+
 class FetchStreams:
     """The connections that read one partition with the client ID of one of a group's members."""
 
@@ -98,7 +103,13 @@ class FetchStreams:
 
     def _add(self, connection: ObservedConnection, offset: int, now_us: int) -> FetchStream:
         """Continue a reader's stream on its new connection, or begin the stream of another reader."""
-        stream = next((known for known in self._streams.values() if known.is_continued_by(connection, offset)), None)
+        # An outsider must find the new leader too, and its new connection cannot be told from the group's.
+        moved = (one for one, end in self._outsiders.items() if end == offset and _has_left(one, connection))
+        if (outsider := next(moved, None)) is not None:
+            del self._outsiders[outsider]
+            return FetchStream(connection, now_us, offset, offset)
+        those_gone_first = sorted(self._streams.values(), key=lambda one: not _has_left(one.connection, connection))
+        stream = next((known for known in those_gone_first if known.is_continued_by(connection, offset)), None)
         if stream is None:
             is_elsewhere = all(not known.first <= offset <= known.end for known in self._streams.values())
             return FetchStream(

@@ -9,10 +9,10 @@ from itertools import chain
 from msgspec.structs import replace
 
 from fencepost.analysis.clients.trace_model import TraceModel
-from fencepost.analysis.outages.periods import Period
+from fencepost.analysis.outages.periods import Period, Reason
 from fencepost.analysis.outages.thresholds import OUTAGE_US, STARTUP_US, TRANSACTION_US_MAX
 from fencepost.analysis.outages.tracking.backlog import Backlog
-from fencepost.analysis.outages.tracking.cluster import ClusterOutages
+from fencepost.analysis.outages.tracking.cluster import ClusterOutages, Track
 from fencepost.analysis.outages.tracking.consumers import ConsumerOutages
 from fencepost.analysis.outages.tracking.producers import ProducerOutages, ProducerWaits, covers
 from fencepost.analysis.outages.tracking.reader import Reader
@@ -21,7 +21,7 @@ from fencepost.analysis.outages.tracking.starvation import waits_for_lost, waits
 from fencepost.analysis.outages.wait_times import Waiting
 from fencepost.base.fault_catalogue import BY_VERB, kind_of
 from fencepost.base.ids import TopicPartition
-from fencepost.base.trace.events import LoadStopped, OvertimeBegan, PhaseBegan, StepFired, Traced, base_step
+from fencepost.base.trace.events import LoadStopped, OvertimeBegan, PhaseBegan, StepEnded, StepFired, Traced, base_step
 from fencepost.base.trace.groups import OffsetCommitted
 from fencepost.base.trace.waits import WorkloadEnded, WorkloadStarted
 
@@ -62,6 +62,8 @@ class OutageTracker:
         self.loaded_checks: tuple[str, ...] = ()
         """The checks for whose deadlines the load went on beyond the duration."""
         self.first_fault_us: int | None = None
+        self.faults = Track()
+        """While any step is active."""
         self.faulted_clients: set[str] = set()
         """The targets of steps that stop, kill or pause a process."""
         self.one_time_producers: set[str] = set()
@@ -108,6 +110,8 @@ class OutageTracker:
             for part in (self.cluster, self.backlog, self.sends, self.reads):
                 self._model.subscribe(part.handlers)
             self._model.subscribe({StepFired.kind: self._on_step, OffsetCommitted.kind: self._on_commit})
+            self._model.subscribe(dict.fromkeys((StepFired.kind, StepEnded.kind), self._note_faults))
+            self._note_faults(traced, event)
             # A step that is active already counts as the first fault.
             self.first_fault_us = traced.time_us if self.state.active_steps else None
         self.phases.setdefault(event.phase, traced.time_us)
@@ -125,6 +129,9 @@ class OutageTracker:
         self._fired_us[event.step] = traced.time_us
         if is_fault(event.action) and self.first_fault_us is None:
             self.first_fault_us = traced.time_us
+
+    def _note_faults(self, traced: Traced, event: object) -> None:
+        self.faults.update(traced.time_us, Reason("a step is active") if self.state.active_steps else None)
 
     def _on_commit(self, traced: Traced, event: OffsetCommitted) -> None:
         self.last_commit_us[event.group] = traced.time_us

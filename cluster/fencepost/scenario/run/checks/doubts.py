@@ -11,9 +11,10 @@ from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
 from fencepost.analysis.invariants.registry import INVARIANTS
-from fencepost.analysis.outages.queries.limits import latency_caveat
+from fencepost.analysis.outages.queries.limits import unseen_latency_us
 from fencepost.analysis.outages.queries.unfinished import UnfinishedWait
 from fencepost.analysis.report import CheckResult, Outcome
+from fencepost.base.plain_text import shown
 from fencepost.scenario.language.conditions.expressions import Expression, Scope
 from fencepost.scenario.language.conditions.values import TOTALS
 from fencepost.scenario.language.planning.plan import PlannedCheck
@@ -244,13 +245,21 @@ def unseen_send_outcome(found: Found) -> Doubt | None:
     return Doubt(reason, is_pending=found.run.longer.heal_us is None)
 
 
-def partial_latency(found: Found) -> Doubt | None:
-    """A latency leaves out some of a producer's waits."""
-    outages = found.run.longer.scope.outages
-    if found.condition is None or outages is None:
+def unseen_latency(found: Found) -> Doubt | None:
+    """Only brokers saw a producer, and a fault may have kept its sends waiting long enough to break a limit."""
+    check, condition, scope = found.check, found.condition, found.scope
+    if check is None or condition is None or scope.outages is None or not found.holds:
         return None
-    caveats = (latency_caveat(outages, name) for name in found.condition.subjects_of("latency"))
-    return Doubt(next(filter(None, caveats), ""), None)
+    if check.kind not in ("always", "never", "finally"):
+        return None
+    for side in condition.sensitivities:
+        measured_ms = side.read(scope) if side.term.measure == "latency" else None
+        if isinstance(measured_ms, int | float):
+            unseen_ms = unseen_latency_us(scope.outages, side.term.name, scope.now_us, scope.window) / 1000
+            if side.is_true_at(scope, measured_ms + unseen_ms) != side.is_true_at(scope, measured_ms):
+                reason = f"{shown(side.term.name)} may have waited outside the brokers during a fault"
+                return Doubt(f"no evidence: {reason}. Record its history")
+    return None
 
 
 def narrow_scope(found: Found) -> Doubt | None:
@@ -278,7 +287,7 @@ DOUBTS: Sequence[Callable[[Found], Doubt | None]] = (
     runner_stall,
     uncertain_clocks,
     unseen_send_outcome,
-    partial_latency,
+    unseen_latency,
     narrow_scope,
     untried_fault,
 )
