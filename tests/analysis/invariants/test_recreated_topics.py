@@ -65,6 +65,17 @@ def test_higher_offsets_of_the_old_topic_do_not_supersede_a_lost_record(plan, ru
     assert [violation.value for violation in checker.by_name[name].violations] == [last.value]
 
 
+def test_reused_offsets_are_inconclusive_if_brokers_are_only_polled(plan, run):
+    polled = ("PartitionMetadataApplied", "TopicDeleted", "PartitionRoleChanged")
+    trace = [traced for traced in run.trace if traced.node[0] not in "bc" or traced.event.kind in polled]
+    names = "single-value-per-offset", "per-partition-order", "no-lost-acks", "aborted-never-read"
+    checker = InvariantSet([INVARIANTS[name]() for name in names], setting_of(plan))
+    checker.on_events(trace)
+    checker.at_end(Evidence(trace[-1].time_us, read_back=True))
+    found = [(len(one.violations), bool(one.inconclusive)) for one in checker.by_name.values()]
+    assert found == [(0, True), (0, True), (0, True), (0, False)]
+
+
 def test_reads_from_a_late_broker_do_not_end_the_waits_of_the_new_topics_records():
     document = read_document(LATE_BROKERS.replace("LEADER", "b1"))
     document["steps"][0] = {"id": "late", "at": "3s", "hold": "controllers -> b3", "apis": ["FollowMetadata"]}

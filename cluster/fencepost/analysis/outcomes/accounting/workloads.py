@@ -17,6 +17,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
+from fencepost.analysis.clients.inconclusive import InconclusiveReason
 from fencepost.analysis.clients.ledger import Ledger, LedgerBatch
 from fencepost.analysis.outcomes.accounting.logs import Counts, LogAccounting
 from fencepost.analysis.outcomes.checker import HistoryOperation, HistoryReport, reads, writes
@@ -34,6 +35,7 @@ from fencepost.base.trace.selection import select
 Versions = Mapping[str, KeyVersions]
 
 _MISSING = ("unseen", "vanished", "lost-write")
+_SAME_IN_ANY_TOPIC = ("removed", "blocked", "aborted-read", "group-repeat")
 _OUTCOMES: dict[str, LogOutcome] = {"unseen": "lost", "vanished": "lost", "removed": "removed", "blocked": "blocked"}
 _OUTCOME_TEXTS: dict[LogOutcome, str] = {"removed": "was deleted later", "blocked": "is stored, but cannot be read"}
 
@@ -100,7 +102,28 @@ def _send_orders(
 
 
 def history_findings(evidence: Evidence, history: HistoryReport, explain: Explain) -> Iterator[Finding]:
-    """Yield the findings of a run whose brokers were not traced.
+    """Yield the findings of a run whose brokers were not traced, and note those that are inconclusive instead.
+
+    A recreated topic reuses its offsets, and a late broker still writes to the old one. Nothing shows which of the two
+    had a record, or whether a later record with its key has made it obsolete.
+    """
+    deleted = {deletion.event.topic for deletion in select(evidence.trace, TopicDeleted)}
+    recreated = [topic for topic in sorted(deleted) if evidence.ledger.timeline.model.partition_count(topic)]
+    doubted = [("vanished", topic) for topic in recreated if evidence.setting.topic(topic).is_compacted]
+    for finding in _classified(evidence, history, explain, deleted):
+        if finding.partition.topic in recreated and finding.anomaly not in _SAME_IN_ANY_TOPIC:
+            doubted.append((finding.anomaly, finding.partition.topic))
+        else:
+            yield finding
+    for anomaly, topic in dict.fromkeys(doubted):
+        reason = f"{topic} was created again, and these brokers do not show which of the two topics had a record"
+        evidence.findings.add_inconclusive(anomaly, InconclusiveReason(reason, topic=topic))
+
+
+def _classified(
+    evidence: Evidence, history: HistoryReport, explain: Explain, deleted_topics: set[str]
+) -> Iterator[Finding]:
+    """Yield the findings of a history, with the outcome of each missing record.
 
     A missing record is lost, unless it is `blocked` behind its partition's last stable offset, or was `removed` on
     purpose. The order of sends is compared as with traced brokers. Other findings pass through unchanged.
@@ -108,7 +131,6 @@ def history_findings(evidence: Evidence, history: HistoryReport, explain: Explai
     findings = [finding for finding in history.findings.all() if finding.anomaly not in REORDERINGS]
     orders = _send_orders(evidence.ledger, history.history, history.versions, None)
     # Without the brokers' trace, the records of a deleted topic look lost, which would excuse their order.
-    deleted_topics = {deletion.event.topic for deletion in select(evidence.trace, TopicDeleted)}
     findings += [
         replace(finding, involves_lost_record=False) if finding.partition.topic in deleted_topics else finding
         for finding in orders
