@@ -92,6 +92,31 @@ def outages(rows, end, exit_s):
     return [(began, ended) for began, ended in found if ended - began >= 1]
 
 
+def idle_owners(rows, reads, long_job):
+    """Yield the parts of a group's outages in which no owner of the partition was working on any record.
+
+    `reads` has the times and members by value. `long_job` is a member, and the start and length of a job that it may
+    have taken within a second. The waits that overlap that job are left out for that member.
+    """
+    slow, job_s, length_s = long_job
+    for partition in {row["partition"] for row in rows}:
+        own = [row for row in rows if row["partition"] == partition]
+        first_reads = sorted(reads[row["value"]][0] for row in own)
+        for began, ended in outages(own, "read_s", inf):
+            before = [member for read_s, member in first_reads if read_s <= began][-1:]
+            owners = {*before, *(member for read_s, member in first_reads if read_s == ended)}
+            work_s = sorted(at for each in reads.values() for at, member in each if member in owners)
+            for since, until in pairwise([began, *(at for at in work_s if began < at < ended), ended]):
+                if slow not in owners or not length_s or since > job_s + length_s or until < job_s:
+                    yield since, until
+
+
+def peak_unread(rows, since_s):
+    """Return the most acknowledged records that a reader had yet to finish at any time from `since_s` on."""
+    spans = [(row["ended_s"], row["read_s"]) for row in rows if row["send"] == "acknowledged"]
+    return max((sum(acked <= at < read for acked, read in spans) for at, _ in spans if at >= since_s), default=0)
+
+
 def pauses_after_failures(rows):
     """Yield when a partition got no send for a second, between a failure and a prompt success."""
     for row, later in pairwise(rows):

@@ -1,6 +1,7 @@
 """Recomputes the counts and waits of runs that lose records, and checks their outages and causes against each other.
 
 The runs are those of `test_reference` with splits and unclean elections added, and those of `recreated_runs`.
+Verdicts are checked on the runs of `limit_runs`.
 `python -m tests.analysis.outages.test_recomputed FIRST END` checks more seeds, as `make explore` does.
 
 The rows of `--records` give a reader's longest wait only as a range, because the manual defines some waits by times
@@ -23,7 +24,7 @@ from random import Random
 
 import pytest
 from tests.analysis.invariants import recreated_runs
-from tests.analysis.outages import reference, test_reference
+from tests.analysis.outages import limit_runs, reference, test_reference
 
 from fencepost.analysis.report.run_clock import RunClock
 from fencepost.base.trace.clients import ProduceAppended
@@ -39,6 +40,7 @@ ROUNDING_S = 0.002
 FIXED_SEEDS = (*range(10), 14, 60, 110, 455, 5199)
 """In seed 14 a late broker serves a deleted topic. In 60, a reader pauses after it has read a replaced log. In 110 and
 455, an election brings back dropped records. In 5199, an unsent record has the longest wait."""
+LIMIT_SEEDS = range(4)
 
 
 def generate(seed):
@@ -183,11 +185,16 @@ def test_result_agrees_with_its_records(seed):
     assert disagreements(seed) == []
 
 
+@pytest.mark.parametrize("seed", LIMIT_SEEDS)
+def test_limit_passes_only_above_the_truth(seed):
+    assert limit_runs.disagreements(seed) == []
+
+
 if __name__ == "__main__":
     logging.disable()  # brokers log their errors
     totals = Counter()
     for number in range(int(sys.argv[1]), int(sys.argv[2])):
-        wrong = disagreements(number)
+        wrong = disagreements(number) + limit_runs.disagreements(number)
         totals.update(runs=1, disagreeing_runs=bool(wrong))
         for subject, problem in wrong:
             print(f"seed {number}: {subject} {problem}", flush=True)
