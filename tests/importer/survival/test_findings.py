@@ -197,12 +197,29 @@ def test_damaged_list_of_real_topics_is_rejected(row, cause):
         results_of(document)
 
 
+@pytest.mark.thorough
+def test_run_passes_only_if_the_file_accepts_each_outage(tmp_path):
+    document = document_of(cluster())
+
+    def run(*accepted):
+        document["imported"]["accepted-outages"] = list(accepted)
+        (tmp_path / "cluster.yaml").write_text(yaml.safe_dump(document, sort_keys=False))
+        options = ("--variant", "lose-b1", "--set", "timer-phases=fixed", "--no-report")
+        return fencepost("run", tmp_path / "cluster.yaml", *options)
+
+    assert "FAIL: tmp.b did not survive" in run("tmp.a").stdout
+    assert run("tmp.a", "tmp.b").returncode == 0
+    document["imported"]["accepted-outages"] = ["tmp.c"]
+    with pytest.raises(ScenarioError, match="unknown topic"):
+        results_of(document)
+
+
 @pytest.fixture(scope="module")
 def saved(tmp_path_factory):
     folder = tmp_path_factory.mktemp("findings")
     (folder / "cluster.yaml").write_text(yaml.safe_dump(document_of(cluster()), sort_keys=False))
     run = fencepost("run", folder / "cluster.yaml", "--all-variants", "--report", folder)
-    assert run.returncode == 0, run.stderr
+    assert run.returncode == 1, run.stderr
     return folder, run.stdout
 
 
@@ -219,7 +236,7 @@ def test_summary_names_the_weak_topics_worst_first_and_the_plan_fixes_them(saved
         "payments (rack a: partition 2)",
         "For the other 2 topics, the longest measured interruption of writes was",
         "With the fixes, all simulated topics survive",
-        "PASS: ",
+        "did not survive. To accept an outage",
     ]
     assert sorted(expected, key=text.index) == expected
     assert "fine." not in text

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import json
 import sys
+from collections.abc import Sequence
 from dataclasses import dataclass
 
-from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.report import RunResult
 from fencepost.analysis.report.layout import wrapped
 from fencepost.analysis.report.terminal import REPLAY_PREFIX, closing_line, counts_line, heading, summary
-from fencepost.analysis.verdicts import PASS
+from fencepost.analysis.verdicts import FAIL
 from fencepost.cli.runs.result_output import ResultOutput
 from fencepost.cli.runs.saved_runs import SavedRuns
 from fencepost.cli.runs.screen import shown
@@ -20,6 +20,7 @@ from fencepost.importer.survival.findings import SurvivalResults
 from fencepost.importer.survival.summary import summarize
 
 _FAILURES_IN_FULL_MAX = 6
+_NAMES_SHOWN_MAX = 3
 _PLAN_FILE = "reassignment.json"
 
 
@@ -28,7 +29,7 @@ class FindingsOutput(ResultOutput):
     """For a large cluster, the findings replace the text of each run. For a small one, they follow it."""
 
     survival: SurvivalResults
-    _has_findings: bool = False
+    _unaccepted: Sequence[str] = ()
 
     @property
     def _is_brief(self) -> bool:
@@ -67,7 +68,7 @@ class FindingsOutput(ResultOutput):
         if not self.survival.columns:
             return
         findings = self.survival.findings()
-        self._has_findings = bool(findings or self.survival.without_quorum or self.survival.worse_seeds)
+        self._unaccepted = self.survival.unaccepted(findings)
         described, plan = summarize(self.survival, findings), reassignment_json(self.survival, findings)
         place = "is written only with a saved run."
         if saved is not None:
@@ -79,12 +80,25 @@ class FindingsOutput(ResultOutput):
             if plan is not None:
                 print(f"The plan for kafka-reassign-partitions {place}", flush=True)
 
+    def exit_code(self) -> int:
+        return FAIL.exit_code if self._failure() else super().exit_code()
+
     def closing_line(self) -> str:
-        if self._has_findings and not any(map(_unexpected, self.results)):
-            return PASS.closing_line(
-                f"the checks of {count(self.runs, 'run')} hold. They do not rule out the findings above."
-            )
-        return super().closing_line()
+        failure = self._failure()
+        return FAIL.closing_line(failure) if failure else super().closing_line()
+
+    def _failure(self) -> str:
+        """Return why the findings fail, or an empty string. A failed check comes first, and has its own line."""
+        if super().exit_code() == FAIL.exit_code:
+            return ""
+        if self._unaccepted:
+            names = ", ".join(self._unaccepted[:_NAMES_SHOWN_MAX])
+            if (more := len(self._unaccepted) - _NAMES_SHOWN_MAX) > 0:
+                names += f" and {more:,} more"
+            return f"{names} did not survive. To accept an outage, list its name under imported/accepted-outages."
+        if self.survival.failed_seeds:
+            return f"a check of {self.survival.failed_seeds[0]} failed with another seed."
+        return ""
 
 
 def _unexpected(result: RunResult) -> set[tuple[str, str]]:

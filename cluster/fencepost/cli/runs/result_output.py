@@ -5,12 +5,13 @@ from __future__ import annotations
 import json
 from dataclasses import dataclass, field
 
-from fencepost.analysis.report import RunResult, terminal_text, variants_text
+from fencepost.analysis.report import EXIT_CODES, RunResult, terminal_text, variants_text
 from fencepost.analysis.report.layout import wrapped
 from fencepost.analysis.report.terminal import closing_line, heading
 from fencepost.cli.runs.incident_table import incident_table
 from fencepost.cli.runs.saved_runs import SavedRuns
 from fencepost.cli.runs.screen import shown
+from fencepost.cli.runs.single_run import worst_exit_code
 from fencepost.cli.runs.variant_pool import Finished
 
 
@@ -50,6 +51,10 @@ class ResultOutput:
             print(f"{text}\n" if self.runs > 1 else f"\n{text}", flush=True)
         if self.compares_variants and not self.as_json and len(self.results) == self.runs:
             print(shown(incident_table(self.results) or variants_text(self.results)), flush=True)
+
+    def exit_code(self) -> int:
+        """Return the exit code of the runs that have finished."""
+        return worst_exit_code(EXIT_CODES[result.verdict] for result in self.results)
 
     def closing_line(self) -> str:
         """Return the command's last line."""

@@ -108,7 +108,7 @@ class RunRequest:
                     run_here(index)
         finally:
             output.finish(saved)
-        return worst_exit_code(EXIT_CODES[result.verdict] for result in output.results), output.closing_line()
+        return output.exit_code(), output.closing_line()
 
     def _job(self, plan: Plan) -> VariantJob:
         seed = self.seed_of(plan)

@@ -11,7 +11,11 @@ from fencepost.importer.survival.fix_planner import Fix, FixPlanner, Weakness, w
 from fencepost.importer.survival.matrix import Column, columns_of, failure_name
 from fencepost.importer.survival.observation import EFFECTS, Effect, Observation
 from fencepost.importer.survival.real_cluster import RealCluster, RealTopic
+from fencepost.lab.selectors import did_you_mean
+from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.planning.plan import Plan
+
+CONTROLLERS = "controllers"
 
 
 class Cause(NamedTuple):
@@ -43,18 +47,26 @@ class SurvivalResults:
     def __init__(self, plan: Plan) -> None:
         assert plan.scenario.imported is not None
         self.cluster = RealCluster(plan, plan.scenario.imported)
+        known = (*self.cluster.topics, CONTROLLERS)
+        for name in self.cluster.imported.accepted_outages:
+            if name not in known:
+                raise ScenarioError([f"imported/accepted-outages: unknown topic {name!r}{did_you_mean(name, known)}"])
         self.name = plan.scenario.name
         self.columns: list[Column] = []
         self.fixes: dict[str, bool] = {}
         """For each failure that was repeated with the fixes, whether all simulated topics survived."""
         self.worse_seeds: dict[str, int] = {}
         """By variant, a seed whose run went worse than the one that is shown."""
+        self.failed_seeds: list[str] = []
+        """The variants in which a check failed only with another seed."""
         self.has_unsafe_acks = any(str(client.acks) in ("0", "1") for client in plan.clients.values())
 
     def add(self, variant: str, seen: Observation) -> Column | None:
         """Add a run, and return its column if it is one of the failures."""
         if seen.worse_seed is not None:
             self.worse_seeds[variant] = seen.worse_seed
+        if seen.has_failed_seed:
+            self.failed_seeds.append(variant)
         if variant in self.cluster.imported.fixes:
             impacts = (impact for own in seen.by_topic.values() for impact in own)
             name = failure_name(self.cluster, variant.removeprefix("fixed-"), seen.hits)
@@ -75,6 +87,15 @@ class SurvivalResults:
     def without_quorum(self) -> list[str]:
         """The failures during which no controller is active."""
         return [column.name for column in self.columns if column.observation.has_lost_quorum]
+
+    def unaccepted(self, findings: Sequence[Finding]) -> list[str]:
+        """Return what does not survive, except for the outages that the scenario accepts."""
+        names = [name for finding in findings for name in finding.topics]
+        if self.without_quorum:
+            names.append(CONTROLLERS)
+        with_loss = {name for finding in findings if finding.effect == "loses-records" for name in finding.topics}
+        accepted = set(self.cluster.imported.accepted_outages) - with_loss
+        return [name for name in dict.fromkeys(names) if name not in accepted]
 
     def loss_settings(self) -> dict[str, list[str]]:
         """Return the topics of each setting with which a sequence of failures can lose acknowledged records."""

@@ -80,6 +80,8 @@ class Observation:
     """Whether a client had not recovered when the failure ended, although its partitions had."""
     seeds: int = 1
     """The number of runs that it combines."""
+    has_failed_seed: bool = False
+    """Whether a check failed with a later seed, but not with the first."""
     worse_seed: int | None = None
     """A further seed that showed a harm or failed a check that the first did not."""
 

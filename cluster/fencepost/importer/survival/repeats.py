@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from fencepost.analysis.report import RunResult
+from fencepost.analysis.verdicts import FAIL
 from fencepost.importer.survival.observation import Observation, observe, worst
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.run.backends.launch import run_in_simulation
@@ -33,6 +34,8 @@ def observe_across_phases(plan: Plan, run: Run) -> Observation:
         seen = _combined(seen, other)
         if has_new_harm or fails_new_check:
             seen = replace(seen, worse_seed=seed)
+        if fails_new_check and repeat.result.verdict == FAIL.run:
+            seen = replace(seen, has_failed_seed=True)
     return seen
 
 

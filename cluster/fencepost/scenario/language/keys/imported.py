@@ -50,8 +50,12 @@ class RealTopics(Strict):
 
 
 class Imported(Strict):
-    """Written by `fencepost import`. It does not change a run."""
+    """Written by `fencepost import`. Only `accepted-outages` is for you to edit."""
 
+    accepted_outages: list[str] = Field(
+        default_factory=list,
+        description="The topics that need not survive a failure, or `controllers`.",
+    )
     failures: dict[str, FailureKind] = Field(default_factory=dict, description="What fails in each variant.")
     fixes: list[str] = Field(default_factory=list, description="The variants that repeat a failure with the cures.")
     assumptions: list[str] = Field(default_factory=list, description="What the input did not confirm.")
