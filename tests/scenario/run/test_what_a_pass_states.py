@@ -104,6 +104,12 @@ steps: [{{at: 1200ms, expire-certificate: b1, for: 1s}}]
     assert result_of(text, profile="fast, security: both").verdict == verdict
 
 
+@pytest.mark.parametrize(("keys", "verdict"), [("", "inconclusive"), (", for: 1s", "as-expected")])
+def test_clock_fault_needs_a_running_node(keys, verdict):
+    steps = f"[{{at: 500ms, kill: b3{keys}}}, {{at: 1s, clock: b3, bump: 1m}}]"
+    assert result_of(f"duration: 3s\nclients: {{shop: {{produce: orders}}}}\nsteps: {steps}").verdict == verdict
+
+
 def test_deadline_after_a_fault_that_outlasts_the_duration_is_awaited():
     result = result_of("""
 duration: 5s

@@ -20,6 +20,9 @@ DOWN = tuple(kind.verb for kind in CATALOGUE if kind.takes_down)
 NEED_EFFECT = (*(kind.verb for kind in CATALOGUE if kind.interrupts_process), "bit-rot", "expire-timer")
 """Verbs that must change one of their targets. Starting or resuming what already runs omits no fault."""
 
+NEED_RUNNING_NODE = ("clock", "disconnect")
+"""A node uses its clock and its network all the time, so these hit each target that runs while they are active."""
+
 
 @dataclass(slots=True)
 class FaultRecord:
@@ -53,6 +56,9 @@ class FaultRecord:
         if self.verb in NEED_EFFECT:
             reason = self._shortfall()
             return FaultHits(self.fault_id, 0 if reason else sum(self.reached.values()), final=final, reason=reason)
+        if self.verb in NEED_RUNNING_NODE:
+            reason = "" if self.reached else f"hit nothing: {', '.join(self.order.names)} did not run meanwhile"
+            return FaultHits(self.fault_id, len(self.reached), final=final, reason=reason)
         hits = self.hits or Hits()
         if BY_VERB[self.verb].group == "disk":
             reason = "" if hits.count else f"hit no disk operation on {', '.join(self.order.names)}"
@@ -64,7 +70,7 @@ class FaultRecord:
     @property
     def is_counting(self) -> bool:
         """Whether the fault's effect accumulates while it is active, and is therefore reported when it ends."""
-        return self.hits is not None or self.task is not None
+        return self.hits is not None or self.task is not None or self.verb in NEED_RUNNING_NODE
 
     @property
     def has_missed(self) -> bool:
@@ -81,6 +87,8 @@ class FaultRecord:
             return ""
         if self.verb == "expire-timer":
             return f"found no election timer on {', '.join(names)}: only a running voter that does not lead has one"
-        if self.verb in ("bit-rot", "damage"):
+        if self.verb == "damage":
+            return f"changed no file on {', '.join(names)}"
+        if self.verb == "bit-rot":
             return f"found no matching file on {', '.join(names)}"
         return f"changed nothing: {', '.join(names)} {'was' if len(names) == 1 else 'were'} not running"

@@ -38,7 +38,7 @@ from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.client.security import ClientSecurity
 from fencepost.lab.errors import USAGE, LabError, sentence
 from fencepost.lab.faults.clients import ClientControl
-from fencepost.lab.faults.fault import DOWN, NEED_EFFECT, FaultRecord
+from fencepost.lab.faults.fault import DOWN, NEED_EFFECT, NEED_RUNNING_NODE, FaultRecord
 from fencepost.lab.faults.files import with_files
 from fencepost.lab.faults.offline_directories import OfflineDirectories
 from fencepost.lab.faults.processes import PRECONDITIONS, ProcessControl
@@ -83,6 +83,7 @@ class FaultInjector:
         self._processes = ProcessControl(target, rng, restarts_crashed=restarts_crashed)
         self._faults: dict[str, FaultRecord] = {}
         self._failed_disks = dict.fromkeys(broker.name for broker in target.spec.brokers if broker.disk_bytes)
+        self._is_healing_all = False
         self._capacity: CapacityRule | None = None
         self._expiries: dict[str, asyncio.Task[None]] = {}
         self._offline_directories = OfflineDirectories(target)
@@ -313,6 +314,7 @@ class FaultInjector:
                 self._expiries[fault_id] = asyncio.create_task(self._heal_when_spent(fault))
         if BY_VERB[order.verb].is_lasting:
             self._faults[fault_id] = fault  # before it takes effect: one that fails half-way can be healed
+        self._note_running_targets()
         if BY_VERB[order.verb].group == "disk":
             self._processes.expect_disk_errors(order.names)
         if BY_VERB[order.verb].damages_disk and isinstance(self._target, ExpectsDamage):
@@ -328,7 +330,18 @@ class FaultInjector:
             self._report_effect(fault)
         if order.verb in BACK:
             self._end_undone(order.verb, fault.targets)
+        self._note_running_targets()
         return fault
+
+    def _note_running_targets(self) -> None:
+        """Count the hits of the faults that need a running node. Call this whenever a process may have started."""
+        looping = {name for fault in self.active if fault.task is not None for name in fault.targets}
+        for fault in self.active:
+            if fault.verb in NEED_RUNNING_NODE:
+                for name in fault.targets:
+                    is_running = self._target.is_running(name) and not self._target.is_paused(name)
+                    if is_running or name in looping:
+                        fault.reached[name] = True
 
     def _report_effect(self, fault: FaultRecord) -> None:
         if fault.verb in NEED_EFFECT and not fault.is_counting:
@@ -505,6 +518,8 @@ class FaultInjector:
         async with fault.turn:
             if fault_id in self._faults:  # another task may have healed it meanwhile
                 await self._undo(fault)
+                if not self._is_healing_all:  # a node that starts only then has not met the other faults
+                    self._note_running_targets()
                 await self.store()
 
     async def _undo(self, fault: FaultRecord) -> None:
@@ -569,11 +584,15 @@ class FaultInjector:
             for fault in self.active:  # first, so that no broker starts on a broken directory
                 if fault.verb.startswith("disk-") and fault.rules.nodes:
                     await self._target.clear_node_rules(fault.fault_id)
-        for fault in self.active:  # any may end by itself while those before it are healed
-            if fault.verb == "remove-broker":
-                self._end(fault.fault_id)
-            else:
-                await self.heal(fault.fault_id)
+        self._is_healing_all = True
+        try:
+            for fault in self.active:  # any may end by itself while those before it are healed
+                if fault.verb == "remove-broker":
+                    self._end(fault.fault_id)
+                else:
+                    await self.heal(fault.fault_id)
+        finally:
+            self._is_healing_all = False
         for name in self._target.node_names:
             if self._processes.is_member(name):
                 await self._processes.apply("resume", name)
