@@ -75,7 +75,8 @@ def test_disk_faults_on_a_broker_without_the_partition_hit_nothing():
     stored = {verb: {verb: "b2", "at": "1900ms", **files} for verb in ("bit-rot", "damage")}
     assert misses(run(rules | stored)) == {
         *(f"{step} hit no disk operation on {'b1' if step == 'roomy' else 'b2'}" for step in rules),
-        *(f"{step} found no matching file on b2" for step in stored),
+        "bit-rot found no matching file on b2",
+        "damage changed no file on b2",
     }
 
 

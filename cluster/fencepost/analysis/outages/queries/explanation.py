@@ -136,8 +136,12 @@ class Explanation:
                 yield kind, subject, problem, period
 
     def _used_coordinators(self) -> set[TopicPartition]:
-        """Return the `coordinators`, and those of the groups and transactional IDs that only brokers saw."""
+        """Return the `coordinators`, and those of the groups and transactional IDs that only brokers saw.
+
+        A scenario that lists a coordinator's topic, as an imported one does, is about all of its partitions.
+        """
         state, used = self.tracker.state, set(self.coordinators())
+        used.update(key for key in state.partitions if key.topic in state.setting.topics)
         for topic, names in (OFFSETS_TOPIC, state.groups), (TRANSACTION_TOPIC, state.transactions):
             used.update(key for name in names for key in self._coordinator_partition(topic, name))
         return used
