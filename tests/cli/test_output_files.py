@@ -1,6 +1,7 @@
 """Every command and option that writes leaves the user's files alone, and can write again where it wrote before."""
 
 import json
+from dataclasses import replace
 
 import pytest
 from tests.cli.in_process import run_in_process
@@ -172,3 +173,13 @@ def test_purge_removes_security_and_schemas_only_if_the_cluster_wrote_them(tmp_p
     remove_data(tmp_path)
     kept = {path.name for path in contents(tmp_path)}
     assert kept == ({"notes.txt"} if is_own else {"notes.txt", "ca.pem", "schemas.json"})
+
+
+def test_secured_cluster_does_not_replace_the_users_client_properties(tmp_path):
+    spec = numbered_cluster(1, 1)
+    DataDirectory(tmp_path, spec).close()
+    (tmp_path / "security").mkdir()
+    (tmp_path / "security" / "client.properties").write_text("sasl.password=mine")
+    DataDirectory(tmp_path, spec).close()
+    with pytest.raises(LabError, match=r"client\.properties"):
+        DataDirectory(tmp_path, replace(spec, protocol="SASL_PLAINTEXT"))

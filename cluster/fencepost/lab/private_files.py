@@ -8,15 +8,12 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from fencepost.lab.platform_support import require_posix
+from fencepost.runtime.atomic_files import write_atomically
 
 
 def write_privately(path: Path, content: str) -> None:
     """Replace a file atomically. Only its owner can read it, even while it is being written."""
-    new = path.with_name(f"{path.name}.new")
-    new.unlink(missing_ok=True)
-    with os.fdopen(os.open(new, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "w") as file:
-        file.write(content)
-    new.replace(path)
+    write_atomically(path, content, is_private=True)
 
 
 def lock_file(descriptor: int, *, wait: bool = False) -> bool:

@@ -10,6 +10,7 @@ import typer
 
 from fencepost.cli.show import fitted, say, show_lines, show_table
 from fencepost.lab.errors import USAGE, LabError
+from fencepost.lab.output_files import create
 from fencepost.lab.quantities import SEEDS_MAX
 from fencepost.lab.text_files import read_text
 
@@ -37,6 +38,7 @@ def assignment(
     This executes FILE with your permissions, as `python FILE` would. For other people's answers, see `fencepost grade`.
     """
     from fencepost.course.assignments.catalogue import ASSIGNMENTS, find_assignment
+    from fencepost.course.assignments.terminal import starter_file
     from fencepost.scenario.errors import ScenarioError
 
     if name is None:
@@ -49,22 +51,12 @@ def assignment(
         raise LabError(str(error), "`fencepost assignment` lists them.", USAGE) from None
     path = file or Path(f"{name}.py")
     if not path.exists():
-        _create(chosen, path)
+        create(path, starter_file(chosen))
         command = shlex.join(["fencepost", "assignment", name, str(path)])
         say(f"Created {path} with the task. Edit it, then run: {command}")
         # A script that names a missing file must not see a pass.
         raise typer.Exit(0 if file is None else USAGE)
     raise typer.Exit(_test(chosen, path, seeds, timeout, shows_hints=hint))
-
-
-def _create(chosen: ProgrammingAssignment, path: Path) -> None:
-    from fencepost.course.assignments.terminal import starter_file
-
-    try:
-        with path.open("x", encoding="utf-8") as created:
-            created.write(starter_file(chosen))
-    except OSError as error:
-        raise LabError(f"{path} cannot be created: {error.strerror}.", "Choose another file.", USAGE) from None
 
 
 def _test(chosen: ProgrammingAssignment, path: Path, seeds: int, timeout_s: int, *, shows_hints: bool) -> int:

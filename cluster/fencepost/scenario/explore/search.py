@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial
@@ -12,6 +11,7 @@ from pathlib import Path
 from typing import Protocol
 
 from fencepost.lab.output_files import free_path, write_own
+from fencepost.runtime.atomic_files import write_atomically
 from fencepost.scenario.explore.budget import explored, guarantees_of, keeps_guarantees, schedules_of
 from fencepost.scenario.explore.reductions import REDUCTIONS, only_checks
 from fencepost.scenario.explore.reproducer import found_text
@@ -134,9 +134,7 @@ class ExploredSeeds:
             self._beyond.remove(self.first_untried)
             self.first_untried += 1
         self._path.parent.mkdir(parents=True, exist_ok=True)
-        written = self._path.with_name(f"{self._path.name}.new")
-        written.write_text(f"{self.first_untried}\n")
-        os.replace(written, self._path)
+        write_atomically(self._path, f"{self.first_untried}\n")
 
     def _read(self) -> int:
         try:

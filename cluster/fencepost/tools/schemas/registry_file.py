@@ -8,6 +8,7 @@ from contextlib import ExitStack, contextmanager
 from functools import partial
 from pathlib import Path
 
+from fencepost.runtime.atomic_files import write_atomically
 from fencepost.tools.errors import usage
 from fencepost.tools.schemas.registry_server import serve_registry
 from fencepost.tools.schemas.registry_store import SchemaStore
@@ -39,7 +40,4 @@ def _load(file: Path) -> SchemaStore:
 
 
 def _save(file: Path, store: SchemaStore) -> None:
-    """Replace the file atomically, so that a crash leaves either the old or the new state."""
-    pending = file.with_name(file.name + ".new")
-    pending.write_text(json.dumps(store.to_json()))
-    pending.replace(file)
+    write_atomically(file, json.dumps(store.to_json()))

@@ -13,16 +13,20 @@ import time
 from pathlib import Path
 from typing import Any
 
+from fencepost.base.security.listeners import PLAINTEXT
 from fencepost.lab.errors import LabError
 from fencepost.lab.home import SCHEMAS_FILE, SETTINGS_FILE, last_data_directory, remove_if_empty
-from fencepost.lab.output_files import remove_own
+from fencepost.lab.output_files import remove_own, require_own
+from fencepost.lab.output_signatures import recognized_files
 from fencepost.lab.private_files import lock_file
 from fencepost.lab.spec import BrokerSpec, ClusterSpec
+from fencepost.runtime.atomic_files import write_atomically
 from fencepost.runtime.desktop_files import is_desktop_file
 from fencepost.server.storage.identity import IDENTITY_PATH
 
 _FILE = "cluster.json"
 _LOCK = ".lock"
+_SECURITY = "security"
 _POLL_S = 0.05
 
 
@@ -38,6 +42,8 @@ class DataDirectory:
         try:
             path.mkdir(parents=True, exist_ok=True)
             self._reject_foreign_files()
+            if spec.protocol != PLAINTEXT and not recognized_files(path / _SECURITY):
+                require_own(path / _SECURITY, ["librdkafka.properties", "client.properties", "admin.properties"])
             self._lock = os.open(path / _LOCK, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o644)
         except OSError as error:
             raise self._unusable(error) from error
@@ -137,13 +143,7 @@ def _read_cluster_file(path: Path) -> dict[str, Any] | None:
 
 def _write(file: Path, content: dict[str, Any]) -> None:
     """Replace the file atomically, because a partial one would have to be rebuilt."""
-    fresh = file.with_suffix(".new")
-    try:
-        fresh.write_text(json.dumps(content, indent=2) + "\n")
-        fresh.replace(file)
-    except OSError:
-        fresh.unlink(missing_ok=True)
-        raise
+    write_atomically(file, json.dumps(content, indent=2) + "\n")
 
 
 def _nodes(path: Path) -> dict[str, str]:
@@ -202,9 +202,9 @@ def _remove_own_files(path: Path) -> None:
     for entry in list(path.iterdir()):
         if entry.name in nodes:
             shutil.rmtree(entry)
-    remove_own(path, [SCHEMAS_FILE, "security/*"])
-    if (path / "security").is_dir():
-        remove_if_empty(path / "security")
+    remove_own(path, [SCHEMAS_FILE, f"{_SECURITY}/*"])
+    if (path / _SECURITY).is_dir():
+        remove_if_empty(path / _SECURITY)
     for name in (SETTINGS_FILE, _FILE, _LOCK):
         (path / name).unlink(missing_ok=True)
     remove_if_empty(path)

@@ -13,6 +13,7 @@ from pathlib import Path
 import msgspec
 
 from fencepost.base.security.listeners import Listener
+from fencepost.runtime.atomic_files import write_atomically
 from fencepost.runtime.live.processes.launch_spec import LaunchSpec
 
 RECORD_VARIABLE = "FENCEPOST_NODE_FILE"
@@ -77,9 +78,7 @@ def write_record(launch: LaunchSpec) -> None:
         token=launch.login.token,
     )
     try:
-        (written := Path(f"{path}.new")).touch(0o600 if record.token else 0o666)
-        written.write_bytes(msgspec.json.encode(record))
-        written.replace(path)
+        write_atomically(Path(path), msgspec.json.encode(record).decode(), is_private=bool(record.token))
     except OSError as error:
         message = "`fencepost attach` may not find this node: cannot write %s (%s). Set %s to a path on a volume"
         logging.getLogger(__name__).warning(message, path, error.strerror, RECORD_VARIABLE)
