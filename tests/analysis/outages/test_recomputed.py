@@ -40,7 +40,9 @@ ROUNDING_S = 0.002
 FIXED_SEEDS = (*range(10), 14, 60, 110, 455, 5199)
 """In seed 14 a late broker serves a deleted topic. In 60, a reader pauses after it has read a replaced log. In 110 and
 455, an election brings back dropped records. In 5199, an unsent record has the longest wait."""
-LIMIT_SEEDS = range(4)
+LIMIT_SEEDS = (0, 1, 48, 231, 432)
+"""In seeds 48 and 231, a reader with the group's client ID reconnects before the group does. In 432, a
+member returns that was replaced."""
 
 
 def generate(seed):

@@ -62,15 +62,16 @@ class FetchStreams:
         """Each may have one more fetch in flight."""
         self._replaced: dict[ObservedConnection, FetchStream] = {}
         """The streams that another connection seemed to continue. One that fetches again is a rival after all."""
-        self._owner = ""
+        self._owners: list[str] = []
         self.readers = 0
         """The most readers that were seen at one time, including outsiders."""
 
     def assign(self, member: str) -> None:
         """Give the partition to a member. If that is another one, the only reader so far has lost it."""
-        if member != self._owner and len(self._streams) == 1:
-            self._former_owners.add(self._streams.popitem()[0])
-        self._owner = member
+        if self._owners[-1:] != [member]:
+            self._owners.append(member)
+            if len(self._streams) == 1:
+                self._former_owners.add(self._streams.popitem()[0])
 
     def fetched(
         self, connection: ObservedConnection, offsets: Sequence[int], records: ReadyRecords, now_us: int
@@ -87,7 +88,8 @@ class FetchStreams:
         self._streams[connection] = stream
         stream.longest_wait_us = max(stream.longest_wait_us, stream.wait_us(records, first, now_us))
         stream.first, stream.end = first, end
-        if len(self._streams) > 1 and not stream.joined_elsewhere:
+        has_changed_hands = len(self._owners) > 1  # a new owner begins elsewhere too, while a former one may read on
+        if len(self._streams) > 1 and not (stream.joined_elsewhere or has_changed_hands):
             self._exclude_latecomers()
         self.readers = max(self.readers, len(self._streams) + len(self._outsiders))
         return True
@@ -103,8 +105,9 @@ class FetchStreams:
 
     def _add(self, connection: ObservedConnection, offset: int, now_us: int) -> FetchStream:
         """Continue a reader's stream on its new connection, or begin the stream of another reader."""
-        # An outsider must find the new leader too, and its new connection cannot be told from the group's.
-        moved = (one for one, end in self._outsiders.items() if end == offset and _has_left(one, connection))
+        # An outsider reconnects too, and its new connection cannot be told from the group's.
+        at_offset = (one for one, end in self._outsiders.items() if end == offset)
+        moved = (one for one in at_offset if self._streams or _has_left(one, connection))
         if (outsider := next(moved, None)) is not None:
             del self._outsiders[outsider]
             return FetchStream(connection, now_us, offset, offset)
