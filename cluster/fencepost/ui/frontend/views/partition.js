@@ -76,7 +76,9 @@ function clientLines(scene, { producers, consumers }, drawn) {
 function headlineOf({ player, get }, { name, headline, health, replicas }, duplicates) {
   const newest = duplicates.at(-1);
   if (!newest) return headline;
-  const held = count(duplicates.length, "duplicate record");
+  // Of a user's batch that was built again, only the first record is known to be a copy.
+  const isLowerBound = duplicates.some((place) => player.records.batchAt(place)?.repeats);
+  const held = `${isLowerBound ? "at least " : ""}${count(duplicates.length, "duplicate record")}`;
   const isTroubled =
     headline.tone || health !== "healthy" || get(`partition/${name}/stalled`) || replicas.some((one) => !one.up);
   const isOld = (player.records.batchAt(newest)?.t ?? Infinity) < (player.change(`partition/${name}/isr`)?.t ?? 0);
