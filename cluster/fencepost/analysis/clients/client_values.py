@@ -75,7 +75,8 @@ def unsuccessful_sends(state: ClusterState, name: str, *, reported_only: bool) -
     `reported_only` leaves out the unknown outcomes that only brokers saw, because their producer may have had no error.
     """
     count = 0
-    for source in _sources(state, name) if name else (*_workloads(state), *_applications(state)):
+    everyone: list[WorkloadReport | ObservedClient] = [*_workloads(state), *_applications(state)]
+    for source in _sources(state, name) if name else everyone:
         if isinstance(source, WorkloadReport):
             count += source.failed + source.unknown
         else:

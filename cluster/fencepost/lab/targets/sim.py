@@ -15,6 +15,7 @@ from fencepost.base.errors import ErrorCode, KafkaError, NodeHalted
 from fencepost.base.ids import NodeId, TopicPartition
 from fencepost.base.security.listeners import PLAINTEXT, SASL_PLAINTEXT
 from fencepost.base.timer_phases import NEW_PROCESS, TimerPhases
+from fencepost.base.trace.clients import HandshakeFailed
 from fencepost.base.trace.events import (
     NodeFaulted,
     NodeReady,
@@ -117,6 +118,8 @@ class SimTarget:
             name: NodeAddress(name, RPC_PORT, KAFKA_PORT if name in brokers else 0) for name in spec.node_names
         }
         self._simulation = simulation
+        rejection = HandshakeFailed("certificate has expired")
+        simulation.network.on_rejected_certificate = lambda name: simulation.emit(name, rejection)
         self.hits = simulation.network.hits
         self.now_us = simulation.now_us
         self.emit = simulation.trace.emit

@@ -13,7 +13,6 @@ from typing import Any, Generic, TypeVar
 
 from fencepost.base.errors import DamageDetected, KafkaError, NodeHalted
 from fencepost.base.ports import DiskError
-from fencepost.base.trace.clients import HandshakeFailed
 from fencepost.base.trace.events import Traced, TraceEvent
 from fencepost.runtime.node_rules import NodeFaults
 from fencepost.runtime.sim.disk import SimDisk
@@ -61,7 +60,6 @@ class Simulation:
         self.network = SimulatedNetwork(loop, steps, str(seed), latency)
         self.trace = TraceRecorder(loop)
         self._tracers: list[SimTracer] = []
-        self.network.on_rejected_certificate = self._trace_rejected_certificate
         self.errors: list[str] = []
         self.on_crash: Callable[[str, str], None] = lambda _name, _reason: None
         """Called when a node halts, or a disk fault ends its process."""
@@ -118,10 +116,6 @@ class Simulation:
         tracer = SimTracer(self.trace, process.name, enabled=self.is_tracing)
         self._tracers.append(tracer)
         return SimRuntime(self.network, process, tracer, self.seed)
-
-    def _trace_rejected_certificate(self, machine: str) -> None:
-        if self.is_tracing:
-            SimTracer(self.trace, machine, enabled=True).emit(HandshakeFailed("certificate has expired"))
 
     def run_process(
         self, name: str, main: Callable[[Process], Coroutine[Any, Any, Any]], *, is_critical: bool = True
