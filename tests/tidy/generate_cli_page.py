@@ -33,7 +33,7 @@ VARIABLES = {
 OTHER_VARIABLES = (
     "A service under test gets `FENCEPOST_DIR`, `FENCEPOST_INSTANCE` and `FENCEPOST_UNIQUE` as "
     "[placeholders](service-tests.md#placeholders), and its `--feed` command gets `FENCEPOST_ID`. "
-    "`FENCEPOST_ADMIN_PROPERTIES` and `FENCEPOST_ORDER` are internal."
+    "`FENCEPOST_ADMIN_PROPERTIES`, `FENCEPOST_ORDER` and `FENCEPOST_SETUP` are internal."
 )
 
 INTRODUCTION = "The [glossary](glossary.md) defines the terms on this page."
