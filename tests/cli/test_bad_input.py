@@ -1,12 +1,16 @@
 """Wrong or excessive input gets a message at once, and names cannot control the terminal."""
 
+import json
 import signal
 from concurrent.futures import Executor
 from types import SimpleNamespace
 
 import pytest
+import typer
 from confluent_kafka import KafkaError
+from typer.testing import CliRunner
 
+from fencepost.cli.experiments.test import register
 from fencepost.cli.runs.screen import shown
 from fencepost.cli.show import print_error, say, show_lines, show_table
 from fencepost.lab.errors import LabError
@@ -87,6 +91,26 @@ def test_consumer_continues_after_the_poll_interval_but_not_after_a_denial():
     assert said[0].endswith("joining the group again.")
     with pytest.raises(LabError, match="GROUP_AUTHORIZATION_FAILED"):
         report_error(KafkaError(KafkaError.GROUP_AUTHORIZATION_FAILED), set(), said.append)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("flags", "listed", "omitted"),
+    [
+        ("", {"rolling-restart", "leader-loss"}, set()),
+        ("--quick", {"leader-loss"}, {"rolling-restart", "aborted-input"}),
+        ("--quick --guarantee exactly-once", {"aborted-input"}, {"rolling-restart"}),
+        ("--only rolling-restart", {"baseline", "rolling-restart"}, {"leader-loss"}),
+        ("--skip leader-loss", {"rolling-restart"}, {"leader-loss"}),
+    ],
+)
+def test_list_shows_the_selected_schedules(tmp_path, monkeypatch, flags, listed, omitted):
+    monkeypatch.chdir(tmp_path)
+    app = typer.Typer()
+    register(app)
+    result = CliRunner().invoke(app, ["--list", "--json", *flags.split()], catch_exceptions=False)
+    names = {schedule["name"] for schedule in json.loads(result.stdout)}
+    assert names & (listed | omitted) == listed
 
 
 def test_interrupt_waits_until_a_starting_worker_is_known(monkeypatch):

@@ -27,6 +27,7 @@ from fencepost.cli.runs.process_setup import prepare
 from fencepost.cli.runs.run_paths import saved_run_folder
 from fencepost.cli.runs.scenario_files import exit_with_problems, load
 from fencepost.lab.output_files import require_folder_of, require_new, require_replaceable
+from fencepost.lab.quantities import SEEDS_MAX
 from fencepost.lab.targets.docker.engine import IMAGE
 from fencepost.runtime.collector import keep_existing_objects
 
@@ -77,7 +78,9 @@ def run(
     seed: Annotated[int | None, typer.Option(help="The random seed. Default: the scenario's.")] = None,
     seeds: Annotated[
         int | None,
-        typer.Option(help="Run this many seeds on all cores, and summarize. With --why: for each change.", min=1),
+        typer.Option(
+            help="Run this many seeds on all cores, and summarize. With --why: for each change.", min=1, max=SEEDS_MAX
+        ),
     ] = None,
     vary: Annotated[
         list[str] | None,

@@ -117,7 +117,8 @@ def test(
         available, written_topics(settings), dead_letters, covers_error_path=covers_error_path(suite)
     )
     if list_:
-        _list(available, as_json=as_json)
+        has_selection = any(values.get(name) for name in ("quick", "only", "skip"))
+        _list(_select(available, settings) if has_selection else available, as_json=as_json)
         return
     port, jobs = values.get("port", 0), values.get("jobs")
     for fixed_port in ("port", "registry-port"):
@@ -126,7 +127,7 @@ def test(
     if "env" in values:  # the choice of schedules depends on the placeholders in these values
         values["env"] = from_environment(values["env"])
     client = program_keys(settings)
-    selected = _select(available, settings, client["verify"])
+    selected = _select(available, settings)
     services = values.get("service", ())
     default_name = services[0] if len(services) == 1 else (settings.directory or Path.cwd()).name
     name = values.get("name") or (None if "run" in client else default_name)
@@ -164,11 +165,13 @@ def test(
     )
 
 
-def _select(available: Sequence[FaultSchedule], settings: SuiteSettings, verify: dict[str, Any]) -> list[FaultSchedule]:
+def _select(available: Sequence[FaultSchedule], settings: SuiteSettings) -> list[FaultSchedule]:
+    from fencepost.service.suite.program_keys import sink_keys
     from fencepost.service.suite.quick import quick_names
     from fencepost.service.suite.schedules import select
 
     only, include, skip = (settings.values.get(name, ()) for name in ("only", "include", "skip"))
+    verify = {**settings.values, "sinks": sink_keys(settings.values)}  # --list works without a command
     if settings.is_quick and not (only := quick_names(available, verify)):
         cause = f"{settings.label('quick')} selects bundled schedules by name, and your suite has none of them."
         raise LabError(cause, "Choose schedules with --only.", USAGE)

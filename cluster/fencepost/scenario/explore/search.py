@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shlex
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial
@@ -106,7 +107,7 @@ class Exploration:
             is_allowed=partial(keeps_guarantees, guarantees),
         )
         path = free_path(RUNS / "found" / f"{small.document['name']}-{trial.seed}.yaml")
-        again = try_document(small.document, trial.seed, f"fencepost replay {path}")
+        again = try_document(small.document, trial.seed, shlex.join(["fencepost", "replay", str(path)]))
         shrinking = f"Shrunk in {small.tried} trials"
         shrinking += "." if small.is_minimal else ", which is the limit."
         write_own(path, found_text(small.document, again, f"Found by: {self._replay_of(trial.seed)}\n{shrinking}"))

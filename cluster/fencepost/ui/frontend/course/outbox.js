@@ -47,7 +47,7 @@ async function sendEach() {
       await request("api/progress", given, { isRepeatable: true });
       if (load(key).time_ms === given.time_ms) remove(key);
     } catch (error) {
-      problem = `Your latest work is not saved yet. Keep this page open, and it will try again. ${explain(error)}`;
+      problem = `Your latest work is not saved yet, so copy it before you close this page. Retrying… ${explain(error)}`;
     }
   }
   showProblem(problem);
