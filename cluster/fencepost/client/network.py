@@ -16,6 +16,7 @@ from functools import partial
 from msgspec import Struct
 
 from fencepost.base.errors import ErrorCode
+from fencepost.base.trace.waits import CONNECT, ConnectionFailed
 from fencepost.client.config import ClientConfig, exponential_backoff
 from fencepost.client.connection import NEWEST, Connection
 from fencepost.client.errors import Authentication, BrokerError, ClientError, Disconnect, UnsupportedVersion
@@ -29,8 +30,10 @@ Request = Fields | Callable[[int], Fields]
 
 _NODE_ID_MAX = 2**31 - 1
 
-CONNECTION_LISTENER: ContextVar[Callable[[int, str], None] | None] = ContextVar("connection_listener", default=None)
-"""Gets the broker ID and the reason when a client that was created in this context cannot connect, or times out."""
+CONNECTION_LISTENER: ContextVar[Callable[[ConnectionFailed], None] | None] = ContextVar(
+    "connection_listener", default=None
+)
+"""Is notified when a client that was created in this context cannot connect, or times out."""
 
 
 class CoordinatorType(IntEnum):
@@ -53,13 +56,14 @@ class _NodeConnectionState(Struct):
     backoff_until_ms: int = 0
 
 
-def _connect_failure(error: BaseException) -> str:
+def _connect_failure(error: BaseException) -> tuple[str, str]:
+    """Return the `reason` and `timed_out` of a ConnectionFailed event."""
     if isinstance(error, Authentication):
-        return error.cause
+        return error.cause, ""
     reason = error.reason if isinstance(error, Disconnect) else error
     if isinstance(reason, TimeoutError):
-        return "it timed out"
-    return "it was refused" if isinstance(reason, ConnectionRefusedError) else "it could not be set up"
+        return "it timed out", CONNECT
+    return "it was refused" if isinstance(reason, ConnectionRefusedError) else "it could not be set up", ""
 
 
 class NetworkClient:
@@ -246,7 +250,7 @@ class NetworkClient:
             await connection.set_up(self._security)
         except (TimeoutError, ClientError) as error:
             connection.close()
-            self._report(node, _connect_failure(error))
+            self._report(node, *_connect_failure(error))
             self._on_disconnect(link, error if isinstance(error, ClientError) else Disconnect(error))
         except asyncio.CancelledError:
             connection.close()
@@ -255,16 +259,17 @@ class NetworkClient:
             link.attempt, link.connection, link.failures = None, connection, 0
             if connection.features_epoch > self._features_epoch:
                 self.features, self._features_epoch = connection.features, connection.features_epoch
-            connection.on_timeout = lambda api: self._report(node, f"{api_name(api)} timed out")
+            connection.on_timeout = lambda api: self._report(node, f"{api_name(api)} timed out", api_name(api))
             connection.on_close = partial(self._on_close, link)
             if connection.is_open:
                 self._retry.set_now()
             else:  # it closed directly after its last response
                 self._on_close(link)
 
-    def _report(self, node: BrokerEndpoint, reason: str) -> None:
+    def _report(self, node: BrokerEndpoint, reason: str, timed_out: str) -> None:
         if self._listener is not None:
-            self._listener(min(node.id, _NODE_ID_MAX - node.id), reason)  # a coordinator's ID is mirrored
+            broker = min(node.id, _NODE_ID_MAX - node.id)  # a coordinator's ID is mirrored
+            self._listener(ConnectionFailed(broker, reason, timed_out))
 
     async def _renew_login(self, link: _NodeConnectionState, connection: Connection) -> None:
         try:

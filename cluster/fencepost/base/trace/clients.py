@@ -206,6 +206,24 @@ class RequestFailed(TraceEvent, frozen=True):
     topics: tuple[str, ...] = ()
 
 
+class RequestThrottled(TraceEvent, frozen=True):
+    """A client exceeded its quota of `limit` bytes per second, so the broker mutes its connection for `throttle_ms`."""
+
+    client: str
+    api: str
+    throttle_ms: int
+    limit: int
+
+
+class FetchRedirected(TraceEvent, frozen=True):
+    """A leader told a consumer to send its further fetches of a partition to the broker `replica` (KIP-392)."""
+
+    client: str
+    topic: str
+    partition: int
+    replica: int
+
+
 class RequestsServed(TraceEvent, frozen=True):
     """The requests of one API that a broker finished in the last second. Times are flattened `Histogram`s."""
 

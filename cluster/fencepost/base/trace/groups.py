@@ -77,6 +77,33 @@ class ConsumerGone(TraceEvent, frozen=True):
     member: str
 
 
+class MemberRemoved(TraceEvent, frozen=True):
+    """A coordinator removed a member, named as in its assignments, from a group of any type.
+
+    `reason` is left, session or rebalance. For the last two, `timeout_ms` is the timeout that expired.
+    """
+
+    group: str
+    member: str
+    client: str
+    reason: str
+    timeout_ms: int = 0
+
+
+class RebalanceAwaited(TraceEvent, frozen=True):
+    """What the rebalance of a classic group waits for has changed. `phase` is initial-delay, join or sync.
+
+    `members` are the first few that have yet to send that request, and `clients` their client IDs. A join without them
+    waits for a member ID that was issued and not used. `timeout_ms` is the group's rebalance timeout.
+    """
+
+    group: str
+    phase: str
+    members: tuple[str, ...] = ()
+    clients: tuple[str, ...] = ()
+    timeout_ms: int = 0
+
+
 class OffsetCommitAsked(TraceEvent, frozen=True):
     """A coordinator received an offset commit, which may take effect whether or not it is acknowledged."""
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from fencepost.base.trace.event import TraceEvent
 
 METADATA, TRANSACTIONS, COMMIT = "metadata", "transactions", "commit"
+CONNECT = "connect"
 
 
 class WorkloadStarted(TraceEvent, frozen=True):
@@ -26,6 +27,10 @@ class WorkloadStarted(TraceEvent, frozen=True):
     transaction_us: int = 0
     rate: float = 0.0
     count: int = 0
+    work_us: int = 0
+    """How long it takes to process one record."""
+    configs: tuple[str, ...] = ()
+    """The configs that can decide how long it waits, each as `name=value`. Only a Java client's has the defaults."""
 
     @property
     def read_topics(self) -> list[str]:
@@ -64,6 +69,8 @@ class ConnectionFailed(TraceEvent, frozen=True):
 
     broker: int
     reason: str
+    timed_out: str = ""
+    """The API of the request that got no response, or CONNECT. It is empty if the failure was no timeout."""
 
 
 class OperationRequested(TraceEvent, frozen=True):

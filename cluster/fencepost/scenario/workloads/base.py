@@ -18,7 +18,7 @@ from typing import Any, Literal
 from fencepost.base.errors import ErrorCode
 from fencepost.base.timer_phases import NEW_PROCESS
 from fencepost.base.trace.events import TraceEvent
-from fencepost.base.trace.waits import ConnectionFailed, WorkloadEnded, WorkloadFailed
+from fencepost.base.trace.waits import WorkloadEnded, WorkloadFailed
 from fencepost.base.units import US_PER_SECOND
 from fencepost.client.network import CONNECTION_LISTENER
 from fencepost.client.timing import TIMER_PHASES
@@ -250,7 +250,7 @@ class Workload(CoroutineClient, ABC):
             self._is_reported_running = True
             self.emit(started(self.name, self.client))
         self.calls = BlockedCalls(self.emit, self.target.now_us)  # the timer of a killed process never fires
-        CONNECTION_LISTENER.set(lambda broker, reason: self.emit(ConnectionFailed(broker, reason)))
+        CONNECTION_LISTENER.set(self.emit)
         TIMER_PHASES.set(self.phases)
         await self.run()
         self._on_exit("cancelled")

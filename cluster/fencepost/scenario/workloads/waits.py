@@ -4,15 +4,26 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
+from dataclasses import fields
 from typing import TypeVar
 
 from fencepost.base.trace.event import TraceEvent
 from fencepost.base.trace.waits import WorkloadBlocked, WorkloadStarted
 from fencepost.base.units import US_PER_SECOND
+from fencepost.client.consumer.config import ConsumerConfig
+from fencepost.client.producer.config import ProducerConfig
 from fencepost.scenario.language.keys.clients import Client
 
 BLOCKED_US = 250_000
 """A shorter wait is the ordinary setup of a connection."""
+
+_TIMING_CONFIGS = (
+    *("request.timeout.ms", "retry.backoff.ms", "retry.backoff.max.ms", "reconnect.backoff.max.ms"),
+    *("socket.connection.setup.timeout.ms", "metadata.max.age.ms", "client.rack"),
+    *("delivery.timeout.ms", "max.block.ms", "linger.ms", "retries", "transaction.timeout.ms"),
+    *("heartbeat.interval.ms", "max.poll.interval.ms", "max.poll.records", "isolation.level", "auto.offset.reset"),
+    *("fetch.min.bytes", "fetch.max.wait.ms"),
+)
 
 _Result = TypeVar("_Result")
 
@@ -35,7 +46,18 @@ def started(name: str, client: Client) -> WorkloadStarted:
         transaction_us=client.transaction + round(US_PER_SECOND / client.rate) if client.transaction else 0,
         rate=float(client.rate) if client.produce and not client.has_max_rate else 0.0,
         count=client.count or 0,
+        work_us=client.work,
+        configs=tuple(f"{name}={value}" for name, value in _timing_configs(client).items()),
     )
+
+
+def _timing_configs(client: Client) -> dict[str, object]:
+    stated = {name: value for name, value in client.config.items() if name in _TIMING_CONFIGS}
+    if client.library != "java":
+        return {**stated}
+    kind = ProducerConfig if client.produce else ConsumerConfig
+    defaults = {field.name.replace("_", "."): field.default for field in fields(kind)}
+    return {name: default for name, default in defaults.items() if name in _TIMING_CONFIGS} | stated
 
 
 class BlockedCalls:

@@ -23,6 +23,7 @@ from fencepost.base.trace.clients import (
     ProduceCompleted,
     RequestFailed,
     RequestsServed,
+    RequestThrottled,
 )
 from fencepost.base.trace.event import TraceEvent
 from fencepost.protocol.records import BatchHeader
@@ -224,6 +225,10 @@ class RequestTrace(Struct, eq=False):
     def waiting(self) -> None:
         """Start Kafka's remote time: the request now waits for followers or for records."""
         self._waiting_since_s = self.connection.loop.time()
+
+    def throttled(self, throttle_ms: int, quota: float) -> None:
+        """Trace that the request exceeded its client's quota."""
+        self.connection.tracer.emit(RequestThrottled(self.client, api_name(self._api_key), throttle_ms, round(quota)))
 
     def read_errors(self, body: Sequence[Buffer]) -> None:
         """Record the errors in a response whose handler has not set them."""

@@ -40,11 +40,12 @@ from fencepost.server.groups.consumer.heartbeat import HeartbeatRequest
 from fencepost.server.groups.consumer.record_codec import LAYOUT as CONSUMER_LAYOUT
 from fencepost.server.groups.group_deadlines import GroupDeadlines
 from fencepost.server.groups.migration import decisions as consumers
-from fencepost.server.groups.modern import ModernGroup
+from fencepost.server.groups.modern import LEAVE_EPOCH, ModernGroup
 from fencepost.server.groups.modern_records import ReplayedGroups
 from fencepost.server.groups.offsets import CommittedOffsets, commit_records, expired, validate_deletion
 from fencepost.server.groups.operation import GroupOperation, Topics
 from fencepost.server.groups.partitions import Partitions, identified
+from fencepost.server.groups.rebalance_trace import awaited, removals
 from fencepost.server.groups.record_codec import OffsetKey, RecordType, read_key
 from fencepost.server.groups.requests import UNKNOWN_MEMBER, CommitOffset, ListedGroup, MemberIdentity
 from fencepost.server.groups.settings import GroupSettings
@@ -189,11 +190,13 @@ class GroupShard(Shard):
                 continue
             match group:
                 case ClassicGroup():
-                    return self._even_if_unwritten(group, time_passed(self._classic_operation(group, now)))
+                    decision = time_passed(self._classic_operation(group, now))
+                    return self._even_if_unwritten(group, self._with_removed_members(decision, now.monotonic_ms))
                 case ConsumerGroup():
-                    return consumers.decide_time_passed(self._operation(group, now))
+                    decision = consumers.decide_time_passed(self._operation(group, now))
                 case ShareGroup():
-                    return shares.decide_time_passed(self._operation(group, now))
+                    decision = shares.decide_time_passed(self._operation(group, now))
+            return self._with_removed_members(decision, now.monotonic_ms)
         return self._expire_offsets(now)
 
     def _expire_offsets(self, now: Moment) -> Decision | None:
@@ -298,9 +301,11 @@ class GroupShard(Shard):
         """Handle LeaveGroup. Responds with one ErrorCode per member."""
         match self._groups.get(group_id):
             case ClassicGroup() as group:
-                return self._even_if_unwritten(group, leave(self._classic_operation(group, now), token, identities))
+                decision = leave(self._classic_operation(group, now), token, identities)
+                return self._even_if_unwritten(group, self._with_removed_members(decision))
             case ConsumerGroup() as group:
-                return consumers.decide_leave(self._operation(group, now), token, identities)
+                decision = consumers.decide_leave(self._operation(group, now), token, identities)
+                return self._with_removed_members(decision)
         return reply_now(token, tuple(ErrorCode.UNKNOWN_MEMBER_ID for _ in identities))
 
     def consumer_heartbeat(self, token: int, group_id: str, request: HeartbeatRequest, now: Moment) -> Decision:
@@ -308,6 +313,8 @@ class GroupShard(Shard):
         group = self._groups.get(group_id)
         own = group if isinstance(group, ConsumerGroup) else ConsumerGroup(group_id)
         decision = consumers.decide_heartbeat(group, self._operation(own, now), token, request)
+        if request.member_epoch == LEAVE_EPOCH:
+            decision = self._with_removed_members(decision)
         return self._renewing(decision, request.member_id) if decision.records else decision
 
     def share_heartbeat(self, token: int, group_id: str, request: ShareHeartbeat, now: Moment) -> Decision:
@@ -315,6 +322,8 @@ class GroupShard(Shard):
         group = self._groups.get(group_id)
         own = group if isinstance(group, ShareGroup) else ShareGroup(group_id)
         decision = shares.decide_heartbeat(group, self._operation(own, now), token, request)
+        if request.member_epoch == LEAVE_EPOCH:
+            decision = self._with_removed_members(decision)
         return self._renewing(decision, request.member_id) if decision.records else decision
 
     def _renewing(self, heartbeat: Decision, member_id: str) -> Decision:
@@ -501,6 +510,16 @@ class GroupShard(Shard):
 
     # --- helpers ----------------------------------------------------------------------------------
 
+    def _with_removed_members(self, decision: Decision, expired_at_ms: int | None = None) -> Decision:
+        """Add a trace event for each member that a decision removes, because it left or a timeout expired."""
+        if not self._tracer.enabled:
+            return decision
+        traces = list(decision.traces)
+        for group_id, after in decision.after:
+            if (before := self._groups.get(group_id)) is not None:
+                traces += removals(before, after, self._settings_of(group_id), expired_at_ms)
+        return replace(decision, traces=traces)
+
     def _with_removal_traces(self, reason: str, decision: Decision) -> Decision:
         """Add a trace event for each offset tombstone of a decision."""
         if not self._tracer.enabled:
@@ -540,5 +559,7 @@ def _change_events(before: AnyGroup | None, after: AnyGroup | None) -> Iterator[
         new = after.traced()
         if (old.state, old.generation) != (new.state, new.generation):
             yield new
+        if (waiting := awaited(after)) and waiting != awaited(before):
+            yield waiting
     elif before is not None:
         yield replace(before.traced(), state="Dead", members=(), leader="")

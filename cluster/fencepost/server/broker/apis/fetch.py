@@ -29,10 +29,10 @@ from msgspec import Struct, field
 from msgspec.structs import replace
 
 from fencepost.base.errors import NO_ERROR, ErrorCode
-from fencepost.base.ids import NO_EPOCH, NO_NODE, NodeId, id_text
+from fencepost.base.ids import NO_EPOCH, NO_NODE, NodeId, TopicPartition, id_text
 from fencepost.base.ports import Buffer, DiskError
 from fencepost.base.security.acls import Operation
-from fencepost.base.trace.clients import RecordsFetched
+from fencepost.base.trace.clients import FetchRedirected, RecordsFetched
 from fencepost.protocol.long_work import LongWork
 from fencepost.protocol.records.summary import visible_records
 from fencepost.protocol.wire import (
@@ -208,8 +208,8 @@ class _DelayedFetch(Struct, eq=False):
         throttle_ms = 0
         if self._sensor is not None:
             throttle_ms = self._sensor.charge_unless_throttled(attempt.bytes_read, self._context.clock.monotonic_ms())
-        if throttle_ms > 0:
-            self._slot.mute(throttle_ms)
+        if self._sensor is not None and throttle_ms > 0:
+            self._slot.mute(throttle_ms, self._sensor.limit)
             body = encode_fetch_response(self._version, NO_ERROR, session_id, [], throttle_ms=throttle_ms)
             self._slot.respond(body)
             return
@@ -233,6 +233,7 @@ class _DelayedFetch(Struct, eq=False):
                     (name(key), part.partition, part.error) for key, parts in topics for part in parts
                 ]
             trace.events += [self._trace_event(trace, *read) for read in attempt.with_records]
+            trace.events += [FetchRedirected(trace.client, *key, replica) for key, replica in attempt.redirected]
         self._slot.respond(encode_fetch_response(self._version, NO_ERROR, session_id, topics, endpoints))
 
     def _trace_event(
@@ -287,6 +288,7 @@ class _FetchAttempt:
         "idle",
         "is_full",
         "must_complete",
+        "redirected",
         "targets",
         "topics",
         "with_records",
@@ -313,6 +315,7 @@ class _FetchAttempt:
         self.bytes_read = 0
         self.must_complete = False
         """Whether an error, a diverging epoch or a redirect makes waiting pointless."""
+        self.redirected: tuple[tuple[TopicPartition, NodeId], ...] = ()
         self._has_found_any = has_unchanged = bool(unchanged)
         self.is_full = False
         """Whether `max_bytes` limited a partition's read, so that the session must rotate its partitions."""
@@ -433,6 +436,7 @@ class _FetchAttempt:
         log_start_offset, stable = partition.log.log_start_offset, partition.last_stable_offset
         result = FetchResult(requested.partition, NO_ERROR, partition.high_watermark, stable, log_start_offset)
         result.preferred_read_replica = preferred
+        self.redirected += ((partition.topic_partition, preferred),)
         return result
 
     def _failed(self, key: TopicKey, requested: FetchPartition, result: FetchResult) -> FetchResult:

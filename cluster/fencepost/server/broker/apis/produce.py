@@ -441,7 +441,7 @@ class _DelayedProduce(Struct, eq=False):
         """Charge the request to the client's quota, and mute its connection if needed. Return the throttle time."""
         throttle_ms = sensor.charge(self.size_bytes, self._context.clock.monotonic_ms())
         if throttle_ms > 0:
-            self._slot.mute(throttle_ms)
+            self._slot.mute(throttle_ms, sensor.limit)
         return throttle_ms
 
     def _add_leader_hints(self) -> list[NodeEndpoint]:

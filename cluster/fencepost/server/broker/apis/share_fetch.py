@@ -114,7 +114,7 @@ async def _handle(context: BrokerContext, request: Request, message: Message, *,
         throttle_ms = sensor.charge_unless_throttled(size_bytes, context.clock.monotonic_ms())
         if throttle_ms <= 0:
             return response
-        slot.mute(throttle_ms)
+        slot.mute(throttle_ms, sensor.limit)
         return {**_response(context, session, acknowledged, {}), "throttle_time": timedelta(milliseconds=throttle_ms)}
 
 

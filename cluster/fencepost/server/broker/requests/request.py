@@ -118,8 +118,10 @@ class ResponseSlot(Struct, eq=False):
         """Close the connection, for an error that no response can express."""
         self._connection.close_on_error(reason)
 
-    def mute(self, duration_ms: int) -> None:
+    def mute(self, duration_ms: int, quota: float) -> None:
         """Mute a throttled client's connection (KIP-219). Call this before `respond`."""
+        if self.trace is not None:
+            self.trace.throttled(duration_ms, quota)
         self._connection.mute(duration_ms)
 
     def hold(self) -> Callable[[], None]:
