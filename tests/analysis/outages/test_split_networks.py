@@ -101,11 +101,12 @@ def test_limit_on_a_topic_counts_a_blocked_link_from_the_clients(verb):
     assert outcomes(result, 2) == ["violated", "holds"]
 
 
-def test_wait_for_a_paused_follower_is_stated_only_of_acks_all():
+def test_wait_for_a_paused_follower_is_stated_of_commits_and_not_of_writes():
     text = SHOP + "steps: [{id: hang, at: 1s, pause: b2, for: 2s}]"
     result = run(text, PAIR, "clients/shop/acks=1", "cluster/config/broker.session.timeout.ms=9000", "duration=4s")
     assert not [outage for outage in result.outages if outage.name == "shop"]
-    assert "acks=all writes to orders-0 wait for b2, still in the ISR." in [moment.text for moment in result.moments]
+    texts = [event.text for outage in result.outages for event in outage.events]
+    assert "commits to orders-0 wait for b2, still in the ISR" in texts
 
 
 def test_election_that_moves_a_reader_back_does_not_end_its_outage():

@@ -49,6 +49,27 @@ def test_no_near_miss(later):
     assert measured(*later) is None
 
 
+def stored_on(*brokers):
+    return [(name, events.BatchAppended("t", 0, "leader" if name == "b1" else "follower", 0, 0, 0)) for name in brokers]
+
+
+@pytest.mark.parametrize(
+    ("brokers", "loss", "expected"),
+    [
+        (("b1", "b2"), events.StepFired("s", "wipe", ("b2",)), SingleCopy(1, False, False, lost_by="b2")),
+        (("b1", "b2"), events.PartitionRoleChanged("t", 0, "follower", 0, 0, 0), SingleCopy(1, False, False, "b2")),
+        (("b1", "b2"), events.PartitionRoleChanged("t", 0, "follower", 0, 1, 0), None),
+        (("b1", "b2", "b3"), events.StepFired("s", "wipe", ("b2",)), None),
+    ],
+    ids=["wiped", "back without it", "back with it", "two copies remain"],
+)
+def test_record_is_alone_again_when_its_second_copy_is_lost(brokers, loss, expected):
+    metadata = events.PartitionMetadataApplied("t", 0, 1, 0, 0, (1, 2, 3), (1, 2, 3), (), 0)
+    steps = [("b1", metadata), *stored_on(*brokers), ("b1", acknowledged(-1)), ("lab", KILL), ("b2", loss)]
+    trace = [events.Traced(second * 1_000_000, *step) for second, step in enumerate([*steps, *stored_on("b2")])]
+    assert near_miss(trace, brokers, 0, 10_000_000) == expected
+
+
 def test_topic_with_one_replica_has_no_near_miss():
     assert measured(acknowledged(1), KILL, replicas=(1,), isr=(1,)) is None
 

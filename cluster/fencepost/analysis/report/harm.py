@@ -55,6 +55,7 @@ def harms(result: RunResult) -> list[str]:
     figures = figures_of(result)
     kinds = (
         _losses,
+        _overtaken,
         _disorder,
         _unresumed,
         _failures,
@@ -107,9 +108,10 @@ def _near_miss(result: RunResult) -> Iterator[str]:
     has_lost = result.lost or (result.overtime and result.overtime.lost)
     if (alone := result.near_miss) and result.is_read_back and not has_lost:
         setting = "acks=1" if alone.has_acks_1 else "an ISR of one"
+        cause = f"After {alone.lost_by} had lost its copy" if alone.lost_by else f"With {setting}"
         length = Amount(alone.seconds, alone.is_lower_bound).phrase(wait_text, exact_prefix="up to ")
         length = "less than 1 ms" if alone.seconds < 0.001 else length
-        yield f"With {setting}, acknowledged records were on only one replica for {length}."
+        yield f"{cause}, acknowledged records were on only one replica for {length}."
 
 
 def _losses(result: RunResult, figures: Figures) -> Iterator[str]:
@@ -125,6 +127,12 @@ def _losses(result: RunResult, figures: Figures) -> Iterator[str]:
             yield f"Group {shown(group.group)} skipped {_counted(group.skipped)}."
         if archived(group):
             yield f"Group {shown(group.group)} gave up {_counted(archived(group))} at the delivery limit."
+
+
+def _overtaken(result: RunResult, _figures: Figures) -> Iterator[str]:
+    """Describe the records that a consumer without a group has missed. No figure counts them."""
+    harms = (account.harm for account in result.accounts)
+    yield from (harm.summary for harm in harms if harm and harm.kind == "read" and harm.client)
 
 
 def _disorder(_result: RunResult, figures: Figures) -> Iterator[str]:

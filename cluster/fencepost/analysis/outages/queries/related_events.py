@@ -6,7 +6,7 @@ from bisect import bisect_left, bisect_right, insort
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from operator import attrgetter
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from fencepost.analysis.cluster.cluster_view import ClusterView
 from fencepost.analysis.cluster.event_text import is_routine_error, phrase
@@ -15,7 +15,7 @@ from fencepost.analysis.outages.queries.active_steps import StepPeriod
 from fencepost.analysis.outages.queries.obstacles import REASON_LENGTH_MAX, obstacle_of
 from fencepost.analysis.outages.thresholds import HANDOVER_US
 from fencepost.base.plain_text import shown
-from fencepost.base.trace import clients, events, groups, histories, restarts, shares, waits
+from fencepost.base.trace import clients, events, groups, histories, restarts, waits
 from fencepost.base.trace.event import Traced
 from fencepost.base.trace.faults import ClientFaulted
 from fencepost.base.trace.log_dirs import LogDirectoryChanged
@@ -191,31 +191,21 @@ class EventIndex:
             self._groups[event.group].append(RelatedEvent(traced.time_us, "cluster", f"{shown(event.group)} {text}"))
 
     def _index_expiries(self, trace: Sequence[Traced]) -> None:
-        """Index when each group dropped a member whose process had been killed, and how long it had waited for that."""
-        members: dict[str, tuple[str, ...]] = {}  # by group
-        latest_membership: dict[str, tuple[str, str]] = {}  # by client: its group and member ID
-        timeouts_ms: dict[str, int] = {}  # by client
-        killed: dict[tuple[str, str], tuple[str, int]] = {}  # by group and member ID: the client, and when
-        assignments = groups.GroupAssigned, groups.ConsumerAssigned, shares.ShareMemberAssigned
-        for traced in select(trace, groups.GroupStateChanged, groups.JoinRequested, ClientFaulted, *assignments):
-            match event := traced.event:
-                case groups.JoinRequested():
-                    timeouts_ms[event.client] = event.session_timeout_ms
-                case groups.GroupAssigned() | groups.ConsumerAssigned() | shares.ShareMemberAssigned():
-                    latest_membership[event.client] = event.group, event.member
-                case ClientFaulted(state="killed") if event.client in latest_membership:
-                    killed[latest_membership.pop(event.client)] = event.client, traced.time_us
-                case groups.GroupStateChanged():
-                    for member in members.get(event.group, ()):
-                        if (event.group, member) in killed and member not in event.members:
-                            client, killed_us = killed.pop((event.group, member))
-                            text = f"{shown(event.group)} stops waiting for the killed process of {shown(client)}"
-                            text += f" (session.timeout.ms={timeouts_ms[client]})" if timeouts_ms.get(client) else ""
-                            expiry = RelatedEvent(
-                                traced.time_us, "recovery", text, lasted_us=traced.time_us - killed_us
-                            )
-                            insort(self._groups[event.group], expiry, key=_time_of)
-                    members[event.group] = event.members
+        """Index when each group dropped a member whose process had been killed, and which timeout had expired."""
+        killed_us: dict[str, int] = {}
+        for traced in select(trace, groups.MemberRemoved, ClientFaulted):
+            event: Any = traced.event
+            if isinstance(event, ClientFaulted):
+                if event.state == "killed":
+                    killed_us[event.client] = traced.time_us
+            elif event.reason != "left" and event.client in killed_us:
+                timeout = "session.timeout.ms" if event.reason == "session" else "max.poll.interval.ms"
+                text = f"{shown(event.group)} stops waiting for the killed process of {shown(event.client)}"
+                lasted_us = traced.time_us - killed_us.pop(event.client)
+                expiry = RelatedEvent(
+                    traced.time_us, "recovery", f"{text} ({timeout}={event.timeout_ms})", lasted_us=lasted_us
+                )
+                insort(self._groups[event.group], expiry, key=_time_of)
 
 
 def _with_subject(name: str, text: str) -> str:

@@ -16,7 +16,6 @@ from fencepost.analysis.cluster.faults import sides_of
 from fencepost.analysis.cluster.handlers import Handlers, LeaderOnly
 from fencepost.analysis.cluster.reachability import Reachability
 from fencepost.analysis.cluster.wording import count, listed
-from fencepost.analysis.outages.outage import COORDINATOR_TOPICS
 from fencepost.analysis.outages.periods import Period, Reason, union
 from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.base.ids import NO_NODE, TopicPartition, partition_key
@@ -419,8 +418,7 @@ class ClusterOutages:
             return Reason(text, tuple(name for name in replicas if name not in isr), needs_controller=True)
         starting = [name for name in isr if name in self._restarting and name != leader]
         if missing := tuple(dict.fromkeys((*self._unreachable_from(leader, isr), *starting))):
-            writes = "writes" if key.topic in COORDINATOR_TOPICS else "acks=all writes"  # coordinators use no other
-            text = f"{writes} to {key} wait for {listed(missing)}, still in the ISR"
+            text = f"commits to {key} wait for {listed(missing)}, still in the ISR"
             return Reason(text, missing, needs_controller=True)
         return None
 
