@@ -183,9 +183,13 @@ class _ClientWaits:
         """Return the names of the partitions and topics whose outage is a producer's unfinished wait."""
         tracker = self._tracker
         waits = (wait for own, wait in tracker.unserved_writes(self._now_us) if own is producer)
-        awaited = [wait.partition for wait in waits if wait.partition and tracker.is_cut_short(wait)]
-        keys = (key for key in tracker.cluster.unreadable if any(covers(own, key) for own in awaited))
-        return {name for key in keys for name in (str(key), key.topic)}
+        names: set[str] = set()
+        for wait in filter(tracker.is_cut_short, waits):
+            assert wait.partition is not None
+            for key in tracker.cluster.unreadable:
+                if covers(wait.partition, key) and not tracker.has_just_recovered(key, wait, self._now_us):
+                    names.update((str(key), key.topic))
+        return names
 
     def of_transaction(self, producer: ProducerWaits) -> UnfinishedWait | None:
         """Return the wait of a workload's records in its first long transaction, which the healing ends early."""

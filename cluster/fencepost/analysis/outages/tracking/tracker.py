@@ -251,7 +251,19 @@ class OutageTracker:
                     assert outage.partition is not None
                     served_us = self.served_writes_us(outage.partition, outage)
                     for part in outage.split_at(served_us, producer.shortest_outage_us):
-                        yield producer, part
+                        is_open = part.is_open and not self.has_just_recovered(outage.partition, part, now_us)
+                        yield producer, replace(part, is_open=is_open)
+
+    def has_just_recovered(self, key: TopicPartition, wait: Period, now_us: int) -> bool:
+        """Whether a partition's own outage ended a moment before the end of a producer's wait, or of the faults.
+
+        The producer's retry is then on its way, and its wait does not keep the partition's outage open.
+        """
+        end_us = min(wait.ended_us, self.phases.get("heal", now_us))
+        keys = [own for own in self.cluster.unreadable if covers(key, own)]
+        outages = (outage for own in keys for outage in self.cluster.unwritable(own, now_us))
+        ended = (outage for outage in outages if not self.is_cut_short(outage))
+        return any(outage.length_us >= OUTAGE_US and 0 <= end_us - outage.ended_us < OUTAGE_US / 2 for outage in ended)
 
     def served_writes_us(self, key: TopicPartition, period: Period) -> list[int]:
         """Return when in a period a partition, or any for ANY_PARTITION, served a write. With acks=0, that arrived."""
