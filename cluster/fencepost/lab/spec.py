@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -45,6 +45,8 @@ class BrokerSpec:
     disk_bytes: int = 0
     version: str = ""
     """The Kafka release as which it first starts, or empty for the cluster's."""
+    is_removed: bool = False
+    """Whether it was removed before this start of a stored cluster. It then also `joins_later`, if ever."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -238,11 +240,13 @@ class ClusterSpec:
             cause = "In combined mode every controller is one of the brokers."
             raise LabError(cause, "Use at most as many controllers as brokers.", USAGE)
         topics = [topic.name for topic in self.topics]
+        # A topic may exist already, with replicas on a broker that was removed since.
+        hosts = [broker.name for broker in self.brokers if broker.is_removed or not broker.joins_later]
         for topic in self.topics:
             if topics.count(topic.name) > 1:
                 raise LabError(f"The topic {topic.name} is listed twice.", "Name each topic once.", USAGE)
-            check_topic(topic, sum(not broker.joins_later for broker in self.brokers), self.config_release)
-            check_placement(topic, [broker.name for broker in self.brokers if not broker.joins_later])
+            check_topic(topic, len(hosts), self.config_release)
+            check_placement(topic, hosts)
         self._check_racks()
         try:
             Configs.of(self.properties, self.profile)
@@ -273,6 +277,14 @@ class ClusterSpec:
         grown = replace(self, brokers=(*self.brokers, BrokerSpec(name, rack, joins_later=True)))
         grown.check()
         return grown
+
+    def with_removed(self, names: Collection[str]) -> ClusterSpec:
+        """Return this cluster with some brokers removed. They keep their names and IDs, but are not started."""
+        brokers = (
+            replace(broker, joins_later=True, is_removed=True) if broker.name in names else broker
+            for broker in self.brokers
+        )
+        return replace(self, brokers=tuple(brokers))
 
     def _check_racks(self) -> None:
         for name in self.controller_racks:

@@ -17,7 +17,7 @@ _KINDS = {"java": "Java clients", "librdkafka": "librdkafka and kcat", "python":
 
 def announce(ready: dict[str, Any]) -> None:
     """Print the cluster's addresses, and what clients need to log in."""
-    nodes = ", ".join(node["name"] for node in ready["nodes"] if not node.get("crash"))
+    nodes = ", ".join(node["name"] for node in ready["nodes"] if node["state"] not in ("crashed", "removed"))
     say(f"Cluster {ready['name']} is ready after {ready['started_in_s']:.2f} s: {nodes}")
     say_releases(ready["nodes"])
     typer.echo(f"export BOOTSTRAP_SERVERS={ready['bootstrap']}")

@@ -186,7 +186,8 @@ def _numbered_cluster(stored: ClusterSpec | None, given: Mapping[str, Any]) -> C
         cluster = stored if given.get("controllers") in (None, len(stored.controllers)) else None
     cluster = cluster or numbered_cluster(brokers, controllers, combined=combined)
     # Kafka's default of one replica would leave no failover to observe.
-    return replace(cluster, properties={"default.replication.factor": str(min(_REPLICATION_FACTOR, max(1, brokers)))})
+    members = sum(not broker.is_removed for broker in cluster.brokers)
+    return replace(cluster, properties={"default.replication.factor": str(min(_REPLICATION_FACTOR, max(1, members)))})
 
 
 def _scenario_plan(file: Path, given: Mapping[str, Any]) -> Plan:

@@ -121,7 +121,7 @@ class FaultInjector:
 
     async def start_unless_crashed(self, name: str) -> None:
         """Start a node that has exited after a disk error. `ProcessControl` leaves one that has crashed down."""
-        await self._processes.apply("start", name)
+        await self._processes.apply("start", name, is_undo=True)
 
     def is_member(self, name: str) -> bool:
         """Whether a node has joined the cluster and has not been removed."""
@@ -563,7 +563,7 @@ class FaultInjector:
         """Start the nodes that exited because of a disk error."""
         for name in fault.targets:
             if not self._target.is_running(name) and not self._is_kept(name, fault, DOWN):
-                await self._processes.apply("start", name)
+                await self._processes.apply("start", name, is_undo=True)
 
     def _is_kept(self, name: str, healed: FaultRecord, verbs: tuple[str, ...]) -> bool:
         """Whether a fault other than `healed` keeps a node down or paused."""

@@ -29,6 +29,7 @@ from fencepost.server.restart_times import SHUTDOWN_TIME
 
 _ABSENT = "absent"
 _CRASHED = "crashed"
+_REMOVED = "remove-broker"
 
 _UP = ("running", "paused")
 _NOT_RUNNING = (_UP, "is not running", "Start it first: fencepost break start {}.")
@@ -63,7 +64,11 @@ class ProcessControl:
         self._target = target
         self._rng = rng
         self._restarts_crashed = restarts_crashed
-        self._down = {broker.name: _ABSENT for broker in target.spec.brokers if broker.joins_later}
+        self._down = {
+            broker.name: _REMOVED if broker.is_removed else _ABSENT
+            for broker in target.spec.brokers
+            if broker.joins_later
+        }
         """The nodes that are down on purpose, each with the verb that took it down."""
         # Nodes with a faulty or limited disk may exit by themselves.
         self._faulty_disks = dict.fromkeys(broker.name for broker in target.spec.brokers if broker.disk_bytes)
@@ -76,11 +81,11 @@ class ProcessControl:
     @property
     def removed_brokers(self) -> tuple[str, ...]:
         """The brokers that were removed permanently."""
-        return tuple(name for name, verb in self._down.items() if verb == "remove-broker")
+        return tuple(name for name, verb in self._down.items() if verb == _REMOVED)
 
     def is_member(self, name: str) -> bool:
         """Whether a node has joined the cluster and has not been removed."""
-        return self._down.get(name) not in (_ABSENT, "remove-broker")
+        return self._down.get(name) not in (_ABSENT, _REMOVED)
 
     def has_crashed(self, name: str) -> bool:
         """Whether a bug or a signal has ever ended a node, and not a fault or an error that it reported."""
@@ -156,6 +161,8 @@ class ProcessControl:
         async with self._locks[name]:
             if name in self._controls:
                 return await self._change_client(verb, name, is_undo=is_undo)
+            if self._down.get(name) == _REMOVED and (is_undo or verb == "restart"):
+                return False  # only a step that starts or adds it brings it back
             if verb == "wipe":
                 has_changed = await self._change(verb, name, settings)
                 if has_changed:

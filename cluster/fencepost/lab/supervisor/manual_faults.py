@@ -233,10 +233,15 @@ class ManualFaults:
         action, order, cluster = await self._resolve(request)
         self._table.check(order)
         await self._table.require_effect(order)
+        if request.verb == "remove-broker" and self._target.is_ours:
+            self._require_survivors(order.names, cluster)
         with self._recorded(request, order) as manual:
             earlier_stops = len(self._target.failed_stops)
             self._set_end(manual.fault_id, manual.until_ms)
-            await self._table.inject(manual.fault)
+            try:
+                await self._table.inject(manual.fault)
+            finally:
+                self._target.record_removed(self._table.removed_brokers)
             manual.warnings = (*self._target.failed_stops[earlier_stops:], *self._unreached(order))
             manual.warnings += self._older_controllers() if request.written.get("version") else ()
             if can_lose_quorum(order):
@@ -251,6 +256,20 @@ class ManualFaults:
         if request.for_ms and manual.fault in self._table.active:
             self._heal_after(manual.fault_id, request.for_ms / 1000)
         return manual
+
+    def _require_survivors(self, leaving: Collection[str], cluster: Observation) -> None:
+        """Raise LabError (usage) if the cluster could never start again without these nodes."""
+        if strangers := [name for name in leaving if name not in cluster.brokers]:
+            raise LabError(f"{strangers[0]} is not a broker.", "Use remove-controller, or stop.", USAGE)
+        remaining = {name for name in self._target.node_names if self.is_member(name) and name not in leaving}
+        removal = f"Removing {', '.join(leaving)} would leave the cluster"
+        if remaining.isdisjoint(cluster.brokers):
+            raise LabError(f"{removal} without a broker.", "Add another broker first, or use stop.", USAGE)
+        voters = cluster.voters()
+        has_quorum = 2 * len(remaining.intersection(voters)) > len(voters)
+        if not has_quorum and any(name in voters for name in leaving):
+            cause = f"{removal} without a majority of its controllers ({', '.join(voters)})."
+            raise LabError(cause, "Use stop, after which the node returns with the next start.", USAGE)
 
     async def _until_registered(self, brokers: tuple[str, ...]) -> None:
         """Wait for new brokers, because the next step usually assigns replicas to them."""
@@ -377,13 +396,15 @@ class ManualFaults:
         await self._table.close()
 
     def node_state(self, name: str) -> str:
-        """Return `running`, `paused`, `unreachable`, `killed`, `stopped` or `crashed`."""
+        """Return `running`, `paused`, `unreachable`, `killed`, `stopped`, `removed` or `crashed`."""
         if name in self._target.paused:
             return "paused"
         if self._target.is_unreachable(name) or self._target.is_silent(name):
             return "unreachable"
         if self._target.is_running(name):
             return "running"
+        if name in self._table.removed_brokers:
+            return "removed"
         if name in self._target.crashes:
             return "crashed"
         last_exit = self._target.last_exits.get(name)

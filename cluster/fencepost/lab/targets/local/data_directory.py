@@ -25,6 +25,7 @@ from fencepost.runtime.desktop_files import is_desktop_file
 from fencepost.server.storage.identity import IDENTITY_PATH
 
 _FILE = "cluster.json"
+_REMOVED = "removed_brokers"
 _LOCK = ".lock"
 _SECURITY = "security"
 _POLL_S = 0.05
@@ -39,6 +40,7 @@ class DataDirectory:
     def __init__(self, path: Path, spec: ClusterSpec, owner: str = "") -> None:
         self.path = path
         self._owner = owner
+        self.removed_brokers: tuple[str, ...] = ()
         try:
             path.mkdir(parents=True, exist_ok=True)
             self._reject_foreign_files()
@@ -64,8 +66,9 @@ class DataDirectory:
         return self.path / name
 
     def record_shape(self, spec: ClusterSpec) -> None:
-        """Record that the cluster has gained a broker."""
-        _write(self.path / _FILE, {"cluster_id": self.cluster_id, "name": self._owner, **_shape(spec)})
+        """Record the cluster's nodes, and which of them are `removed_brokers`."""
+        removed = {_REMOVED: list(self.removed_brokers)} if self.removed_brokers else {}
+        _write(self.path / _FILE, {"cluster_id": self.cluster_id, "name": self._owner, **_shape(spec), **removed})
 
     def close(self) -> None:
         """Release the lock."""
@@ -90,6 +93,7 @@ class DataDirectory:
             return cluster_id
         cluster_id = str(stored.pop("cluster_id"))
         owner = stored.pop("name", "")
+        self.removed_brokers = tuple(stored.pop(_REMOVED, ()))
         if owner not in ("", self._owner):
             cause = f"{self.path} holds the data of another cluster, {owner}."
             remedy = (
@@ -128,7 +132,8 @@ def stored_topology(path: Path) -> ClusterSpec | None:
     if stored is None or not isinstance(stored.get("controllers"), list):
         return None
     brokers = tuple(BrokerSpec(str(name)) for name in stored["brokers"])
-    return ClusterSpec(brokers, tuple(map(str, stored["controllers"])), bool(stored.get("combined")))
+    topology = ClusterSpec(brokers, tuple(map(str, stored["controllers"])), bool(stored.get("combined")))
+    return topology.with_removed(stored.get(_REMOVED, ()))
 
 
 def _read_cluster_file(path: Path) -> dict[str, Any] | None:
@@ -138,7 +143,8 @@ def _read_cluster_file(path: Path) -> dict[str, Any] | None:
     except (FileNotFoundError, ValueError):
         return None
     is_valid = isinstance(stored, dict) and isinstance(stored.get("cluster_id"), str)
-    return stored if is_valid and isinstance(stored.get("brokers"), list) else None
+    is_valid = is_valid and isinstance(stored.get("brokers"), list) and isinstance(stored.get(_REMOVED, []), list)
+    return stored if is_valid else None
 
 
 def _write(file: Path, content: dict[str, Any]) -> None:

@@ -140,7 +140,8 @@ def unready_partitions(observation: Observation, topics: Sequence[str]) -> list[
     A topic that a broker does not know yet is listed by its name.
     """
     missing: dict[str, None] = {}
-    left_out = {observation.spec.node_ids[name] for name in observation.left_out}
+    removed = [broker.name for broker in observation.spec.brokers if broker.is_removed]
+    left_out = {observation.spec.node_ids[name] for name in (*observation.left_out, *removed)}
     for name in _required_brokers(observation):
         reply = observation.replies.get(name)
         states = [] if reply is None else [state for state in reply.known if state.topic in topics]

@@ -122,7 +122,7 @@ class LocalTarget:
             )
         self._scratch = None if directory else Path(tempfile.mkdtemp(prefix="fencepost-"))
         self._data = DataDirectory(directory or self._scratch or Path(), spec, name)
-        self.spec = spec
+        self.spec = spec = spec.with_removed(self._data.removed_brokers)
         self.node_names: tuple[str, ...] = spec.node_names
         self.node_ids: Mapping[str, NodeId] = spec.node_ids
         self.cluster_id = cluster_id or self._data.cluster_id
@@ -273,6 +273,12 @@ class LocalTarget:
         self._configs[name] = new_broker_config(self._configs[first], spec, added[name])
         self._calls.add(name, spec.node_ids[name], added[name])
         self.tracing.add_node(name)
+
+    def record_removed(self, brokers: tuple[str, ...]) -> None:
+        """Store which brokers are removed now, so that the cluster's next start leaves them down."""
+        if self.is_ours and brokers != self._data.removed_brokers:
+            self._data.removed_brokers = brokers
+            self._data.record_shape(self.spec)
 
     def readdress(self, name: str) -> None:
         """Give a broker a new port for clients, from its next start on. Raises LabError."""
