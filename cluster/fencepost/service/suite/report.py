@@ -61,7 +61,7 @@ class ScheduleOutcome:
         """Return the status line, and the evidence, cause and fix of each problem."""
         result = self.result
         summary, *details = result.summary.split("\n")
-        prefix = "" if result.status != "inconclusive" else "error: " if result.is_error else "inconclusive: "
+        prefix = "error: " if result.status == "inconclusive" and result.is_error else ""
         problems = [finding for finding in result.findings if finding.severity != "allowed"]
         shown_in_full = next(
             (finding for finding in problems if finding.severity == "fail" and finding.histories), None
