@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from msgspec import Struct
 
 from fencepost.analysis.cluster.handlers import Handlers, dispatch
-from fencepost.base.trace.clients import ClientConnected, HandshakeFailed
+from fencepost.base.trace.clients import ClientConnected, HandshakeFailed, RequestThrottled
 from fencepost.base.trace.events import REFUSED, TIMED_OUT, StepEnded, StepFired, Traced, base_step
 from fencepost.base.trace.faults import FaultHits, HealingBegan
 from fencepost.base.trace.selection import select
@@ -43,12 +43,14 @@ class Steps:
         self._by_step: dict[str, list[StepExecution]] = {}
         self._ended_us: dict[str, int] = {}
         self._handshakes: dict[str, int] = {}  # by the ID of each active `expire-certificate`
+        self._throttled_us: dict[tuple[str, bool, int], int] = {}  # the last time, by client, is_produce and limit
         self._final_hits: list[tuple[int, FaultHits]] = []
         self.handlers: Handlers = {
             StepFired.kind: self._on_fired,
             HealingBegan.kind: self._on_healing,
             StepEnded.kind: self._on_ended,
             FaultHits.kind: self._on_hits,
+            RequestThrottled.kind: self._on_throttled,
             HandshakeFailed.kind: self._on_handshake,
             ClientConnected.kind: self._on_handshake,
         }
@@ -71,6 +73,9 @@ class Steps:
         """Count a hit of an expired certificate, which affects only new connections."""
         for step in self._handshakes:
             self._handshakes[step] += traced.node in self.executions[step].event.targets
+
+    def _on_throttled(self, traced: Traced, event: RequestThrottled) -> None:
+        self._throttled_us[event.client, event.api == "Produce", event.limit] = traced.time_us
 
     def _on_hits(self, traced: Traced, event: FaultHits) -> None:
         step = base_step(event.step)
@@ -125,6 +130,13 @@ class Steps:
     def times_fired(self, step: str) -> int:
         """Return how often a step has fired."""
         return len(self._by_step.get(step, ()))
+
+    def has_throttled(self, client: str | None, limit: int, since_us: int, *, is_produce: bool) -> bool:
+        """Whether a quota of `limit` bytes per second has delayed a request of a client, or of any, since a time."""
+        return any(
+            client in (None, name) and quota == [is_produce, limit] and time_us >= since_us
+            for (name, *quota), time_us in self._throttled_us.items()
+        )
 
     def misses(self, since_us: int = 0) -> dict[str, FaultHits]:
         """Return the steps whose faults ended since a time without a hit, each with the clients that were seen."""

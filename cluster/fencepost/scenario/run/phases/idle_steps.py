@@ -1,16 +1,19 @@
-"""Notices the `start` and `resume` steps that changed nothing, and says what to write instead.
+"""Notices the `start`, `resume` and `quota` steps that changed nothing.
 
-Such a step omits no fault, so it does not change the verdict. It usually means that another process stays down.
+Such a step omits no fault, so it does not change the verdict. An idle `start` usually means that another process stays
+down, and a generous quota is a valid experiment.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 
+from fencepost.analysis.cluster.steps import Steps
 from fencepost.analysis.report.remarks import Remark
 from fencepost.lab.faults.fault import FaultRecord
 from fencepost.lab.faults.injector import BACK, FaultInjector
-from fencepost.scenario.language.planning.plan import PlannedStep
+from fencepost.lab.operations.models import Quota
+from fencepost.scenario.language.planning.plan import OperationAction, PlannedStep
 
 _UNDONE_BY = {fault: verb for verb in ("start", "resume") for fault in BACK[verb]}
 
@@ -58,6 +61,22 @@ class IdleSteps:
         if step.remember is not None:
             return f"{left}. Write `{verb}: ${step.remember}`"
         return f"{left}. Add `for: 5s` to step {step.id}, or add `as: victim` to it and write `{verb}: $victim`"
+
+
+def idle_quotas(fired: Mapping[str, PlannedStep], moments: Steps) -> Iterator[Remark]:
+    """Yield a remark for each step that set a quota which then delayed no request."""
+    for step in {step.id: step for step in fired.values()}.values():
+        quota = step.action.operation if isinstance(step.action, OperationAction) else None
+        fired_us = moments.fired_us(step.id)
+        if not isinstance(quota, Quota) or fired_us is None or step.is_optional or step.id in moments.refused:
+            continue
+        has_delayed = [
+            moments.has_throttled(quota.client, rate, fired_us, is_produce=is_produce)
+            for rate, is_produce in ((quota.producer_byte_rate, True), (quota.consumer_byte_rate, False))
+            if isinstance(rate, int)
+        ]
+        if has_delayed and not any(has_delayed):
+            yield Remark("ignored", f"the quota of step {step.id} delayed no request", step.id)
 
 
 def _were(names: tuple[str, ...]) -> str:
