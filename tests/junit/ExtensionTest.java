@@ -164,7 +164,7 @@ class ExtensionTest {
         try (var consumer = cluster.watch(new KafkaConsumer<>(config, new StringDeserializer(), new StringDeserializer()))) {
             consumer.subscribe(List.of("watched"));
             var first = consumer.poll(Duration.ofSeconds(30)).iterator().next();
-            assertTrue(errorOutputOf(() -> cluster.check("worked-at-least-once")).contains("Only delivery was checked"));
+            cluster.check("worked-at-least-once");
             cluster.processed(first, "audit");
             consumer.seek(new TopicPartition("watched", 0), 2);
             cluster.processed(consumer.poll(Duration.ofSeconds(30)).iterator().next(), "audit");

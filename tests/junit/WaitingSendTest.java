@@ -10,7 +10,7 @@ import org.apache.kafka.common.serialization.StringSerializer;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 
-/** Ends while a send waits. test_junit_extension.py reads the warning. */
+/** Ends while a send waits, which the extension then awaits. */
 @FencepostTest(topics = "held:1:3", profile = "kafka", arguments = {"--controllers", "1"})
 class WaitingSendTest {
     private static KafkaProducer<String, String> producer;
@@ -29,6 +29,7 @@ class WaitingSendTest {
         producer.send(new ProducerRecord<>("held", "second"));
         cluster.await("leo(held-0) == 2", Duration.ofSeconds(30));
         cluster.check("failed(waiter) == 0");
-        Thread.currentThread().interrupt(); // this must not prevent the warning or the healing
+        cluster.heal();
+        Thread.currentThread().interrupt(); // this must not prevent the wait or the healing
     }
 }

@@ -62,4 +62,3 @@ def test_examples_pass_with_maven(tmp_path):
     assert "num.network.threads=9 is ignored" in printed and "num.replica.fetchers=2 is ignored" in printed
     assert printed.count("[WARNING] Fencepost: segment.jitter.ms=7 is ignored") == 1
     assert re.search(r"\[WARNING\] Fencepost: b1 was fenced .* no fault caused that.*steady", printed)
-    assert "a send of waiter was still waiting" in printed

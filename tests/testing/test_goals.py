@@ -285,7 +285,7 @@ def test_every_key_of_a_goal_is_a_typed_keyword():
 
 
 @pytest.mark.thorough
-def test_pass_on_delivery_alone_warns_and_fails_only_on_request():
+def test_pass_on_delivery_alone_does_not_warn():
     @once
     async def test(sim):
         await feed(sim, [1])
@@ -294,13 +294,9 @@ def test_pass_on_delivery_alone_warns_and_fails_only_on_request():
             await consumer.commit()
         sim.check("worked-at-least-once")
 
-    with warnings.catch_warnings(record=True) as caught:
-        warnings.simplefilter("error", UserWarning)
+    with warnings.catch_warnings(record=True, action="always", category=PartialPass) as caught:
         test()
-        assert any("Only delivery" in str(one.message) for one in caught)
-        warnings.simplefilter("error", PartialPass)
-        with pytest.raises(PartialPass):
-            test()
+    assert not [warning for warning in caught if warning.category is PartialPass]
 
 
 def test_outage_of_an_unknown_group_is_no_pass():

@@ -225,9 +225,8 @@ def test_batch_that_is_queued_again_behind_a_later_one_is_out_of_order():
 
 
 @pytest.mark.thorough
-def test_order_passes_with_a_warning_if_a_failed_send_has_no_equal_resend():
-    with pytest.warns(fencepost.PartialPass, match="A send to orders failed"):
-        assert verdict(partial(requeue_batch, resent="milk, attempt 2"), "per-key-order") == "pass"
+def test_order_passes_if_a_failed_send_has_no_equal_resend():
+    assert verdict(partial(requeue_batch, resent="milk, attempt 2"), "per-key-order") == "pass"
 
 
 @pytest.mark.thorough

@@ -1,7 +1,7 @@
 """In the middle of a test, a count describes the present."""
 
 import asyncio
-import warnings
+from contextlib import nullcontext
 
 import pytest
 from aiokafka import AIOKafkaProducer
@@ -9,48 +9,43 @@ from confluent_kafka import Producer
 
 import fencepost
 
-pytestmark = pytest.mark.thorough
-
-
-def warnings_of(test):
-    with warnings.catch_warnings(record=True) as caught:
-        warnings.simplefilter("always")
-        test()
-    return [str(warning.message) for warning in caught if warning.category is fencepost.PartialPass]
+pytestmark = [pytest.mark.thorough, pytest.mark.filterwarnings("ignore::fencepost.PartialPass")]
 
 
 @pytest.mark.parametrize(
-    ("condition", "ending", "warns"),
+    ("condition", "ending", "passes"),
     [
-        ("failed(shop) == 0", "waiting", True),
-        ("unknown == 0", "waiting", True),
-        ("failed(shop) == 0", "acknowledged", False),
-        ("failed(shop) == 0", "another send waiting", False),
-        ("acked(shop) == 1", "waiting", False),
-        ("lag(orders-0) <= 1", "waiting", False),
+        ("failed(shop) == 0", "timeout", False),
+        ("unknown == 0", "timeout", False),
+        ("failed(shop) == 0", "acknowledged after the test", True),
+        ("failed(shop) == 0", "acknowledged", True),
+        ("acked(shop) == 1", "timeout", True),
+        ("lag(orders-0) <= 1", "timeout", True),
     ],
 )
-def test_true_count_passes_and_warns_only_if_its_send_stays_undecided(condition, ending, warns):
+def test_count_passes_only_if_the_send_that_was_waiting_succeeds(condition, ending, passes):
     @fencepost.simulated(seeds=1, brokers=2, controllers=1, topics={"orders": 1})
     async def test(sim):
-        producer = AIOKafkaProducer(bootstrap_servers=sim.bootstrap, client_id="shop", acks="all")
+        producer = AIOKafkaProducer(
+            bootstrap_servers=sim.bootstrap, client_id="shop", acks="all", request_timeout_ms=6000
+        )
         await producer.start()
         await producer.send_and_wait("orders", b"first")
-        await sim.pause("followers(orders-0)")
+        await sim.hold("leader(orders-0) -> followers(orders-0)", for_="60s" if ending == "timeout" else "4s")
         second = await producer.send("orders", b"second")
         await asyncio.sleep(3)
         sim.check(condition)
-        if ending != "waiting":
-            await sim.heal()
+        if ending == "acknowledged":
             await second
-        if ending == "another send waiting":
-            await producer.send("orders", b"third")
+        second.add_done_callback(lambda sent: sent.cancelled() or sent.exception())
 
-    assert ["still waiting" in text for text in warnings_of(test)] == [True] * warns
+    with nullcontext() if passes else pytest.raises(fencepost.Inconclusive, match="passed too early"):
+        test()
 
 
 @pytest.mark.live
-def test_count_on_real_brokers_warns_until_its_send_ends():
+def test_count_on_real_brokers_is_undecided_until_its_send_ends(monkeypatch):
+    monkeypatch.setattr("fencepost.testing.cluster._SENDS_WAIT_S", 0.5)
     with fencepost.Cluster(2, {"orders": 1}, controllers=1, profile="kafka") as cluster:
         watched, plain = ({"bootstrap.servers": cluster.bootstrap, "client.id": name} for name in ("watched", "plain"))
         producers = [cluster.watch(Producer(watched), watched), Producer(plain)]
@@ -68,11 +63,9 @@ def test_count_on_real_brokers_warns_until_its_send_ends():
                 producer.flush()
 
         send_and_check(2)
-        while_waiting = warnings_of(cluster.warn_of_undecided_counts)
+        with pytest.raises(fencepost.Inconclusive, match=r"(?s)failed\(watched\) == 0 is undecided.*failed\(plain\)"):
+            cluster.await_undecided_counts()
         finish_sends()
         send_and_check(4)
         finish_sends()
-        afterwards = warnings_of(cluster.warn_of_undecided_counts)
-
-    assert [text.partition(" passed")[0] for text in while_waiting] == ["failed(watched) == 0", "failed(plain) == 0"]
-    assert afterwards == []
+        cluster.await_undecided_counts()

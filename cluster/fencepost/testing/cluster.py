@@ -15,6 +15,7 @@ import itertools
 import json
 import os
 import subprocess
+import time
 import warnings
 from collections.abc import Mapping, Sequence
 from functools import partial
@@ -40,6 +41,7 @@ from fencepost.testing.expectations import (
     CheckKeys,
     FaultMissed,
     GoalKeys,
+    Inconclusive,
     PartialPass,
     UnplannedFailover,
     expectations,
@@ -52,6 +54,7 @@ from fencepost.testing.unawaited import Unawaited, must_await
 from fencepost.testing.watching.libraries import watched
 from fencepost.testing.watching.outbox import close_histories, flush_histories, open_recorder
 
+_SENDS_WAIT_S, _SENDS_POLL_S = 5.0, 0.2
 _END_S = 30.0
 _REPLICATION_FACTOR = 3
 
@@ -177,7 +180,7 @@ class Cluster(FaultVerbs[Fault]):
             if failure is None:
                 self.warn_of_misses()
                 self.warn_of_short_faults()
-                self.warn_of_undecided_counts()
+                self.await_undecided_counts()
                 self.warn_of_failovers()
             elif isinstance(failure, type) and not issubclass(failure, KeyboardInterrupt | SystemExit):
                 self.warn_of_failovers()  # one may explain the failure
@@ -347,10 +350,10 @@ class Cluster(FaultVerbs[Fault]):
         warn(remark, PartialPass, stacklevel)
 
     def _warn_of_remarks(self, result: Mapping[str, Any]) -> None:
-        """Warn once about each remark of a pass. A caveat is left to its check, which warns every time."""
+        """Warn once about each remark of a pass. `require_pass` warns about a finding every time."""
         for remark in result["remarks"] if result["verdict"] == "as-expected" else ():
             is_new = remark["text"].removesuffix(".") not in self._reported_remarks
-            if remark["limits_the_pass"] and remark["kind"] != "caveat" and is_new:
+            if remark["limits_the_pass"] and remark["kind"] != "finding" and is_new:
                 self._warn(remark["text"], stacklevel=4)
 
     def warn_of_misses(self) -> None:
@@ -367,12 +370,19 @@ class Cluster(FaultVerbs[Fault]):
             for text in send_command(self.name, "short-faults"):
                 warn(text, PartialPass, stacklevel=3)
 
-    def warn_of_undecided_counts(self) -> None:
-        """Warn about checked counts that a waiting send could change. Called at the end of a test or `with` block."""
+    def await_undecided_counts(self) -> None:
+        """Wait for the sends that could change a checked count. Called at the end of a test or `with` block.
+
+        Raises Inconclusive unless they succeed.
+        """
         has_checks, self._has_checks = self._has_checks, False
-        if has_checks and self.bootstrap:
-            for text in self._send("undecided-counts"):
-                warn(text, PartialPass, stacklevel=3)
+        if not (has_checks and self.bootstrap):
+            return
+        deadline_s = time.monotonic() + _SENDS_WAIT_S
+        while texts := self._send("undecided-counts"):
+            if time.monotonic() >= deadline_s:
+                raise Inconclusive("\n".join(texts))
+            time.sleep(_SENDS_POLL_S)
 
     def warn_of_failovers(self) -> None:
         """Warn once about each failover that no fault caused. Called by checks, and at the end of a test or block."""

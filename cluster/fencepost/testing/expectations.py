@@ -99,25 +99,14 @@ def warn(message: str, category: type[Warning], stacklevel: int) -> None:
             warnings.showwarning(warning, category, "fencepost", 0)
 
 
-def caveat_warning(check: str, caveat: str) -> str:
-    """Return the warning for a check that passed with a caveat."""
-    return f"{check} passed. {caveat}"
-
-
-def warn_of_caveats(result: Mapping[str, Any]) -> None:
-    """Warn about each check that passed with a caveat."""
-    __tracebackhide__ = True
-    for check in result["checks"]:
-        if check["outcome"] == "holds" and check["caveat"]:
-            warn(caveat_warning(check["id"], check["caveat"]), PartialPass, stacklevel=4)
-
-
 def require_pass(result: Mapping[str, Any], text: str) -> Mapping[str, Any]:
-    """Return a result that is as expected, and warn about its caveats. Raises CheckFailed or Inconclusive."""
+    """Return a result that is as expected, and warn about its findings. Raises CheckFailed or Inconclusive."""
     __tracebackhide__ = True
     if (error := verdict_error(result, text)) is not None:
         raise error
-    warn_of_caveats(result)
+    for remark in result["remarks"]:
+        if remark["kind"] == "finding":
+            warn(remark["text"], PartialPass, stacklevel=3)
     return result
 
 

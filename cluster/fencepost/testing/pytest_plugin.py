@@ -141,7 +141,7 @@ def pytest_runtest_call(item: pytest.Item) -> None:
             raise error
         cluster.warn_of_misses()
         cluster.warn_of_short_faults()
-        cluster.warn_of_undecided_counts()
+        cluster.await_undecided_counts()
         if "fencepost_cluster" in getattr(item, "fixturenames", ()):
             cluster.warn_of_failovers()
             cluster.raise_if_crashed()

@@ -61,7 +61,6 @@ class Sim(FaultVerbs[PendingFault[Broken]]):
         self.report_paths: list[Path] = []
         self.goal_with_repeated_input: Goal | None = None
         self.has_checks = False
-        self.caveats: dict[str, str] = {}  # of the conditions that were checked at once
         self.undecided_counts = UndecidedCounts()
         self.verified_groups: set[str] = set()
         self._lab = lab
@@ -156,8 +155,6 @@ class Sim(FaultVerbs[PendingFault[Broken]]):
         if result.outcome == "unknown":
             doubt = "is true so far, but" if result.pending else "proves nothing, because there is"
             raise Inconclusive(f"{statement} {doubt} {result.detail}.")
-        if result.caveat:
-            self.caveats[statement] = result.caveat
         return True
 
     @must_await

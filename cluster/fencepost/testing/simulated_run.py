@@ -31,9 +31,7 @@ from fencepost.testing.expectations import (
     CheckFailed,
     GoalKeys,
     Inconclusive,
-    caveat_warning,
     verdict_error,
-    warn_of_caveats,
 )
 from fencepost.testing.feeding.feeds import Feeds
 from fencepost.testing.goals.in_simulation import commit_order_warnings
@@ -51,6 +49,7 @@ from fencepost.testing.work.tracker import WorkTracker
 
 Test = Callable[[Sim], Coroutine[Any, Any, None]]
 
+_SENDS_WAIT_S = 130  # just over the default delivery.timeout.ms
 _CRASHES_SHOWN_MAX = 3
 
 
@@ -74,7 +73,6 @@ class SimulatedRun:
         self._error: BaseException | None = None
         self._sim: Sim | None = None
         self._run: Run | None = None
-        self._count_warnings: list[str] = []
         self._held = HeldRecords()
         self._supervisor: ClientSupervisor | None = None
 
@@ -108,11 +106,9 @@ class SimulatedRun:
         return [
             *self._supervisor.warnings.values(),
             *self._work.warnings(),
-            *self._count_warnings,
             *commit_order_warnings(self._lab, self._began_us, self._sim.verified_groups),
             *short_faults.in_simulation((remark.duration for remark in remarks if remark.duration), self._sim.injected),
             *(remark.text for remark in remarks if not remark.duration),
-            *(caveat_warning(condition, caveat) for condition, caveat in self._sim.caveats.items()),
         ]
 
     @property
@@ -209,7 +205,7 @@ class SimulatedRun:
             try:
                 await self._test(sim)
                 await asyncio.sleep(0)  # let newly created tasks start
-                self._count_warnings = sim.undecided_counts.warnings()
+                await _await_undecided_counts(sim)
                 outcome = sim.unawaited.take_error()
             except (KeyboardInterrupt, GeneratorExit):
                 raise
@@ -264,11 +260,7 @@ class SimulatedRun:
         error = self._exception()
         if error is None:
             assert result is not None
-            fields = result.to_json()
-            error = verdict_error(fields, f"{self.summary}\n\n{terminal_text(result)}")
-            if error is None:
-                warn_of_caveats(fields)
-            return error
+            return verdict_error(result.to_json(), f"{self.summary}\n\n{terminal_text(result)}")
         error.add_note(self.summary)
         for what, crash in self._crashes[:_CRASHES_SHOWN_MAX]:
             details = "" if crash is error else "".join(["\n", *format_exception(crash)]).rstrip()
@@ -290,3 +282,12 @@ def _from_application(trace: TracebackType | None) -> TracebackType | None:
     while first is not None and first.tb_frame.f_globals.get("__name__", "").startswith(("fencepost.", "asyncio.")):
         first = first.tb_next
     return first or trace
+
+
+async def _await_undecided_counts(sim: Sim) -> None:
+    """Wait for the sends that could change a checked count. Raises Inconclusive unless they succeed."""
+    for _ in range(_SENDS_WAIT_S):
+        if not sim.undecided_counts.warnings():
+            return
+        await asyncio.sleep(1)
+    raise Inconclusive("\n".join(sim.undecided_counts.warnings()))

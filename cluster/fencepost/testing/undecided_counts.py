@@ -1,16 +1,16 @@
-"""Warns if a test ends before a send has an outcome that could change a count which the test has checked.
+"""Finds the checked counts that depend on a send which is still waiting when a test ends.
 
-`check("failed(shop) == 0")` describes the present, so it passes while a send waits.
+`check("failed(shop) == 0")` describes the present, so it passes while a send waits. The test does not end until
+that send has an outcome, and does not pass if the count is then wrong.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from math import inf
 from typing import TYPE_CHECKING
 
 from fencepost.base.plain_text import shown
-from fencepost.testing.expectations import caveat_warning
 
 if TYPE_CHECKING:
     from fencepost.analysis.clients.model import Send
@@ -43,30 +43,43 @@ class _WaitingSends:
         return any(batches & client.outcomes.pending_batches for client, batches in self.at_brokers)
 
 
+@dataclass(frozen=True, slots=True)
+class _CheckedCount:
+    condition: Expression
+    scope: Scope
+    was_true: bool
+    sends: _WaitingSends
+
+
 class UndecidedCounts:
     """The counts of errors that one test has checked while sends were waiting."""
 
     def __init__(self) -> None:
-        self._waiting: dict[tuple[str, str], _WaitingSends] = {}  # by condition and client
+        self._checked: dict[tuple[str, str], _CheckedCount] = {}  # by condition and client
+        self._awaited: dict[tuple[str, str], _CheckedCount] = {}
 
     def on_pass(self, condition: Expression, scope: Scope) -> None:
         """Remember the sends whose failure could change a condition that has just passed."""
+        was_true = condition.is_true(scope)
         for side in condition.sensitivities:
-            if side.term.measure != "errors" or side.is_true_at(scope, inf) == condition.is_true(scope):
-                continue
-            client = side.term.name if "producer" in side.term.kinds else ""
-            self._waiting[condition.text, client] = _WaitingSends.of(client, scope)
+            if side.term.measure == "errors" and side.is_true_at(scope, inf) != was_true:
+                client = side.term.name if "producer" in side.term.kinds else ""
+                sends = _WaitingSends.of(client, scope)
+                self._checked[condition.text, client] = _CheckedCount(condition, scope, was_true, sends)
 
     def clear(self) -> None:
         """Begin a new test."""
-        self._waiting.clear()
+        self._checked.clear()
+        self._awaited.clear()
 
     def warnings(self) -> list[str]:
-        """Return what to warn about if the test ends now."""
+        """Return why a test that has ended cannot pass. Call it again to see whether the sends have succeeded."""
+        self._awaited |= {key: count for key, count in self._checked.items() if count.sends.is_undecided}
         texts = []
-        for (condition, client), sends in self._waiting.items():
-            if sends.is_undecided:
-                send = f"a send of {shown(client)}" if client else "a send"
-                caveat = f"When the test ended, {send} was still waiting, and could yet fail. Wait for it first."
-                texts.append(caveat_warning(condition, caveat))
+        for (text, client), count in self._awaited.items():
+            send = f"a send of {shown(client)}" if client else "a send"
+            if count.sends.is_undecided:
+                texts.append(f"{text} is undecided: {send} is still waiting. Wait for it before the test ends.")
+            elif count.condition.is_true(replace(count.scope, unknown_as_failed="all")) != count.was_true:
+                texts.append(f"{text} passed too early: {send} was still waiting, and did not succeed.")
         return texts

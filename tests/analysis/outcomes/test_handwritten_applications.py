@@ -260,7 +260,7 @@ def test_records_of_one_key_must_be_processed_in_order(order, outcome):
     by_key, by_partition = result_of(story, "per-key-order", "per-partition-order").checks[:2]
     assert (by_key.outcome, by_partition.outcome) == (outcome, "holds")
     assert ("key customer-0: group billing processed orders-0@0 after @2" in by_key.detail) == (outcome == "violated")
-    assert bool(by_partition.caveat) == (order[:4] != (0, 1, 2, 3))
+    assert bool(by_partition.detail) == (order[:4] != (0, 1, 2, 3))
 
 
 @pytest.mark.thorough

@@ -46,9 +46,8 @@ NOT_IN_TESTS = {"untried", "unfired", "missed", "overlap", "preset", "difference
 
 
 def add_every_kind(patch):
-    remarks = [Remark(kind, f"remark_{kind}") for kind in get_args(Kind) if kind != "caveat"]
+    remarks = [Remark(kind, f"remark_{kind}") for kind in get_args(Kind)]
     patch.setattr("fencepost.scenario.run.checks.evaluation.kafka_notes", lambda *_, **__: remarks)
-    patch.setattr("fencepost.scenario.run.checks.doubts.untried_fault_caveat", lambda *_: "remark_caveat")
 
 
 def omitted(output):
@@ -118,7 +117,7 @@ def test_cluster_warns_once_of_what_limits_a_pass(run, monkeypatch):
     monkeypatch.setattr("fencepost.testing.cluster.send_command", lambda *_, **__: run.result.to_json() | {"text": ""})
     cluster = fencepost.Cluster()
     assert omitted(partial_passes(cluster.check)) == NOT_IN_TESTS
-    assert partial_passes(cluster.check) == ["served passed. remark_caveat"]
+    assert partial_passes(cluster.check) == ["remark_finding"]
 
 
 @pytest.mark.parametrize("is_at_once", [True, False])
@@ -135,7 +134,7 @@ def test_simulated_test_warns_of_what_limits_a_pass(is_at_once, monkeypatch):
                 await producer.send_and_wait("orders", b"milk")
             await asyncio.sleep(9)
             await producer.send_and_wait("orders", b"sugar")
-        for condition in ("failed(shop) == 0", "latency(shop, max) < 1m"):
+        for condition in ("failed(shop) <= 1", "latency(shop, max) < 1m"):
             if is_at_once:
                 sim.check(condition)
             else:
@@ -143,4 +142,3 @@ def test_simulated_test_warns_of_what_limits_a_pass(is_at_once, monkeypatch):
 
     texts = partial_passes(lambda: test(fencepost_seed=1))
     assert omitted(texts) == NOT_IN_TESTS
-    assert sum("timed out" in text for text in texts) == 1

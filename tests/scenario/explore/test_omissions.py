@@ -118,17 +118,3 @@ def test_guarantee_that_no_seed_decided_is_inconclusive(tmp_path, optional, exit
     assert result.returncode == exit_code, result.stderr
     assert "evidence for atomic" in result.stderr
     assert "not injected: power-off of all brokers" in result.stderr
-
-
-@pytest.mark.thorough
-def test_caveat_of_a_kept_guarantee_is_shown(tmp_path):
-    document = orders(
-        "clients/shop={produce: orders, rate: 4/s, transactional-id: shop, transaction: 1s, abort-every: 2}",
-        "clients/careless={consume: orders, config: {auto.offset.reset: earliest}}",
-        "expect=[{id: clean, finally: aborted-never-read}]",
-    )
-    file = tmp_path / "orders.yaml"
-    file.write_text(json.dumps(document))
-    command = [sys.executable, "-c", "from fencepost.cli import main; main()", "explore", file, "--seeds=1", "--jobs=1"]
-    result = subprocess.run(command, capture_output=True, text=True, check=True, cwd=tmp_path)
-    assert "warning: check clean, for example in seed 1: Consumer careless" in result.stderr

@@ -36,7 +36,7 @@ def run(duration_s, steps, checks=(), clients=PRODUCER):
 
 def assert_outcomes(duration_s, steps, expected, clients=PRODUCER):
     checks = run(duration_s, steps, expected, clients).result.checks
-    found = ["caveat" if check.outcome == "holds" and check.caveat else check.outcome for check in checks]
+    found = [check.outcome for check in checks]
     assert dict(zip(expected, found, strict=False)) == expected
 
 
@@ -50,7 +50,7 @@ def test_follower_that_stays_away_is_not_in_sync(fault, duration_s):
     scopes = [(3, "fault"), (12, "fault"), (2, "fault + 1s")]
     checks = [within(seconds, condition, of) for condition in IN_SYNC for seconds, of in scopes]
     expected = dict.fromkeys([*checks, "eventually: isr-full"], "violated")
-    expected |= {within(3, LED): "caveat", "always: isr-full, within: 3s, of: fault": "caveat"}
+    expected |= {within(3, LED): "holds", "always: isr-full, within: 3s, of: fault": "holds"}
     assert_outcomes(duration_s, [fault], expected)
 
 
@@ -66,7 +66,7 @@ def test_only_replica_that_stays_away_does_not_lead(verb, duration_s, outcome):
 def test_recovery_is_timed_from_the_fault_and_outlives_a_later_fault():
     checks = [within(20, LED), within(3, LED), within(1, LED, of="fault + 12s")]
     timely, late, earlier = run(18, ["pause: b1", "at: 16s, kill: b3"], checks).result.checks[:3]
-    assert (timely.outcome, timely.caveat) == (earlier.outcome, earlier.caveat) == ("holds", "")
+    assert timely.outcome == earlier.outcome == "holds"
     assert 7 <= float(timely.detail.partition("s")[0]) <= 11
     assert late.outcome == "violated"
 
@@ -78,14 +78,14 @@ def test_restarted_broker_is_not_in_sync_by_its_old_membership():
 
 def test_later_fault_neither_fails_an_undisturbed_condition_nor_hides_a_late_effect():
     expected = {within(3, condition): "unknown" for condition in IN_SYNC}
-    expected |= {within(3, LED): "caveat", f"eventually: {LED}, between: [fault, other]": "caveat"}
+    expected |= {within(3, LED): "holds", f"eventually: {LED}, between: [fault, other]": "holds"}
     assert_outcomes(15, ["kill: b2", "id: other, at: 6s, kill: b3"], expected)
 
 
 def test_pause_that_ends_unnoticed_disturbs_nothing():
     check = run(6, ["pause: b2, for: 1s"], [within(10, "isr-full")]).result.checks[0]
     assert check.outcome == "holds"
-    assert check.caveat == "It was already true at 2.0s and stayed true until 6.0s, so it shows no recovery."
+    assert check.detail == "never disturbed: true from 2.0s until 6.0s"
 
 
 def test_held_fetches_shrink_the_isr_after_the_duration():
@@ -100,7 +100,9 @@ def test_dead_consumer_is_not_a_member(duration_s):
 
 
 def test_pass_from_before_the_fault_says_that_the_condition_did_not_last():
-    assert_outcomes(10, ["kill: r1"], {"eventually: members(g) == 1": "caveat"}, GROUP)
+    check = run(10, ["kill: r1"], ["eventually: members(g) == 1"], GROUP).result.checks[0]
+    assert check.outcome == "holds"
+    assert ", and false again from " in check.detail
 
 
 def test_election_of_a_broker_that_is_cut_off_is_no_failover():

@@ -68,7 +68,6 @@ def test_probe_of_a_late_fault_is_in_no_count():
     )
     result = done.result
     assert result.overtime.until_s > result.overtime.from_s == 10
-    assert not result.caveats
     counts = result.sent, result.acked, result.consumed, result.records[0].stored, result.groups[0].total
     assert {*counts, result.topics[0].acked, len(list(records_of(done))), *(own.records for own in result.delays)} == {
         10

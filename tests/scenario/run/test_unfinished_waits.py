@@ -111,7 +111,7 @@ def test_records_that_were_read_only_after_the_healing_prove_nothing():
 def test_invariants_are_checked_through_the_rebalance():
     outcomes = dict.fromkeys(("finally: worked-at-least-once", "finally: no-lost-acks"), "holds")
     result = run(members(), "{id: stall, at: 5s, pause: w2}", outcomes)
-    assert (result.caveats, result.overtime.until_s > 45) == ({}, True)
+    assert result.overtime.until_s > 45
 
 
 @pytest.mark.thorough
@@ -289,8 +289,7 @@ def test_headline_and_overtime_for_a_waiting_reader(fault, headline, until_s):
 @pytest.mark.thorough
 @pytest.mark.parametrize(("keys", "outcome"), [("acks: all", "violated"), ("acks: 1", "holds"), ("count: 1", "holds")])
 def test_next_record_decides_a_limit_on_a_producer_that_sent_nothing_under_the_fault(keys, outcome):
-    result = run(f"shop: {{produce: orders, rate: 6/m, {keys}}}", CRASH, {"finally: outage(shop) < 1m": outcome})
-    assert ("does not cover that fault" in result.caveats.get("c0", "")) == (keys == "count: 1")
+    run(f"shop: {{produce: orders, rate: 6/m, {keys}}}", CRASH, {"finally: outage(shop) < 1m": outcome})
 
 
 @pytest.mark.thorough
@@ -334,29 +333,27 @@ def test_producer_finishes_its_long_transaction(duration_s):
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    ("group", "count", "steps", "outcome", "is_untried"),
+    ("group", "count", "steps", "outcome"),
     [
-        ("", 9, "{at: 11s, kill: reader}", "violated", False),
-        ("group: g", 9, "{at: 11s, kill: reader}", "violated", False),
-        ("group: g", 9, "{at: 11s, pause: reader}", "violated", False),
-        ("", 2, "{at: 11s, kill: reader}", "holds", True),
-        ("", 9, "{at: 11s, kill: reader, for: 1s}", "holds", False),
-        ("", 9, "{at: 11s, kill: reader}, {at: 12s, stop: shop}", "holds", True),
+        ("", 9, "{at: 11s, kill: reader}", "violated"),
+        ("group: g", 9, "{at: 11s, kill: reader}", "violated"),
+        ("group: g", 9, "{at: 11s, pause: reader}", "violated"),
+        ("", 2, "{at: 11s, kill: reader}", "holds"),
+        ("", 9, "{at: 11s, kill: reader, for: 1s}", "holds"),
+        ("", 9, "{at: 11s, kill: reader}, {at: 12s, stop: shop}", "holds"),
     ],
 )
-def test_limit_on_a_consumer_that_is_stopped_between_records(group, count, steps, outcome, is_untried):
+def test_limit_on_a_consumer_that_is_stopped_between_records(group, count, steps, outcome):
     shop = f"shop: {{produce: orders, rate: 6/m, count: {count}}}"
     outcomes = dict.fromkeys(("finally: delay(reader) < 1m", "finally: outage(reader) < 1m"), outcome)
-    result = run(f"{shop}, reader: {{consume: orders, {group}}}", steps, outcomes, duration_s=14)
-    assert ("does not cover that fault" in result.caveats.get("c0", "")) == is_untried
+    run(f"{shop}, reader: {{consume: orders, {group}}}", steps, outcomes, duration_s=14)
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("verb", ["kill", "stop"])
 def test_idle_group_gets_its_next_record_without_its_stopped_member(verb):
     clients = members().replace("4/s", "3/m")
-    result = run(clients, f"{{at: 8s, {verb}: w2}}", {"finally: delay(group:billing) < 1m": "holds"}, duration_s=16)
-    assert not result.caveats
+    run(clients, f"{{at: 8s, {verb}: w2}}", {"finally: delay(group:billing) < 1m": "holds"}, duration_s=16)
 
 
 @pytest.mark.thorough

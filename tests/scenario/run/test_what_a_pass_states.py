@@ -110,6 +110,60 @@ def test_clock_fault_needs_a_running_node(keys, verdict):
     assert result_of(f"duration: 3s\nclients: {{shop: {{produce: orders}}}}\nsteps: {steps}").verdict == verdict
 
 
+def test_window_that_the_run_cut_short_decides_nothing():
+    result = result_of("""
+duration: 3s
+overtime: false
+clients: {shop: {produce: orders, rate: 5/s, acks: 1}}
+steps: [{id: freeze, at: 2500ms, pause: b2}]
+expect:
+  - {always: no-lost-acks, within: 60s, of: freeze}
+  - {always: isr-full}
+  - {always: no-lost-acks, between: [0s, freeze]}
+  - {always: isr-full, within: 200ms, of: freeze}
+""")
+    assert outcomes(result, 4) == ["unknown", "unknown", "holds", "holds"]
+
+
+def test_check_of_aborted_reads_names_the_consumer_that_it_exempts():
+    result = result_of("""
+duration: 5s
+clients:
+  shop: {produce: orders, rate: 4/s, transactional-id: shop, transaction: 1s, abort-every: 2}
+  careless: {consume: orders, config: {auto.offset.reset: earliest}}
+  careful: {consume: orders, config: {isolation.level: read_committed, auto.offset.reset: earliest}}
+expect: [{finally: aborted-never-read}, {finally: aborted-never-read, client: careful}]
+""")
+    assert outcomes(result, 2) == ["holds", "holds"]
+    assert [check.detail.startswith("Consumer careless") for check in result.checks[:2]] == [True, False]
+
+
+@pytest.mark.parametrize(("keys", "outcome"), [("", "unknown"), ("count: 1", "holds")])
+def test_limit_is_unknown_if_the_run_ends_before_the_next_record_meets_the_fault(keys, outcome):
+    result = result_of(f"""
+duration: 2s
+overtime: false
+clients: {{shop: {{produce: orders, rate: 6/m, {keys}}}}}
+steps: [{{at: 1s, kill: b2}}]
+expect: [{{finally: outage(shop) < 1m}}]
+""")
+    assert outcomes(result, 1) == [outcome]
+
+
+@pytest.mark.parametrize(
+    ("rate", "is_idle"),
+    [("producer-byte-rate: 1KB/s", False), ("producer-byte-rate: 9MB/s", True), ("consumer-byte-rate: 1KB/s", True)],
+)
+def test_quota_that_delays_nothing_passes_and_is_named(rate, is_idle):
+    result = result_of(f"""
+duration: 2s
+clients: {{shop: {{produce: orders, rate: 10/s, size: 1KB}}}}
+steps: [{{id: limit, at: 200ms, quota: {{client: shop, {rate}}}}}]
+""")
+    assert result.verdict == "as-expected"
+    assert ("the quota of step limit delayed no request" in result.warnings) == is_idle
+
+
 def test_deadline_after_a_fault_that_outlasts_the_duration_is_awaited():
     result = result_of("""
 duration: 5s

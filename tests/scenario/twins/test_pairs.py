@@ -69,10 +69,10 @@ def changed_results(base, changed):
 
 
 def hidden_harm(short, long):
-    """Yield the plain passes that a longer run fails, and the exact waits that it prolongs."""
+    """Yield the passes that a longer run fails, and the exact waits that it prolongs."""
     later = outcomes(long)
     for check in short["checks"]:
-        if check["outcome"] == "holds" and not check["caveat"] and later.get(check["statement"]) == "violated":
+        if check["outcome"] == "holds" and later.get(check["statement"]) == "violated":
             yield f"{check['statement']}: holds, then violated"
     lengths_s = exact_waits(long, with_lower_bounds=True)
     for wait, length_s in exact_waits(short).items():

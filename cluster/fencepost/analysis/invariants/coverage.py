@@ -89,7 +89,7 @@ def idle_groups(evidence: Evidence) -> Iterator[str]:
 
 
 def unreported(evidence: Evidence) -> str:
-    """Return a caveat that only delivery was checked, if a checked group does not report what it processes.
+    """Say that only delivery was checked, if a checked group does not report what it processes.
 
     Brokers see only fetches. A built-in consumer always reports its processing, but a user's group may not.
     """
@@ -115,9 +115,9 @@ def without_order(evidence: Evidence) -> Iterator[str]:
 
 
 def unreported_order(evidence: Evidence) -> str:
-    """Return a caveat for a check of order, or an empty string.
+    """Return the extent of a check of order, or an empty string.
 
-    If a checked group does not report its processing, only the order in the log is known. Otherwise the caveat is about
+    If a checked group does not report its processing, only the order in the log is known. Otherwise the text is about
     a failed send that was not repeated, if there is one.
     """
     for part in consumption_in_scope(evidence):
@@ -129,9 +129,9 @@ def unreported_order(evidence: Evidence) -> str:
 
 
 def unordered_processing(evidence: Evidence) -> str:
-    """Return a caveat for a check of the log's order, or an empty string.
+    """Return the extent of a check of the log's order, or an empty string.
 
-    That check can pass although a group processed a partition in another order, so the caveat says if one did.
+    That check can pass although a group processed a partition in another order, so the text says if one did.
     Otherwise it is about a failed send that was not repeated, if there is one.
     """
     for order in processing_orders(evidence):
@@ -142,7 +142,7 @@ def unordered_processing(evidence: Evidence) -> str:
 
 
 def _failure_without_resend(evidence: Evidence) -> str:
-    """Return a caveat if a send failed, and no send with the same key and value followed.
+    """Say so if a send failed, and no send with the same key and value followed.
 
     A resend with another value looks like a new record, so its order cannot be checked.
     """

@@ -41,7 +41,7 @@ class Subject(Struct, frozen=True):
     persists: bool = False
     gaps: Callable[[Evidence], Iterable[str]] = lambda _: ()
     """Describes the clients in scope that have no such item. One client's items are no evidence about another."""
-    caveat: Callable[[Evidence], str] = lambda _: ""
+    extent: Callable[[Evidence], str] = lambda _: ""
 
     def count(self, evidence: Evidence, start_us: int | None = None, end_us: int | None = None) -> int:
         """Return the number of items in a time window. Items that persist count from the start of the trace."""
@@ -205,9 +205,9 @@ STORED = Subject("stored record", _stored, gaps=coverage.producers_without_recor
 KEYED = Subject(
     "keyed record", lambda evidence: _stored(evidence, only_keyed=True), gaps=coverage.producers_without_records
 )
-KEYED_IN_ORDER = replace(KEYED, gaps=coverage.without_order, caveat=coverage.unreported_order)
-STORED_IN_ORDER = replace(STORED, caveat=coverage.unordered_processing)
-DELIVERED = Subject("consumer group record", _consumed, gaps=coverage.idle_groups, caveat=coverage.unreported)
+KEYED_IN_ORDER = replace(KEYED, gaps=coverage.without_order, extent=coverage.unreported_order)
+STORED_IN_ORDER = replace(STORED, extent=coverage.unordered_processing)
+DELIVERED = Subject("consumer group record", _consumed, gaps=coverage.idle_groups, extent=coverage.unreported)
 FETCHED = Subject("fetched record", _fetched_by_consumers)
 COMMITTED_READS = Subject("read_committed record", _committed_reads)
 TRANSACTIONAL = Subject("transactional record", _transactional)

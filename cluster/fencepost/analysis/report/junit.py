@@ -75,13 +75,12 @@ def _suite(result: RunResult) -> Suite:
 
 def _case(check: CheckResult, replay: str) -> Case:
     name = f"{check.id}: {check.statement}"
-    caveats = [f"warning: {check.caveat}"] if check.outcome == "holds" and check.caveat else []
     if check.is_as_expected:
         unchecked = [f"warning: not checked: {check.detail}"] if check.outcome == "unknown" else []
-        return Case(name, "passed", details=[*unchecked, *caveats])
+        return Case(name, "passed", details=unchecked)
     message = f"{check.outcome}, expected {check.expected}: {check.detail}"
     status: CaseStatus = "error" if check.outcome == "unknown" else "failure"
-    return Case(name, status, message, (*check.violations, *caveats, f"replay: {replay}"))
+    return Case(name, status, message, (*check.violations, f"replay: {replay}"))
 
 
 def _add(parent: ElementTree.Element, tag: str, **attributes: object) -> ElementTree.Element:

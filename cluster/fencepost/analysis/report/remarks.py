@@ -14,7 +14,7 @@ from typing import Literal
 from fencepost.analysis.report.fault_duration import FaultDuration
 
 Kind = Literal[
-    "caveat",  # what a check that holds does not show
+    "finding",  # a goal is met, but the application did something that its author may not intend
     "ignored",  # a stated config, key or release had no effect
     "unfired",  # a step did not fire, or was rejected
     "missed",  # an optional step hit nothing
@@ -31,9 +31,6 @@ Kind = Literal[
 
 NOT_IN_TEXT: frozenset[Kind] = frozenset({"untried"})
 """An unreached limit matters only to a sweep that varies it, which is then inconclusive and says why."""
-
-NOT_BESIDE_CHECKS: frozenset[Kind] = NOT_IN_TEXT | {"caveat"}
-"""An output that lists the checks has each caveat with its check."""
 
 NOT_IN_EXPLORE: frozenset[Kind] = NOT_IN_TEXT.union(
     ("unfired", "missed", "duration", "repeats", "overlap", "throughput")
@@ -52,7 +49,7 @@ A required step without effect does not pass, and an overlap only makes a fault 
 
 @dataclass(frozen=True, slots=True)
 class Remark:
-    """`subject` is the check of a caveat, or else the step, client or key that the text is about, if there is one."""
+    """`subject` is the step, client or key that the text is about, if there is one."""
 
     kind: Kind
     text: str
@@ -65,11 +62,6 @@ class Remark:
     def of_duration(cls, duration: FaultDuration) -> Remark:
         """Describe a fault that did not last as stated."""
         return cls("duration", duration.sentence, duration.step, "" if duration.is_tried else duration.path, duration)
-
-    @property
-    def sentence(self) -> str:
-        """The text for a place without its check."""
-        return f"check {self.subject}: {self.text}" if self.kind == "caveat" else self.text
 
     @property
     def key(self) -> Hashable:
@@ -89,7 +81,7 @@ def remarks_of(kind: Kind, texts: Iterable[str]) -> list[Remark]:
 
 def sentences(remarks: Iterable[Remark], omit: Collection[Kind] = NOT_IN_TEXT) -> list[str]:
     """Return the sentences of one run."""
-    return [remark.sentence for remark in remarks if remark.kind not in omit]
+    return [remark.text for remark in remarks if remark.kind not in omit]
 
 
 def merged_sentences(remarks: Iterable[Remark], omit: Collection[Kind] = NOT_IN_TEXT) -> dict[Hashable, str]:
@@ -107,6 +99,5 @@ def _merged(alike: list[Remark]) -> str:
         lasted_s = tuple(time_s for remark in alike if remark.duration for time_s in remark.duration.lasted_s)
         return replace(first.duration, lasted_s=lasted_s).sentence
     if all(remark.text == first.text for remark in alike):
-        return first.sentence.removesuffix(".")
-    start = f"check {first.subject}, for example" if first.kind == "caveat" else "for example"
-    return f"{start}: {first.text.removesuffix('.')}"
+        return first.text.removesuffix(".")
+    return f"for example: {first.text.removesuffix('.')}"

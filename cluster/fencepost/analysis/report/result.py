@@ -18,7 +18,7 @@ from fencepost.analysis.report.fault_duration import FaultDuration
 from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.analysis.report.figures.steady_state import OfferedLoad, SteadyState
 from fencepost.analysis.report.incident import IncidentStory
-from fencepost.analysis.report.remarks import NOT_BESIDE_CHECKS, Remark, sentences
+from fencepost.analysis.report.remarks import NOT_IN_TEXT, Remark, sentences
 from fencepost.analysis.report.timeline import Timeline
 from fencepost.analysis.report.unacknowledged import UnacknowledgedRecords
 from fencepost.base.json_objects import JsonFields
@@ -64,8 +64,6 @@ class CheckResult:
     """Whether the outcome is unknown because a client in scope, or every client, had no relevant activity."""
 
     scope: str = ""
-    caveat: str = ""
-    """What the evidence does not show, and how to provide it."""
     may_limit_outage: bool = False
     """It is a condition over time or on a duration, which an outage could violate."""
     figures: tuple[Figure, ...] = ()
@@ -96,8 +94,9 @@ class CheckResult:
 
     @property
     def is_notable(self) -> bool:
-        """Whether a short result lists it."""
-        return bool(self.caveat) or not self.outcome == self.expected == "holds"
+        """Whether a short result lists it. The detail of an invariant that holds says what it was checked on."""
+        has_extent = self.evidence_count is not None and bool(self.detail)
+        return has_extent or not self.outcome == self.expected == "holds"
 
     @property
     def is_as_expected(self) -> bool:
@@ -320,8 +319,8 @@ class RunResult:
 
     @property
     def remarks(self) -> tuple[Remark, ...]:
-        """All that the run did not cover. A caveat counts only while its check holds."""
-        return *self.run_remarks, *(Remark("caveat", text, check) for check, text in self.caveats.items())
+        """All that the run did not cover."""
+        return self.run_remarks
 
     @property
     def unfired(self) -> tuple[str, ...]:
@@ -330,23 +329,18 @@ class RunResult:
 
     @property
     def warnings(self) -> tuple[str, ...]:
-        """The JSON field for the remarks that are not about a check or an unfired step."""
-        return tuple(sentences(self.remarks, omit=NOT_BESIDE_CHECKS | {"unfired"}))
+        """The JSON field for the remarks that are not about an unfired step."""
+        return tuple(sentences(self.remarks, omit=NOT_IN_TEXT | {"unfired"}))
 
     @property
     def remarks_beside_checks(self) -> list[str]:
         """The sentences for an output that also lists the checks."""
-        return sentences(self.remarks, omit=NOT_BESIDE_CHECKS)
+        return sentences(self.remarks)
 
     @property
     def fault_durations(self) -> tuple[FaultDuration, ...]:
         """Those that were shorter or much longer than stated."""
         return tuple(remark.duration for remark in self.remarks if remark.duration)
-
-    @property
-    def caveats(self) -> dict[str, str]:
-        """What each check that holds does not show, by the check's ID."""
-        return {check.id: check.caveat for check in self.checks if check.outcome == "holds" and check.caveat}
 
     @property
     def step_times_text(self) -> str:
@@ -397,7 +391,7 @@ RESULT_FIELDS = JsonFields(
         Remark: "kind text subject limits_the_pass",
         CheckResult: """
             id kind statement outcome expected detail violations violation_count sightings unseen evidence
-            evidence_count pending lacks_evidence scope caveat may_limit_outage""",
+            evidence_count pending lacks_evidence scope may_limit_outage""",
         ViolationLocation: "at_s partition offset value",
         Anomaly: "name count permitted sentence reason source first event cause proof",
         ProvenFact: "kind text at_s events",

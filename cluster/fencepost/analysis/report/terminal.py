@@ -314,7 +314,7 @@ def check_text(check: CheckResult, *, verbose: bool = False) -> CheckText:
     first = check.violations[: None if verbose else 1 if check.is_as_expected else _VIOLATIONS_SHOWN_MAX]
     total = [f"{check.violation_count:,} in all"] if check.violation_count > len(first) > 0 else []
     evidence = "; ".join([*total, *([check.evidence] if check.evidence_count else [])])
-    details = [*(first or [check.detail]), evidence, check.caveat if check.outcome == "holds" else ""]
+    details = [*(first or [check.detail]), evidence]
     return CheckText(line, outcome, list(filter(None, details)))
 
 

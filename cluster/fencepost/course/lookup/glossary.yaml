@@ -530,8 +530,6 @@ Fencepost:
     text: The records that are still waiting for an acknowledgement, or for a reader. CSV and JSON call it `pending`.
   Baseline:
     text: The run without faults with which `fencepost test` starts.
-  Caveat:
-    text: A remark on a check that holds, but shows less than it may seem to.
   Check:
     text: A condition or invariant that a scenario or test expects to hold.
   Condition:

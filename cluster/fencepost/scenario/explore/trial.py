@@ -97,11 +97,6 @@ class Trial:
 
     remarks: tuple[Remark, ...] = ()
 
-    @property
-    def caveats(self) -> dict[str, str]:
-        """What each check that held does not show."""
-        return {remark.subject: remark.text for remark in self.remarks if remark.kind == "caveat"}
-
 
 def warnings_of(trials: Sequence[Trial], printed: Sequence[Trial] = ()) -> list[str]:
     """Return each remark once, unless the text of a `printed` trial has it."""
@@ -113,11 +108,8 @@ def warnings_of(trials: Sequence[Trial], printed: Sequence[Trial] = ()) -> list[
                 continue
             seen.add(remark.key)
             example = f"for example in seed {trial.seed}"
-            if remark.kind == "caveat":
-                warnings.append(f"check {remark.subject}, {example}: {remark.text}")
-            else:
-                is_in_all = all(remark in other.remarks for other in trials)
-                warnings.append(remark.text if is_in_all else f"{remark.text} ({example})")
+            is_in_all = all(remark in other.remarks for other in trials)
+            warnings.append(remark.text if is_in_all else f"{remark.text} ({example})")
     return warnings
 
 

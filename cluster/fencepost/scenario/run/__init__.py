@@ -4,7 +4,6 @@ Each subpackage imports only later ones: `output`, `backends`, `phases`, `checks
 
     outcome    What one check found: it holds, is violated, or is unknown. A check reports what it saw. The first of
                `checks.doubts.DOUBTS` that applies then makes it unknown, or violated if it needs a wait to end.
-    caveat     What a check that holds does not show. It changes no outcome.
     verdict    The run's outcomes, compared with those that the scenario expects: as expected, different or
                inconclusive.
     overtime   The time from `duration` until the final healing. The load stops and the faults stay, so that the

@@ -17,7 +17,7 @@ from itertools import islice
 from fencepost.analysis.report import RunResult
 from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.analysis.report.figures.measurement import Figures, has_lower_bound
-from fencepost.analysis.report.remarks import NOT_IN_WHY, Remark, merged_sentences, sentences
+from fencepost.analysis.report.remarks import NOT_IN_WHY, Remark, merged_sentences
 from fencepost.base.trace.faults import TimeSkipped
 from fencepost.base.trace.selection import select
 from fencepost.lab import LabError
@@ -187,16 +187,14 @@ class Experiment:
         return any(run.outcomes.get(check) == "violated" for run in tested.runs for check in checks)
 
     def new_remarks(self, tested: Tested) -> list[str]:
-        """Return the remarks that the run as written lacks. Caveats are those of the checks that seem repaired."""
+        """Return the remarks that the run as written lacks. A check that seems repaired may only be inconclusive."""
         undecided = [
-            Remark("caveat", "It is then inconclusive.", check)
+            f"check {check}: It is then inconclusive."
             for check in sorted(self._violated)
             if any(run.outcomes.get(check) == "unknown" for run in tested.runs)
         ]
-        stated = self._remarked | {remark.key for remark in undecided}
-        new = (remark for run in tested.runs for remark in run.remarks if remark.key not in stated)
-        relevant = (remark for remark in new if remark.kind != "caveat" or remark.subject in self._violated)
-        return [*merged_sentences(relevant, NOT_IN_WHY).values(), *sentences(undecided)]
+        new = (remark for run in tested.runs for remark in run.remarks if remark.key not in self._remarked)
+        return [*merged_sentences(new, NOT_IN_WHY).values(), *undecided]
 
     def is_decided(self, tested: Tested) -> bool:
         """Whether a change needs no more runs."""

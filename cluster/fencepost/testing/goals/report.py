@@ -51,7 +51,8 @@ class GoalResult:
         own, *others = self.run.checks
         unexpected = [check for check in others if not check.is_as_expected]
         if self.run.verdict == "as-expected":
-            lines = [f"The goal is met: {own.statement}; {own.evidence}.", *filter(None, [own.caveat])]
+            lines = [f"The goal is met: {own.statement}; {own.evidence}."]
+            lines += [remark.text for remark in self.run.remarks if remark.kind == "finding"]
             lines += ["Not checked: a duplicate after this call has returned."] if self.forbids_duplicates else []
         elif self.run.verdict == "inconclusive":
             first, *rest = [check for check in (own, *unexpected) if check.outcome == "unknown"]

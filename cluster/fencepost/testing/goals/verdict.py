@@ -61,6 +61,8 @@ class GoalOutcome:
     check: CheckResult
     findings: Sequence[ServiceFinding] = ()
     has_repeated_input: bool = False
+    warnings: Sequence[str] = ()
+    """What the application did that a met goal allows, but that its author may not intend."""
 
 
 def invariants_of(goal: Goal) -> list[PlannedCheck]:
@@ -340,10 +342,9 @@ class _GoalCheck:
             statement=statement,
             evidence=", ".join(filter(None, [f"{count(len(self._records), 'input')} checked", *remarks, unsettled])),
             evidence_count=len(self._records),
-            caveat=" ".join(warnings),
             pending=bool(unsettled) or may_have_backlog,
         )
-        return GoalOutcome(passed, findings)
+        return GoalOutcome(passed, findings, warnings=warnings)
 
     def _aborted_ahead(self) -> list[ServiceRecord]:
         """Return the aborted input that a group with read_uncommitted has yet to get through."""

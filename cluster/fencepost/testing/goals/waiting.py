@@ -11,6 +11,7 @@ from collections.abc import Awaitable, Callable
 from dataclasses import replace
 
 from fencepost.analysis.report import RunResult, verdict_of
+from fencepost.analysis.report.remarks import remarks_of
 from fencepost.testing.goals.goal import Goal
 from fencepost.testing.goals.observation import Observation
 from fencepost.testing.goals.report import GoalResult
@@ -55,8 +56,9 @@ def combined(goal: Goal, outcome: GoalOutcome, run: RunResult) -> GoalResult:
     """Add the goal's outcome to the result of its invariants."""
     outcome = with_invariants(goal, outcome, run)
     checks = (outcome.check, *run.checks)
+    warnings = remarks_of("finding", outcome.warnings if outcome.check.outcome == "holds" else ())
     return GoalResult(
-        replace(run, checks=checks, verdict=verdict_of(checks)),
+        replace(run, checks=checks, verdict=verdict_of(checks), run_remarks=(*run.run_remarks, *warnings)),
         outcome.findings,
         outcome.has_repeated_input,
         forbids_duplicates=goal.guarantee != "at-least-once",

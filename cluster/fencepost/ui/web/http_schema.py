@@ -148,7 +148,6 @@ class CheckOutcome(BaseModel):
     outcome: str
     detail: str
     evidence: str
-    caveat: str = Field(description="What a pass does not show, such as processing. Print it in the test's output.")
 
 
 class ChecksResult(BaseModel):

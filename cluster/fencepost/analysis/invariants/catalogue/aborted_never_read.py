@@ -71,7 +71,7 @@ def _reports_processing(part: Consumption) -> bool:
 
 
 def _unchecked(evidence: Evidence) -> str:
-    """Return a caveat about the first reader in scope whose processing was not checked, or an empty string."""
+    """Return a sentence about the first reader in scope whose processing was not checked, or an empty string."""
     for part in consumption_in_scope(evidence):
         if part.is_built_in and part.records.aborted and not part.is_filtered_by_broker:
             return f"Group {shown(part.records.group)} {_EXEMPT}"
@@ -115,7 +115,7 @@ class AbortedNeverRead(ClientInvariant):
     """No read_committed consumer receives an aborted record, even if the abort came later."""
 
     name = "aborted-never-read"
-    subject = Subject("read_committed record", _reported_reads, caveat=_unchecked)
+    subject = Subject("read_committed record", _reported_reads, extent=_unchecked)
     scopes = ("topic", "client", "group")
     anomalies = ("aborted-read", "share-aborted-read")
 

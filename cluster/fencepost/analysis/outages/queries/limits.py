@@ -30,8 +30,6 @@ class Longest(NamedTuple):
     """Why it may be longer."""
     is_open: bool = False
     """Whether more time could remove the uncertainty."""
-    caveat: str = ""
-    """What the measurement leaves out by definition."""
     worst_us: int | None = None
     """How long it may be despite the uncertainty, if that is known."""
     is_missing: bool = False
@@ -163,7 +161,7 @@ def longest_delay(tracker: OutageTracker, kind: str, name: str, now_us: int, win
     uncertainty = (
         uncertainty or _unknown_send_times(tracker, readers) or _failed_sends(tracker, producers, readers, window)
     )
-    longest = Longest(length_us, uncertainty, caveat=_delay_caveat(tracker, shown(name), readers))
+    longest = Longest(length_us, uncertainty)
     if length_us > finished_us and not producers:
         ready_us = (tracker.waiting_for(reader, now_us, ready_only=True).longest_us for reader in readers)
         longest = longest._replace(least_us=min(length_us, max([0, finished_us, *ready_us])))
@@ -205,7 +203,7 @@ def _subjects(tracker: OutageTracker, kind: str, name: str) -> tuple[list[Produc
 def _outage_of_client(tracker: OutageTracker, kind: str, name: str, now_us: int, window: Window) -> Longest:
     """Return the longest outage of a client or a group, with the first reason why it may have been longer.
 
-    `is_open` marks an uncertainty that more time could remove. A caveat only states what the measurement leaves out.
+    `is_open` marks an uncertainty that more time could remove.
     """
     producers, readers = _subjects(tracker, kind, name)
     periods = [period for producer in producers for period in producer.periods(now_us)]
@@ -214,9 +212,7 @@ def _outage_of_client(tracker: OutageTracker, kind: str, name: str, now_us: int,
     uncertainty = uncertainty or _unrecorded_instance(tracker, kind, name)
     if not uncertainty and not all(producer.shows_all_outages for producer in producers):
         uncertainty = f"{shown(name)} does not report all of its waits. Record its history, or limit outage(TOPIC)"
-    longest = _longest_of(periods, uncertainty, window)._replace(
-        caveat=_outage_caveat(tracker, shown(name), producers, readers)
-    )
+    longest = _longest_of(periods, uncertainty, window)
     if longest.uncertainty:
         return longest
     is_calm_window = window != WHOLE_RUN and not longest.length_us
@@ -307,31 +303,6 @@ def _with_late_reports(longest: Longest, name: str, producers: Sequence[Producer
     return longest._replace(uncertainty=uncertainty, worst_us=measured_us + unreported_us)
 
 
-def _outage_caveat(
-    tracker: OutageTracker, name: str, producers: Sequence[ProducerWaits], readers: Sequence[Reader]
-) -> str:
-    """Return what a client's measured outages leave out, or an empty string. That does not change the verdict."""
-    if any(reader.stage != "processed" for reader in readers):
-        return f"{name} reports no processing, so receiving a record counts as progress"
-    # Only a built-in producer has a `topic`. `faulted_clients` are those that a step stopped, killed or paused.
-    if not readers and any(producer.topic and producer.name in tracker.faulted_clients for producer in producers):
-        return f"{name} sent nothing while a step kept it from running, so that time does not count"
-    return _unknown_send_times(tracker, readers)
-
-
-def _delay_caveat(tracker: OutageTracker, name: str, readers: Sequence[Reader]) -> str:
-    """Return what a client's measured delays leave out, or an empty string. That does not change the verdict.
-
-    A record's delay should run from the call of send to its processing. The first is known only if the producer's calls
-    are recorded (it has a history), and the second only if the consumer reports it.
-    """
-    if unrecorded := [producer for reader in readers for producer in tracker.unrecorded_producers(reader)]:
-        return f"{shown(unrecorded[0].name)} has no history, so its records count from their arrival at a broker"
-    if any(reader.stage != "processed" for reader in readers):
-        return f"{name} reports no processing, so a record's wait ends when it is received"
-    return ""
-
-
 def latency_ms(producers: Sequence[ProducerWaits], fraction: float, now_us: int, window: Window) -> float | None:
     """Return a quantile of the waits in a window, or None until one has ended or is overdue.
 
@@ -364,7 +335,8 @@ def unseen_latency_us(tracker: OutageTracker, name: str, now_us: int, window: Wi
     That is the longest time in which a fault was active and no send was acknowledged, until the next one was.
     """
     outages = (period for track in tracker.cluster.brokers.values() for period in track.periods(now_us))
-    faults, silences = union([*tracker.faults.periods(now_us), *outages]), []
+    faults = union([*tracker.faults.periods(now_us), *outages])
+    silences: list[Period] = []
     for producer in tracker.sends.named(name):
         if not producer.reports_its_sends:
             served_us = sorted(time_us for writes in producer.partitions.values() for time_us in writes.served_us)

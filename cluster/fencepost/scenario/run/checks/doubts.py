@@ -1,15 +1,16 @@
 """Every reason to doubt what a check saw, in one ordered list.
 
-A check reports what it saw, and only `settle` changes that. The first doubt with an outcome decides the check. The
-others add caveats.
+A check reports what it saw, and only `settle` changes that. The first doubt that applies decides the check.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, field, replace
+from math import inf
 from typing import NamedTuple
 
+from fencepost.analysis.cluster import unnoticed
 from fencepost.analysis.invariants.registry import INVARIANTS
 from fencepost.analysis.outages.queries.limits import unseen_latency_us
 from fencepost.analysis.outages.queries.unfinished import UnfinishedWait
@@ -18,12 +19,12 @@ from fencepost.base.plain_text import shown
 from fencepost.scenario.language.conditions.expressions import Expression, Scope
 from fencepost.scenario.language.conditions.values import TOTALS
 from fencepost.scenario.language.planning.plan import PlannedCheck
-from fencepost.scenario.run.checks.lower_bounds import LongerWaits, untried_fault_caveat
+from fencepost.scenario.run.checks.lower_bounds import LongerWaits, untried_client
 from fencepost.scenario.run.checks.run_end import RunEnd
 from fencepost.scenario.run.checks.runner_stalls import RunnerStalls, may_have_changed
 from fencepost.scenario.run.checks.skipped_time import doubt_about_check
 from fencepost.scenario.run.checks.verdicts import CheckEvaluator
-from fencepost.scenario.run.checks.watches import Watch, window_of
+from fencepost.scenario.run.checks.watches import Watch, scope_of, window_of
 
 CLIENTS_RECOVER = "clients-recover"
 CAPACITY_LIFTED = "when the duration ended, so the run does not show that it recovers within cluster/capacity"
@@ -53,6 +54,8 @@ class RunFacts:
     missed_steps: str = ""
     """Describes the required steps that did not fire, or hit nothing."""
     limits: Limits = field(default_factory=Limits)
+    unfinished_producers: Collection[str] = ()
+    """The built-in producers that would have sent more in a longer run."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,23 +95,22 @@ class Found:
 
 
 class Doubt(NamedTuple):
-    """`outcome` replaces the check's, and None only adds a caveat. `is_pending`: more time may remove the doubt."""
+    """`outcome` replaces the check's. `is_pending`: more time may remove the doubt."""
 
     reason: str
-    outcome: Outcome | None = "unknown"
+    outcome: Outcome = "unknown"
     is_pending: bool = False
 
 
 def settle(found: Found) -> CheckResult:
     """Return a check's result with its doubts. A changed outcome keeps the scope, but not the violations."""
-    doubts = [doubt for rule in DOUBTS if (doubt := rule(found)) is not None and doubt.reason]
-    caveats = dict.fromkeys((found.result.caveat, *(doubt.reason for doubt in doubts if doubt.outcome is None)))
-    result = replace(found.result, caveat=" ".join(filter(None, caveats)))
-    for reason, outcome, is_pending in doubts:
-        if outcome is not None:
-            result = replace(result, outcome=outcome, detail=reason, pending=is_pending, unseen=found.is_exempt)
-            return replace(result, violations=(), violation_count=0, sightings=(), observed="")
-    return result
+    for rule in DOUBTS:
+        if (doubt := rule(found)) is not None and doubt.reason:
+            result = replace(found.result, violations=(), violation_count=0, sightings=(), observed="")
+            return replace(
+                result, outcome=doubt.outcome, detail=doubt.reason, pending=doubt.is_pending, unseen=found.is_exempt
+            )
+    return found.result
 
 
 def missing_events(found: Found) -> Doubt:
@@ -262,17 +264,27 @@ def unseen_latency(found: Found) -> Doubt | None:
     return None
 
 
-def narrow_scope(found: Found) -> Doubt | None:
-    """The check's time window covers less than it may seem to."""
-    return None if found.check is None else Doubt(found.evaluator.scope_caveat(found.check), None)
+def unnoticed_failure(found: Found) -> Doubt | None:
+    """The run ended in the window of an `always` or `never`, before a failure that it depends on could show."""
+    check, watch = found.check, found.watch
+    if check is None or watch is None or check.kind not in ("always", "never"):
+        return None
+    if not (found.holds and watch.unnoticed and found.run.longer.has_duration):
+        return None
+    _, end_us = scope_of(check, found.evaluator.moments)
+    if end_us is not None and end_us < (found.run.longer.heal_us or inf):
+        return None
+    return Doubt(f"no evidence: when the run ended, {unnoticed.describe(watch.unnoticed)}. Raise `duration`")
 
 
 def untried_fault(found: Found) -> Doubt | None:
-    """A limit on a client's waits holds, but that client had no record under the last fault."""
-    check, longer = found.check, found.run.longer
-    if check is None or check.moments or longer.scope.outages is None or not (found.holds and longer.has_duration):
+    """A limit on a client's waits holds, but the run ended before that client's next record met the last fault."""
+    check, outages = found.check, found.run.longer.scope.outages
+    if check is None or check.moments or outages is None or not found.holds:
         return None
-    return Doubt(untried_fault_caveat(check, longer.scope.outages), None)
+    if name := untried_client(check, outages, found.run.unfinished_producers):
+        return Doubt(f"no evidence: {shown(name)} had no record after the last fault began. Raise `duration`")
+    return None
 
 
 DOUBTS: Sequence[Callable[[Found], Doubt | None]] = (
@@ -288,7 +300,7 @@ DOUBTS: Sequence[Callable[[Found], Doubt | None]] = (
     uncertain_clocks,
     unseen_send_outcome,
     unseen_latency,
-    narrow_scope,
+    unnoticed_failure,
     untried_fault,
 )
 """A rule that returns None, or a doubt without a reason, does not apply."""

@@ -173,6 +173,8 @@ class Evaluation:
         """How much of the run its scenario declares to be start-up."""
         self.has_duration = False
         """Whether a `duration` ends the run, and not a test."""
+        self.unfinished_producers: Collection[str] = ()
+        """The built-in producers that would have sent more in a longer run."""
         self._presets = spec.presets
         self.optional_steps = {step.id for step in steps if step.is_optional}
         self.sees_inside, self._sees_disks = sees_inside, sees_disks
@@ -377,7 +379,9 @@ class Evaluation:
         missed, idle = self._missed_steps(evidence.since_us)
         missed_steps = f"without {', '.join(missed)}" if missed else "; ".join(idle)
         overloads = self.overloads(self._unfinished, now_us)
-        return RunFacts(longer, self.end, overloads, self._has_capacity, missed_steps, limits)
+        return RunFacts(
+            longer, self.end, overloads, self._has_capacity, missed_steps, limits, self.unfinished_producers
+        )
 
     def _missed_steps(self, since_us: int) -> tuple[list[str], list[str]]:
         """Return the required steps that did not fire, and a description of each fault that hit nothing."""

@@ -6,14 +6,13 @@ have no bound, and no record is served after the healing began. If the outcome s
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from math import inf
 
 from fencepost.analysis.outages.queries.unfinished import UnfinishedWait
 from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.analysis.outages.tracking.tracker import OutageTracker
-from fencepost.base.plain_text import shown
 from fencepost.scenario.language.conditions.comparisons import Value
 from fencepost.scenario.language.conditions.expressions import Expression, Scope, Sensitivity
 from fencepost.scenario.language.planning.plan import PlannedCheck
@@ -91,18 +90,22 @@ class LongerWaits:
         return side.term.is_group_lag and side.is_true_at(self.scope, 0)
 
 
-def untried_fault_caveat(check: PlannedCheck, tracker: OutageTracker) -> str:
-    """Return a caveat if a check limits the waits of a client that had no record under the last active fault."""
+def untried_client(check: PlannedCheck, tracker: OutageTracker, unfinished_producers: Collection[str]) -> str:
+    """Return a client whose waits a check limits, if its first record under the last active fault was yet to come."""
     fault_us = tracker.last_fault_us()
     if fault_us is None or check.expression is None:
         return ""
+    running = [name for name in unfinished_producers if name not in tracker.faulted_clients]
+    fed_topics = {producer.topic for name in running for producer in tracker.sends.named(name)}
     for term in check.expression.terms:
         kind, name = term.subject_kind, term.subject
-        if kind in ("client", "group"):
-            readers = tracker.reads.named(kind, name)
-            tables = [producer.delays for producer in tracker.sends.named(name)]
-            tables += (table for reader in readers for table in reader.tables)
-            is_waiting = any(tracker.waiting_for(reader, tracker.state.now_us).count for reader in readers)
-            if not is_waiting and all(table.last_end_us < fault_us for table in tables):
-                return f"{shown(name)} had no record after the last fault began, so this does not cover that fault."
+        if kind not in ("client", "group"):
+            continue
+        readers = tracker.reads.named(kind, name)
+        tables = [producer.delays for producer in tracker.sends.named(name)]
+        tables += (table for reader in readers for table in reader.tables)
+        has_next_record = name in running or any(fed_topics.intersection(reader.topics) for reader in readers)
+        is_waiting = any(tracker.waiting_for(reader, tracker.state.now_us).count for reader in readers)
+        if has_next_record and not is_waiting and all(table.last_end_us < fault_us for table in tables):
+            return name
     return ""

@@ -81,18 +81,15 @@ class CheckEvaluator:
             detail = f"the run does not show whether this happened in the check's scope: {undated.message}"
             result = _result(check, "unknown", f"{detail}. Use `finally`, which covers the whole run")
         else:
-            result = _unproven(check, invariant, evidence, checked) or _result(check, "holds")
-        subject = invariant.subject
-        return replace(
-            result, evidence=subject.describe(checked), evidence_count=checked, caveat=subject.caveat(evidence)
-        )
+            result = _unproven(check, invariant, evidence, checked) or self._of_kept_invariant(
+                check, invariant, evidence
+            )
+        return replace(result, evidence=invariant.subject.describe(checked), evidence_count=checked)
 
-    def scope_caveat(self, check: PlannedCheck) -> str:
-        """Return a caveat if the check's time window covers less than it may seem to."""
-        caveats = []
-        if check.invariant is not None and self._is_cut_short(check):
-            caveats.append(f"Its scope was cut short at {self._when(self.faults_end_us)}. Raise `duration`.")
-        return " ".join(caveats)
+    def _of_kept_invariant(self, check: PlannedCheck, invariant: Invariant, evidence: Evidence) -> CheckResult:
+        if self._is_cut_short(check):
+            return _result(check, "unknown", _CUT_SHORT)
+        return _result(check, "holds", invariant.subject.extent(evidence))
 
     def unseen(self, check: PlannedCheck) -> CheckResult:
         """Evaluate a check that the backend cannot observe.
@@ -147,12 +144,11 @@ class CheckEvaluator:
         """Evaluate an `eventually` condition that was true in its time window, first at `true_us`.
 
         It holds if it became false and recovered. It is violated if it became false and did not, even if the fault took
-        effect only after the deadline. If only a later event made it false, it holds with a caveat. It is unknown if it
+        effect only after the deadline. If only a later event made it false, it holds. It is unknown if it
         was true while the cluster had not noticed a failure, as when a dead broker is still in the ISR.
         """
         if watch.recovered_us is not None:
-            result = _result(check, "holds", self._how_soon(check, watch.recovered_us))
-            return replace(result, caveat=self._relapse_caveat(watch, watch.recovered_us))
+            return _result(check, "holds", self._how_soon(check, watch.recovered_us) + self._relapse(watch))
         if watch.caught_up_us is not None:
             detail = f"no evidence: it recovered only at {self._when(watch.caught_up_us)}, after the load had stopped"
             return _result(check, "unknown", f"{detail}. Raise `duration`")
@@ -187,17 +183,13 @@ class CheckEvaluator:
         return self._without_recovery(check, true_us, self.faults_end_us)
 
     def _without_recovery(self, check: PlannedCheck, from_us: int, until_us: int) -> CheckResult:
-        caveat = f"It was already true at {self._when(from_us)} and stayed true until {self._when(until_us)}"
-        return replace(_result(check, "holds", "never disturbed"), caveat=f"{caveat}, so it shows no recovery.")
+        return _result(check, "holds", f"never disturbed: true from {self._when(from_us)} until {self._when(until_us)}")
 
-    def _relapse_caveat(self, watch: RecoveryWatch, recovered_us: int) -> str:
-        if watch.relapsed_us is None or watch.fault is None:
-            return ""
+    def _relapse(self, watch: RecoveryWatch) -> str:
         _, end_us = scope_of(watch.check, self.moments)
-        follows_another_fault = end_us is not None and watch.fault.fired_us > recovered_us
-        if follows_another_fault or watch.relapsed_us == end_us:
+        if watch.relapsed_us is None or watch.relapsed_us == end_us:
             return ""
-        return f"It was false again from {self._when(watch.relapsed_us)} to the end of its scope."
+        return f", and false again from {self._when(watch.relapsed_us)}"
 
     def _too_early(self, check: PlannedCheck, detail: str) -> CheckResult:
         """Return an unknown result that more time would decide. A check on a running cluster then waits."""
@@ -243,8 +235,7 @@ class CheckEvaluator:
             final = self.at_end(check, scope, totals)  # a wait may outlast the window, or the fault phase
             if result is None or not check.moments or final.outcome != "holds":
                 result = final
-        caveats = (read(scope).caveat for read in check.expression.outages)
-        return replace(result, caveat=next(filter(None, caveats), result.caveat))
+        return result
 
     def _of_always(self, check: PlannedCheck, watch: Watch) -> CheckResult:
         """Evaluate `always` or `never`. One wrong value violates it, but it holds only if its window was watched."""
@@ -262,10 +253,7 @@ class CheckEvaluator:
             return _result(check, "unknown", _CUT_SHORT)
         if watch.added_us is not None and watch.added_us > max(self.start_us, self.faults_end_us - _WATCHED_US_MIN):
             return _result(check, "unknown", "a condition is watched from the call of check() on: call it earlier")
-        caveat = f"When its scope ended, {unnoticed.describe(watch.unnoticed)}." if watch.unnoticed else ""
-        if watch.valueless_us is not None:
-            caveat += f" It could not fail while a value in it was missing, first at {self._when(watch.valueless_us)}."
-        return replace(_result(check, "holds"), caveat=caveat.lstrip())
+        return _result(check, "holds")
 
     def _how_soon(self, check: PlannedCheck, seen_us: int) -> str:
         start_us, _ = scope_of(check, self.moments)

@@ -129,8 +129,6 @@ class Watch:
         """The values seen while waiting for the condition, or when it was first violated."""
         self.unnoticed: set[str] = set()
         """The failures that the condition did not show yet, at the last evaluation that counts."""
-        self.valueless_us: int | None = None
-        """When a `never` check first lacked a number that it had before, such as the lag of an offline partition."""
         self.ranges: dict[str, tuple[float, float]] = {}
         """The lowest and the highest value in the check's window, by the text of each measured term."""
         self.longest_recent_ms = 0.0
@@ -237,8 +235,6 @@ class Watch:
             return
         if self.first_true_us is None and self.check.kind == "sometimes":
             self.seen.note(scope)
-        if self.check.kind == "never" and self.valueless_us is None and self._lacks_number(scope):
-            self.valueless_us = now_us
         if self.first_false_us is None:
             self.first_false_us = now_us
             if self.check.kind == "always":

@@ -55,6 +55,7 @@ from fencepost.scenario.run.phases.fault_durations import (
     unreached_settings,
     unreached_starts,
 )
+from fencepost.scenario.run.phases.idle_steps import idle_quotas
 from fencepost.scenario.run.phases.incident_chart import ChartRecorder
 from fencepost.scenario.run.phases.incidents import with_incident
 from fencepost.scenario.run.phases.lab import Lab
@@ -337,6 +338,12 @@ class _Runner:
         evaluation.ledger.writes.end()  # the checks, which need the most memory, can reuse its indexes
         evaluation.warm_up_us = (self._plan.scenario.measure or Measure()).from_ or 0
         evaluation.has_duration = self._plan.script is None
+        evaluation.unfinished_producers = [
+            name
+            for name, client in self._plan.clients.items()
+            if evaluation.has_duration and client.writes and not client.reads
+            if not client.count or self._observer.view.client(name).sent < client.count
+        ]
         recovery = check_recovery(failure or self._read_back.stranded_replicas(), evidence.read_back)
         stalls = RunnerStalls.of(self.stalls, self._observer.phases, is_read_back=evidence.read_back)
         further = [*self._programs.checks(), recovery, *self._checks_of_durations()]
@@ -509,6 +516,7 @@ class _Runner:
                 *remarks_of("ignored", self._plan.warnings),
                 *result.run_remarks,
                 *self._idle_steps,
+                *(idle_quotas(self._fired, moments) if self._evaluation.sees_inside else ()),
                 *map(Remark.of_duration, faults.unlike_stated(self._fired)),
                 *remarks_of("overlap", rejoin_warnings(self._fired, moments, trace, self._plan.cluster)),
                 *remarks_of("ignored", [*self._ignored_keys(), *ignored_client_configs(self._plan.clients)]),

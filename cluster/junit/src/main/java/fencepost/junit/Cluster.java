@@ -102,7 +102,6 @@ public final class Cluster extends FaultMethods {
     private void requirePass(JsonObject result) {
         switch (result.getString("verdict")) {
             case "as-expected" -> {
-                result.getArray("checks").forEach(check -> printCaveat((JsonObject) check));
                 result.getArray("remarks", new JsonArray()).forEach(remark -> printOnce((JsonObject) remark));
             }
             case "different" -> throw new CheckFailed(result.getString("text"));
@@ -110,16 +109,10 @@ public final class Cluster extends FaultMethods {
         }
     }
 
-    private static void printCaveat(JsonObject check) {
-        if (check.getString("outcome").equals("holds") && !check.getString("caveat", "").isEmpty()) {
-            warn(check.getString("id") + " passed. " + check.getString("caveat"));
-        }
-    }
-
-    /** Every later check repeats a remark about the cluster. A caveat is printed with its check. */
+    /** Every later check repeats a remark about the cluster. */
     private void printOnce(JsonObject remark) {
-        boolean isWarning = remark.getBoolean("limits_the_pass") && !remark.getString("kind").equals("caveat");
-        if (isWarning && printedRemarks.add(remark.getString("text"))) {
+        boolean isNew = printedRemarks.add(remark.getString("text")) || remark.getString("kind").equals("finding");
+        if (remark.getBoolean("limits_the_pass") && isNew) {
             warn(remark.getString("text"));
         }
     }
@@ -205,11 +198,21 @@ public final class Cluster extends FaultMethods {
         mark();
     }
 
-    /** Prints the checked counts that a waiting send could still change. Healing would end that send's wait. */
-    void printUndecidedCounts() {
+    /** Waits for the sends that could change a checked count. Healing would end their wait, so it comes later. */
+    void awaitUndecidedCounts() throws InterruptedException {
         Thread.interrupted(); // as in recover()
-        histories.awaitSent();
-        api.getList("undecided-counts").forEach(Cluster::warn);
+        long deadline = System.nanoTime() + Duration.ofSeconds(5).toNanos();
+        while (true) {
+            histories.awaitSent();
+            List<String> undecided = api.getList("undecided-counts").stream().map(String::valueOf).toList();
+            if (undecided.isEmpty()) {
+                return;
+            }
+            if (System.nanoTime() - deadline >= 0) {
+                throw new Inconclusive(String.join("\n", undecided));
+            }
+            Thread.sleep(200);
+        }
     }
 
     /** Prints the faults of this test that were shorter than stated, and the failovers that no fault caused. */

@@ -18,11 +18,14 @@ final class FencepostExtension implements BeforeEachCallback, AfterEachCallback,
     }
 
     @Override
-    public void afterEach(ExtensionContext context) {
+    public void afterEach(ExtensionContext context) throws InterruptedException {
         Cluster cluster = cluster(context);
         try {
-            cluster.printUndecidedCounts();
-            cluster.recover();
+            try {
+                cluster.awaitUndecidedCounts();
+            } finally {
+                cluster.recover();
+            }
         } finally {
             cluster.printWarnings(); // one may explain why the cluster did not recover
         }
