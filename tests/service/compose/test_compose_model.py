@@ -17,6 +17,7 @@ from fencepost.service.compose.keys import REMOVED_KEYS
 from fencepost.service.compose.model import ComposeModel
 from fencepost.service.compose.network import PrivateNetwork, gateway_of
 from fencepost.service.compose.project import ComposeProject
+from fencepost.service.processes.masking import Mask
 from fencepost.service.processes.proxy import Address, Proxy
 
 STARTED = {"condition": "service_started"}
@@ -385,3 +386,20 @@ def test_gateway_on_another_engines_bridge_is_not_local(monkeypatch, interface, 
 def test_reference_lists_every_removed_key():
     page = (Path(__file__).parents[3] / "docs/reference/compose.md").read_text()
     assert REMOVED_KEYS - set(re.findall(r"`(\w+)`", page)) == set()
+
+
+def test_variable_reaches_the_container_and_no_error(tmp_path, monkeypatch):
+    secret = "example-$password"
+    docker = tmp_path / "docker"
+    docker.write_text(f"#!/bin/sh\necho 'cannot log in with {secret}'\n[ \"$2\" = logs ]\n")
+    docker.chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path))
+    mask = Mask.for_logs({"env": {"DB_PASSWORD": secret}})
+    project = ComposeProject(model_of(), PrivateNetwork("n", "172.20.0.1"), tmp_path / "compose.json", tmp_path, mask)
+    project.set_variables(1, {"DB_PASSWORD": secret})
+    assert project._services["app"]["environment"]["DB_PASSWORD"] == "example-$$password"
+
+    with pytest.raises(LabError) as failed_start:
+        asyncio.run(project.start())
+    for error in (failed_start.value, asyncio.run(project._error("db", "is unhealthy"))):
+        assert f"cannot log in with {'*' * len(secret)}" in error.cause

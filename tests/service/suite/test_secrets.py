@@ -10,7 +10,17 @@ import sys
 
 import pytest
 
-from fencepost.scenario.language.programs.secret_values import saved_override, saved_value, without_secrets
+from fencepost.base.plain_text import shown
+from fencepost.scenario.language.planning.planner import make_plan
+from fencepost.scenario.language.programs.secret_values import (
+    saved_override,
+    saved_program,
+    saved_value,
+    with_secrets,
+    without_secrets,
+)
+from fencepost.scenario.sweep.combinations import plan_sweep
+from fencepost.scenario.sweep.variations import parse_variation
 from fencepost.service.processes.logs import LogReader
 from fencepost.service.processes.masking import Mask
 from fencepost.service.recording.records import ServiceRecord
@@ -46,9 +56,80 @@ def test_log_is_masked_in_place_except_for_short_values_and_topics(tmp_path):
 
 
 def test_records_keep_their_topics_words_and_numbers():
-    mask = Mask.for_records({"env": {"A": PASSWORD, "FIELD": "amount", "LIMIT": "100000"}})
+    mask = Mask.for_records({"env": {"A": PASSWORD, "FIELD": "amount", "LIMIT": "100000"}}, [])
     record = ServiceRecord(None, b'{"amount": 100000}', (("auth", PASSWORD.encode()),), PASSWORD)
     assert mask.in_data(record) == ServiceRecord(None, record.value, (("auth", b"*" * len(PASSWORD)),), PASSWORD)
+
+
+@pytest.mark.parametrize(
+    ("env", "value", "saved"),
+    [
+        ({"DB_PASSWORD": "sunshine"}, '{"login": "sunshine"}', '{"login": "********"}'),
+        ({"DB": "postgres://me:lamp@db/shop"}, '["lamp", "lampshade"]', '["****", "lampshade"]'),
+        ({"PIN": "123456"}, '{"id": 112345678, "pin": 123456}', '{"id": 112345678, "pin": 999999}'),
+        ({"A": "Silver-1", "B": "Silver-2"}, '["Silver-1", "Silver-2"]', '["********", "*******a"]'),
+        ({"RATE": "0.0825", "FIELD": "tax_rate", "USE_TOKEN": "true"}, '{"tax_rate": [0.0825, true]}', None),
+        ({"DB_PASSWORD": "invoices"}, '{"topic": "invoices"}', None),
+    ],
+)
+def test_masked_record_has_no_credential_and_reads_as_before(env, value, saved):
+    record = ServiceRecord(None, value.encode())
+    mask = Mask.for_records({"env": env, "verify": {"output": "invoices"}}, [record])
+    assert mask.in_data(record).value.decode() == (saved or value)
+
+
+def test_findings_keep_their_words_but_no_part_of_a_secret():
+    mask = Mask.for_records({"env": {"DB_PASSWORD": "service", "API": TOKEN}}, [ServiceRecord(None, TOKEN.encode())])
+    assert mask.in_text(f"the service wrote {shown(TOKEN, 10)}") == "the service wrote **********... (15 characters)"
+
+
+def test_commands_and_data_refer_to_the_programs_variables(monkeypatch):
+    env = {"DB_PASSWORD": "sunshine", "URL": "https://me:hunter22@shop", "MODE": "serial"}
+    verify = {
+        "output": "invoices",
+        "results": "query -psunshine",
+        "templates": ['{"id": {id}, "login": "hunter22"}'],
+        "learned": {"final-values": {"key sunshine in totals": "hunter22"}},
+    }
+    program = {"run": ["app", env["URL"], "serial"], "env": env, "verify": verify}
+    saved = saved_program(program)
+    assert saved["run"] == ["app", "https://{env:URL.1}", "serial"]
+    assert (
+        without_secrets({"clients": {"app": {**program, "run": ["{env:URL}"]}}})["clients"]["app"]["env"]
+        == saved["env"]
+    )
+    assert not re.search("sunshine|hunter22", str(saved))
+    for name, value in env.items():
+        monkeypatch.setenv(name, value)
+    assert with_secrets(saved) == program
+
+
+def test_different_values_of_one_name_get_different_variables():
+    values = {"a": "first", "b": "second", "c": "first", "d": "{env:X_2}"}
+    saved = without_secrets({"clients": {name: {"env": {"X": value}} for name, value in values.items()}})
+    assert [keys["env"]["X"] for keys in saved["clients"].values()] == ["{env:X}", "{env:X_3}", "{env:X}", "{env:X_2}"]
+
+
+@pytest.mark.parametrize("override", ["app/TOKEN=%s", "TOKEN=%s", "clients/app/env={TOKEN: %s}", "headers/X-Key=%s"])
+def test_no_form_of_an_override_is_saved(override):
+    assert TOKEN not in saved_override(override % TOKEN)
+
+
+def test_variants_and_sweeps_name_no_credential():
+    document = {
+        "lab": "v2",
+        "name": "shop",
+        "duration": "1s",
+        "clients": {"app": {"run": ["true"], "env": {"TOKEN": TOKEN, "MODE": "safe"}}},
+        "variants": {"other": {"patch": {"clients": {"app": {"env": {"TOKEN": PASSWORD}}}}}},
+        "sweep": {"vary": {"TOKEN": [TOKEN, PASSWORD]}},
+    }
+    plan = make_plan(document, "other")
+    variations = [parse_variation(f"TOKEN={TOKEN},{PASSWORD}"), parse_variation("MODE=read_committed,fast")]
+    sweep = plan_sweep(document, variations, range(1))
+    assert "example" not in str([plan.changes, plan.varied, sweep.variations, without_secrets(document)])
+    assert sweep.combinations[2].values == ("secret 2", "read_committed")
+    assert f"clients/app/env/TOKEN={PASSWORD}" in sweep.combinations[2].overrides
 
 
 @pytest.mark.thorough
@@ -59,11 +140,14 @@ def test_saved_test_has_no_secret_and_can_be_checked_again(tmp_path):
         environment = {**os.environ, "FENCEPOST_HOME": str(tmp_path / "home")}
         return subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False)
 
-    billing = shlex.join([sys.executable, str(EXAMPLE / "billing.py")])
-    (tmp_path / "start.sh").write_text(f'echo "logging in with $DB_PASSWORD"\nexec {billing}\n')
+    source = (EXAMPLE / "billing.py").read_text()
+    (tmp_path / "billing.py").write_text(source.replace('"billed"', 'os.environ["DB_PASSWORD"]'))
+    billing = shlex.join([sys.executable, "billing.py"])
+    (tmp_path / "start.sh").write_text(f'echo "logging in with $1"\nexec {billing}\n')
     secrets = ("--env", f"DB_PASSWORD={PASSWORD}", "--header", f"Authorization=Bearer {TOKEN}")
     topics = ("--input", "orders", "--output", "invoices")
-    done = fencepost("test", *topics, "--only", "baseline", *secrets, "--report", "out", "--", "sh", "start.sh")
+    command = ("sh", "start.sh", PASSWORD)
+    done = fencepost("test", *topics, "--only", "baseline", *secrets, "--report", "out", "--", *command)
     assert done.returncode == 0, done.stdout + done.stderr
     assert f"logging in with {'*' * len(PASSWORD)}\n" in (tmp_path / "out/baseline/service-1.log").read_text()
     for path in filter(os.path.isfile, (tmp_path / "out").rglob("*")):
@@ -71,7 +155,7 @@ def test_saved_test_has_no_secret_and_can_be_checked_again(tmp_path):
         content += b"".join(
             base64.b64decode(text + b"==") for text in re.findall(rb"(?:[A-Za-z0-9+/]{4}){5,}", content)
         )
-        assert not re.search(rb"example-(password|token)", content), path
+        assert not re.search(rb"example-(pass|tok)", content), path
 
     assert fencepost("test", "--recheck", "out").returncode == 0
     repeated = fencepost("run", "out/baseline/scenario.yaml", "--allow-exec", "--no-report")

@@ -58,8 +58,8 @@ def given_flags(flags: Mapping[str, Any]) -> Iterator[tuple[ServiceSetting, Any]
     return ((_FLAGS[name], value) for name, value in flags.items() if value not in (None, []))
 
 
-def repeatable_flags(flags: Mapping[str, Any]) -> list[str]:
-    """Return the flags that describe the service, for the rerun command."""
+def repeatable_flags(flags: Mapping[str, Any], refer: Callable[[str], str]) -> list[str]:
+    """Return the flags that describe the service, for the rerun command. `refer` replaces its secrets."""
     words: list[str] = []
     for setting, value in given_flags(flags):
         if setting.name in _NOT_REPEATED:
@@ -68,11 +68,13 @@ def repeatable_flags(flags: Mapping[str, Any]) -> list[str]:
             words.append(f"--{setting.name}" if value else _opposite(setting))
         else:
             for argument in value if isinstance(value, list) else [value]:
-                words += [f"--{setting.name}", _saved_argument(setting, str(argument))]
+                words += [f"--{setting.name}", _saved_argument(setting, str(argument), refer)]
     return words
 
 
-def _saved_argument(setting: ServiceSetting, argument: str) -> str:
+def _saved_argument(setting: ServiceSetting, argument: str, refer: Callable[[str], str]) -> str:
+    if setting.kind == "command" or setting.name in ("feed-url", "template"):
+        return refer(argument)
     if setting.name not in ("env", "header"):
         return argument
     name, _, value = argument.partition("=")

@@ -23,7 +23,7 @@ from fencepost.cli.show import fitted, say, show_json, show_lines, show_table
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.output_files import create, require_new
 from fencepost.lab.text_files import read_text
-from fencepost.scenario.language.programs.secret_values import from_environment
+from fencepost.scenario.language.programs.secret_values import from_environment, referring, saved_program
 from fencepost.scenario.language.programs.service_settings import FILE_NAME
 
 if TYPE_CHECKING:
@@ -125,7 +125,7 @@ def test(
         if values.get(fixed_port) and jobs not in (None, 1):
             raise LabError(f"Only one cluster at a time can use --{fixed_port}.", "Remove --jobs.", USAGE)
     if "env" in values:  # the choice of schedules depends on the placeholders in these values
-        values["env"] = from_environment(values["env"])
+        values["env"] = {name: from_environment(value) for name, value in values["env"].items()}
     client = program_keys(settings)
     selected = _select(available, settings)
     services = values.get("service", ())
@@ -146,7 +146,8 @@ def test(
     )
     if on == "kafka":
         service = options.on_kafka(service, selected[0], kafka_directory(kafka, fetch_kafka, starts_kafka=True))
-    repeated = [*cluster_flags, *(["--config", str(config)] if config else []), *repeatable_flags(flags)]
+    config_flags = ["--config", str(config)] if config else []
+    repeated = [*cluster_flags, *config_flags, *repeatable_flags(flags, referring(service.client))]
     selected_names = {schedule.name for schedule in selected}
     unselected = [schedule.name for schedule in available if schedule.name not in selected_names]
     raise typer.Exit(
@@ -233,7 +234,7 @@ def _run(
             service.name,
             verify,
             options,
-            service.client.get("run", ()),
+            saved_program(service.client).get("run", ()),
             list(outcomes.values()),
             screen.elapsed_s,
             unselected,

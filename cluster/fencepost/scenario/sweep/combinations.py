@@ -16,6 +16,7 @@ from fencepost.scenario.language.document import Document, patched
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.language.planning.step_jitter import movable_steps
+from fencepost.scenario.language.programs.secret_values import saved_labels
 from fencepost.scenario.language.setting_names import full_paths, with_setting
 from fencepost.scenario.run.backends.launch import World, require_backend
 from fencepost.scenario.run.checks.checked_figures import compared_figures
@@ -114,6 +115,7 @@ def plan_sweep(
         check_size(len(variants) * prod(len(variation.values) for variation in variations), len(seeds))
     if seeds[SEEDS_MAX:]:
         raise ScenarioError([f"the limit is {SEEDS_MAX:,} seeds: use fewer"])
+    labelled = [replace(each, values=saved_labels(each.name, each.values)) for each in variations]
     combinations = []
     checked: frozenset[Figure] = frozenset()
     has_jitter = has_exact_steps = has_faults = asks_for_throughput = False
@@ -122,9 +124,9 @@ def plan_sweep(
         path_lists = [full_paths(variation.name, plan.document) for variation in variations]
         paths = list(chain.from_iterable(path_lists))
         _check_paths(paths, list(_overridden_paths(document, variant, overrides)))
-        for values in product(*(variation.values for variation in variations)):
+        for values, labels in zip(_value_lists(variations), _value_lists(labelled), strict=True):
             assignments = [f"{path}={value}" for own, value in zip(path_lists, values, strict=True) for path in own]
-            combination = Combination(variant, values, (*overrides, *assignments))
+            combination = Combination(variant, labels, (*overrides, *assignments))
             varied = _validated(document, combination, assignments, backend)
             warnings = tuple(filter(None, (override_warning(path, varied) for path in paths)))
             combinations.append(replace(combination, warnings=warnings, paths=tuple(paths)))
@@ -135,8 +137,12 @@ def plan_sweep(
             checked = checked.union(*map(compared_figures, varied.checks))
     repeats_moments = len(seeds) > 1 and has_exact_steps and not has_jitter
     return SweepPlan(
-        document, variations, combinations, seeds, repeats_moments, figures, checked, has_faults, asks_for_throughput
+        document, labelled, combinations, seeds, repeats_moments, figures, checked, has_faults, asks_for_throughput
     )
+
+
+def _value_lists(variations: Sequence[Variation]) -> Iterator[tuple[str, ...]]:
+    return product(*(variation.values for variation in variations))
 
 
 def _has_exact_steps(plan: Plan) -> bool:

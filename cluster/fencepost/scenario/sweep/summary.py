@@ -11,6 +11,7 @@ from fencepost.analysis.report.figures.measurement import harm_amounts, in_order
 from fencepost.analysis.report.html.overview import TONES
 from fencepost.analysis.report.summary.of_table import table_summary
 from fencepost.base.json_objects import with_all_fields
+from fencepost.scenario.language.programs.secret_values import saved_override
 from fencepost.scenario.sweep import plots
 from fencepost.scenario.sweep.combinations import SweepPlan
 from fencepost.scenario.sweep.remarks import with_rows
@@ -78,7 +79,8 @@ def _severity(run: MeasuredRun) -> tuple[list[float], bool, float]:
 
 
 def _run(run: MeasuredRun) -> dict[str, Any]:
-    source = {"variant": run.combination.variant or "", "seed": str(run.seed), "set": run.combination.overrides}
+    overrides = tuple(map(saved_override, run.combination.overrides))
+    source = {"variant": run.combination.variant or "", "seed": str(run.seed), "set": overrides}
     return {"source": source, "verdict": run.label, "problem": run.problem}
 
 
@@ -97,6 +99,6 @@ def _options(plan: SweepPlan) -> dict[str, Any]:
         "vary": [f"{variation.name}={','.join(variation.values)}" for variation in plan.variations],
         "seed": str(plan.seeds.start),
         "seeds": str(len(plan.seeds)),
-        "set": first.overrides[: len(first.overrides) - len(first.paths)],
+        "set": tuple(map(saved_override, first.overrides[: len(first.overrides) - len(first.paths)])),
         "variants": variants if any(variants) else [],
     }

@@ -27,6 +27,7 @@ from fencepost.service.compose.model import (
 )
 from fencepost.service.compose.network import PrivateNetwork
 from fencepost.service.processes.commands import run_command, with_output
+from fencepost.service.processes.masking import NO_MASK, Mask
 from fencepost.service.processes.process import Container, Launch
 from fencepost.service.processes.proxy import Address, Proxy
 
@@ -67,7 +68,10 @@ class ComposeProject:
     `directory` is that of the user's project.
     """
 
-    def __init__(self, model: ComposeModel, network: PrivateNetwork, file: Path, directory: Path) -> None:
+    def __init__(
+        self, model: ComposeModel, network: PrivateNetwork, file: Path, directory: Path, mask: Mask = NO_MASK
+    ) -> None:
+        self._mask = mask
         self.model = model
         self.network = network
         self.environment = {"COMPOSE_PROJECT_NAME": network.name, "COMPOSE_FILE": str(file)}
@@ -210,11 +214,13 @@ class ComposeProject:
 
     async def _error(self, name: str, problem: str) -> LabError:
         log = await self._docker("compose", "logs", "--no-log-prefix", "--tail", "20", name)
+        output = self._mask.in_text(log)
         remedy = "Directories of this machine are mounted read-only; a second Compose file can give it a volume."
-        return LabError(with_output(f"The Compose service {name} {problem}.", log), f"{_REMEDY} {remedy}")
+        return LabError(with_output(f"The Compose service {name} {problem}.", output), f"{_REMEDY} {remedy}")
 
     async def _docker(self, *arguments: str) -> str:
-        launch = Launch(["docker", *arguments], {**os.environ, **self.environment}, str(self._file.parent))
+        environment = {**os.environ, **self.environment}
+        launch = Launch(["docker", *arguments], environment, str(self._file.parent), mask=self._mask)
         return (await run_command(launch, _COMMAND_S)).checked(f"docker {' '.join(arguments[:2])}", _REMEDY)
 
     def _service_name(self, name: str, number: int) -> str:

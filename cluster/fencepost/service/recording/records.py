@@ -19,7 +19,6 @@ from fencepost.base.ids import TopicPartition
 from fencepost.base.plain_text import shown
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.scenario.language.programs.program import Encoding, InputTopic, Verify
-from fencepost.scenario.language.programs.secret_values import from_environment
 from fencepost.service.recording.placeholders import fill
 from fencepost.service.recording.value_formats import json_field, json_text, row_columns
 from fencepost.tools.schemas.serialization import Serialization, make_decoder, make_encoder
@@ -114,7 +113,7 @@ class _TopicFormat:
         )
         self.key_texts: dict[bytes | None, str] = {}
         """The text of each key that was encoded with a schema."""
-        self._headers = from_environment(verify.headers if own.headers is None else own.headers)
+        self._headers = verify.headers if own.headers is None else own.headers
         if verify.id == "key" and not _has_id(self._key):
             raise LabError("The ID is in the key, but the key template has no {id}.", "Add {id} to it.")
         if verify.ordered and _has_id(self._key):

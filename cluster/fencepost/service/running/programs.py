@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import itertools
 import tempfile
-from collections.abc import Awaitable, Callable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from contextlib import AsyncExitStack
 from dataclasses import replace
 from functools import partial
@@ -22,12 +22,13 @@ from fencepost.lab import LAB, Target
 from fencepost.lab.errors import LabError
 from fencepost.lab.faults.clients import ANY_CLIENT
 from fencepost.lab.faults.injector import FaultInjector
+from fencepost.lab.output_files import writing
 from fencepost.lab.targets.interface import ObservesClients
 from fencepost.lab.tasks import cancel_on_exit
 from fencepost.scenario.language.planning.plan import OperationAction, Plan
 from fencepost.scenario.language.programs.program import ERRORS, REGISTRY, RESPONSES, Verify
-from fencepost.scenario.language.programs.secret_values import saved_program
-from fencepost.service.processes.logs import followed_logs
+from fencepost.scenario.language.programs.secret_values import referring, saved_program
+from fencepost.service.processes.logs import followed_logs, mask_log
 from fencepost.service.processes.masking import Mask
 from fencepost.service.recording.live_activity import LiveActivity
 from fencepost.service.recording.proxied_activity import ProxiedActivity
@@ -49,6 +50,12 @@ from fencepost.service.verdict.evaluation import evaluate
 
 _TICKS_PER_SCAN = 5
 _OUTCOMES: dict[Status, Outcome] = {"pass": "holds", "warn": "holds", "fail": "violated"}
+_LOGS = "-[0-9]*.log"
+
+
+def program_files(programs: Iterable[str]) -> list[str]:
+    """Return the patterns of the logs and recordings that some programs' runs save."""
+    return [pattern for name in programs for pattern in (name + _LOGS, recording_path(Path(), name).name)]
 
 
 class Programs:
@@ -161,11 +168,13 @@ class Programs:
         recording = replace(recording, doubt=doubt, profile=profile, scenario=scenario, removed_members=removed)
         recording = recording.with_activity(activity, program.verify)
         assert self._plan.execution is not None
-        mask = Mask.for_records(self._plan.document["clients"][name])
+        stated = self._plan.document["clients"][name]
+        mask = Mask.for_records(stated, [*recording.inputs, *recording.outputs, *recording.earlier_results])
         if directory := self._plan.execution.directory:
             save_recording(mask.in_data(recording), recording_path(directory, name))
         answer = await run_check(recording, program.verify, program.cwd)
-        self.results[name] = mask.in_data(evaluate(recording, program.verify, answer))
+        result = mask.in_data(evaluate(recording, program.verify, answer))
+        self.results[name] = _with_references(result, referring(stated))
 
     def _recorded_scenario(self, name: str) -> RecordedScenario:
         plan = self._plan
@@ -211,7 +220,7 @@ class Programs:
         directory = tempfile.TemporaryDirectory(prefix="fencepost-program-", ignore_cleanup_errors=True)
         scratch = Path(self._resources.enter_context(directory))
         logs = self._plan.execution.directory or scratch
-        logs.mkdir(parents=True, exist_ok=True)
+        self._resources.enter_context(writing(logs, program_files(self._plan.programs)))
         target = self._target
         (target.subscribe_with_clients if isinstance(target, ObservesClients) else target.subscribe)(self._on_event)
         self._faults.meet([INPUT_WRITER, OUTPUT_READER])
@@ -220,6 +229,7 @@ class Programs:
         for name, program in self._plan.programs.items():
             network = self._plan.execution.network
             mask = Mask.for_logs(self._plan.document["clients"][name])
+            self._resources.callback(_mask_logs, logs, name, mask)
             deployment = Deployment(name, program, self._target, scratch / name, logs, network=network, mask=mask)
             self._deployments[name] = deployment
             await self._resources.enter_async_context(
@@ -342,3 +352,16 @@ class Programs:
 
     def _owns(self, name: str, client: str) -> bool:
         return client not in self._own_clients if len(self._plan.programs) == 1 else client in self._client_ids(name)
+
+
+def _mask_logs(directory: Path, program: str, mask: Mask) -> None:
+    for log in directory.glob(program + _LOGS) if mask else ():
+        mask_log(log, mask)
+
+
+def _with_references(result: ServiceResult, refer: Callable[[str], str]) -> ServiceResult:
+    """Later runs are compared with the final values, so these get references instead of masks."""
+    if (aggregates := result.profile.aggregates) is None:
+        return result
+    final_values = {refer(name): refer(value) for name, value in aggregates.final_values.items()}
+    return replace(result, profile=replace(result.profile, aggregates=replace(aggregates, final_values=final_values)))

@@ -16,7 +16,6 @@ from pathlib import Path
 from fencepost.lab.http_proxy import loopback_exemptions
 from fencepost.lab.targets.local.ports import HeldPorts
 from fencepost.scenario.language.programs.program import ANY_PORT, REGISTRY, DockerNetwork, Program
-from fencepost.scenario.language.programs.secret_values import from_environment
 from fencepost.service.compose.network import PrivateNetwork
 from fencepost.service.compose.project import ComposeProject, read_model
 from fencepost.service.processes.masking import NO_MASK, Mask
@@ -80,7 +79,7 @@ class Surroundings:
             assert isinstance(self._network, PrivateNetwork), "a run with containers creates their network first"
             model = await read_model(program.compose, program.cwd, [address.host for address in addresses.values()])
             directory = Path(Path.cwd(), program.cwd or "", program.compose.files[0]).parent
-            self._project = ComposeProject(model, self._network, self.scratch / "compose.json", directory)
+            self._project = ComposeProject(model, self._network, self.scratch / "compose.json", directory, self.mask)
             if model.registry_ports and not registry_url:
                 self.registry_url = start_registry(resources)
             elif model.built_in_registry_ports and not registry_url:  # the test's own records do not use it
@@ -165,7 +164,7 @@ class Surroundings:
                 values[f"{name}:{port_text}"] = address
         for number in range(1, program.instances + 1):
             values = self.values(number, is_proxied=True)
-            variables = {name: fill(text, values) for name, text in from_environment(program.env).items()}
+            variables = {name: fill(text, values) for name, text in program.env.items()}
             project.set_variables(number, {"FENCEPOST_INSTANCE": str(number), **variables})
         await project.start()
 
@@ -183,7 +182,7 @@ class Surroundings:
             "FENCEPOST_INSTANCE": str(values["instance"]),
             "FENCEPOST_UNIQUE": self._unique,
             "TMPDIR": str(temporary),
-            **{name: fill(value, values) for name, value in from_environment(self._program.env).items()},
+            **{name: fill(value, values) for name, value in self._program.env.items()},
             **(self._project.environment if self._project else {}),
         }
         java_options = environment.get("JAVA_TOOL_OPTIONS", "")

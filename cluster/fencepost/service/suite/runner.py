@@ -17,7 +17,7 @@ from fencepost.runtime.worker import Worker
 from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.recording_file import recording_path
 from fencepost.service.result import Profile, ServiceResult, counted
-from fencepost.service.running.execution import program_files
+from fencepost.service.running.programs import program_files
 from fencepost.service.suite.estimate import suite_duration_s
 from fencepost.service.suite.pages import CLUSTER_PAGE, PAGE
 from fencepost.service.suite.parallelism import choose_jobs, parallel_reason

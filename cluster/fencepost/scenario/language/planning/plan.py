@@ -17,6 +17,7 @@ from fencepost.scenario.language.keys.field_types import VerdictWord
 from fencepost.scenario.language.keys.reconfiguration import Reconfiguration
 from fencepost.scenario.language.keys.scenario import Client, Scenario
 from fencepost.scenario.language.programs.program import Execution, Program
+from fencepost.scenario.language.programs.secret_values import saved_override
 
 
 @dataclass(frozen=True, slots=True)
@@ -160,7 +161,9 @@ class Plan:
     @property
     def changes(self) -> tuple[str, ...]:
         """The variant's changes to the base scenario, in the syntax of `--set`."""
-        return () if self.variant is None else tuple(told_patch(self.scenario.variants[self.variant].patch))
+        if self.variant is None:
+            return ()
+        return tuple(map(saved_override, told_patch(self.scenario.variants[self.variant].patch)))
 
     @property
     def varied(self) -> tuple[tuple[str, str], ...]:
@@ -168,5 +171,5 @@ class Plan:
         patches = (list(islice(told_patch(variant.patch), 2)) for variant in self.scenario.variants.values())
         paths = {changes[0].partition("=")[0] for changes in patches if len(changes) == 1}
         settings = {key: value for key, value in self.document.items() if key != "variants"} if paths else {}
-        own = (change.partition("=") for change in told_patch(settings))
+        own = (change.partition("=") for change in told_patch(settings) if saved_override(change) == change)
         return tuple((path, value) for path, _, value in own if path in paths)

@@ -317,5 +317,8 @@ def run_in_real_time(
 
     began_s = time.perf_counter()
     run = asyncio.run(main())
+    if plan.programs:
+        trace, result = launcher_of(plan, "local").masked(plan, run.trace, run.result)
+        run = run if trace is run.trace else replace(run, trace=trace, result=result, history=())
     wall_s = round(time.perf_counter() - began_s, 3)
     return replace(run, result=replace(run.result, virtual_s=wall_s, wall_s=wall_s))

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import shlex
-from collections.abc import Awaitable, Callable, Iterator, Mapping
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager
 from typing import Any, Protocol, runtime_checkable
 
 from fencepost.analysis.clients.ledger import Ledger
-from fencepost.analysis.report import CheckResult
+from fencepost.analysis.report import CheckResult, RunResult
 from fencepost.base.plain_text import shown
+from fencepost.base.trace.events import Traced
 from fencepost.lab import Target
 from fencepost.lab.faults.injector import FaultInjector
 from fencepost.scenario.errors import ScenarioError
@@ -50,6 +51,9 @@ class ProgramLauncher(Protocol):
         self, plan: Plan, target: Target, faults: FaultInjector, ledger: Ledger, seed: int
     ) -> ExternalPrograms:
         """Return the programs of one run."""
+
+    def masked(self, plan: Plan, trace: Sequence[Traced], result: RunResult) -> tuple[Sequence[Traced], RunResult]:
+        """Return a run's trace and result without the programs' secrets. If they have none, they are not copied."""
 
 
 class NoPrograms:
