@@ -13,7 +13,17 @@ A link's `text` is made last, from its other fields. Code reads those, and never
 `partitions`, `moves`, the `steps` at its root, the `configs` that decided it, and the `events` that prove it. Time that
 the trace does not explain is a part of the kind `unexplained`.
 
-    harm     what an account is about
-    link     the types above
-    wording  one sentence for each kind of link
+`of_wait.account_of_wait(Run(trace, zero_us), harm)` needs only a trace. It asks a blocker what the record waits for at
+a moment (`reason.Now`). The blocker returns a `Reason` with the events behind it, or None if the trace shows none.
+Blockers call each other, down to a step or a setting:
+
+    of_read       its write, its commit, an open transaction, a member, the serving replica, or earlier records
+    of_group      a member, a rebalance, or a timer
+    of_send       the commit, a transaction, or its request
+    of_request    a quota, a connection, a leader, a backoff or a timeout
+    of_partition  a follower, the minimum ISR, a session, an eligible replica, or the quorum
+    faults        the step that took a process or a link away
+
+To add a kind of wait, return a new kind from a blocker, and give it a sentence in `wording`. `of_record` has the
+accounts that are no waits. `report.accounts` gives each harm of a result its account.
 """

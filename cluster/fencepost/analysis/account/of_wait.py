@@ -1,42 +1,160 @@
-"""Splits a wait into parts."""
+"""Divides a wait into parts, by asking at each moment what its record is waiting for."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections import Counter
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, replace
+from functools import partial
 
+from fencepost.analysis.account import faults
+from fencepost.analysis.account.chain import event_links, link_of
 from fencepost.analysis.account.harm import Harm
 from fencepost.analysis.account.link import UNEXPLAINED, Account, Config, Link
-from fencepost.analysis.outages.outage import duration_text
-from fencepost.base.trace.events import BrokerStateChanged, NodeFaulted, NodeStarted, StepFired, Traced
-from fencepost.base.trace.selection import select
-from fencepost.base.units import US_PER_SECOND
+from fencepost.analysis.account.of_partition import Partition, quorum_wait
+from fencepost.analysis.account.of_read import ReadWait
+from fencepost.analysis.account.of_send import SendWait
+from fencepost.analysis.account.reason import Now, Reason
+from fencepost.analysis.account.records import Record, failed_record, waiting_record
+from fencepost.analysis.account.run import Run
+from fencepost.analysis.account.wording import wait_title
+from fencepost.base.ids import TopicPartition
+from fencepost.base.trace.events import ABORTED, CLIENT_EXITS, PhaseBegan
+
+Blocker = Callable[[Now], Reason | None]
+
+_TOLD_SHARE = 0.05
+"""The events behind a smaller part of the wait are left out. Its steps are still listed."""
+_PERIODS_MAX = 2
+"""A reason that recurs more often is one part."""
+_SLIVER_US = 20_000
+"""An interruption by anything shorter does not divide a part."""
+_GIVE_UP_TIMERS = ("delivery.timeout.ms", "max.block.ms", "request.timeout.ms")
+_UNKNOWN = Reason(UNEXPLAINED)
 
 
-def account_of_wait(harm: Harm, trace: Sequence[Traced], zero_us: int, session_ms: int) -> Account:
-    """Return the account of a wait that began with the loss of a broker, up to the end of its session."""
+@dataclass(slots=True)
+class _Part:
+    reason: Reason
+    start_us: int
+    length_us: int
+    causes: dict[Reason, None]
+    periods: int = 1
 
-    def seconds(traced: Traced) -> float:
-        return round((traced.time_us - zero_us) / US_PER_SECOND, 3)
+    def add(self, other: _Part) -> None:
+        self.length_us += other.length_us
+        self.causes |= other.causes
 
-    names = {started.event.node_id: started.node for started in select(trace, NodeStarted)}
-    links, at_s = [], harm.start_s
-    for fenced in select(trace, BrokerStateChanged):
-        name = names.get(fenced.event.broker, "")
-        kills = [
-            fault
-            for fault in select(trace, NodeFaulted)
-            if (fault.event.target, fault.event.state) == (name, "killed") and fault.time_us < fenced.time_us
-        ]
-        if fenced.event.state == "fenced" and kills and at_s < seconds(fenced) <= harm.end_s:
-            kill, config = kills[-1], Config("broker.session.timeout.ms", str(session_ms))
-            steps = tuple(step.event.step for step in select(trace, StepFired) if step.time_us == kill.time_us)
-            text = f"The controller waits for the session of {name} to expire ({config})."
-            links += [
-                Link("process", seconds(kill), f"{name} is killed.", None, name, steps=steps, events=(kill.to_json(),)),
-                Link("broker-session", at_s, text, round(seconds(fenced) - at_s, 3), configs=(config,)),
-            ]
-            at_s = seconds(fenced)
-            break
-    links.append(Link(UNEXPLAINED, at_s, "Unexplained.", round(harm.end_s - at_s, 3)))
+
+def account_of_wait(run: Run, harm: Harm) -> Account:
+    """Return the account of a client's longest wait, or of an outage of a partition or of the quorum."""
+    start_us, end_us = run.time_us(harm.start_s), run.time_us(harm.end_s)
+    if harm.kind == "quorum-outage":
+        return _account(run, harm, partial(quorum_wait, run))
+    if harm.kind == "partition-outage":
+        return _account(run, harm, Partition(run, TopicPartition.parse(harm.partition)).outage_wait)
+    if (record := waiting_record(run, harm)) is None:
+        return _account(run, harm, lambda _: None)
+    if harm.kind == "send-wait":
+        blocker: Blocker = SendWait(Partition(run, record.partition), harm.client, start_us, end_us)
+    else:
+        blocker = ReadWait(run, record, harm)
+    return _account(run, _of_record(harm, record), blocker, _giving_up(run, record, end_us))
+
+
+def account_of_failure(run: Run, harm: Harm, errors: set[str]) -> Account | None:
+    """Return the account of a send that ended with one of some errors, if a built-in producer made it."""
+    if (record := failed_record(run, harm.client, errors)) is None or record.outcome is None:
+        return None
+    end_us = record.outcome.time_us
+    harm = replace(_of_record(harm, record), start_s=run.seconds(record.sent_us), end_s=run.seconds(end_us))
+    blocker = SendWait(Partition(run, record.partition), harm.client, record.sent_us, end_us)
+    last_reason = blocker(Now(end_us, end_us))  # a send can fail at once
+    return _account(
+        run, harm, blocker, [*_giving_up(run, record, end_us), *(last_reason.causes if last_reason else ())]
+    )
+
+
+def _of_record(harm: Harm, record: Record) -> Harm:
+    return replace(harm, partition=str(record.partition), offset=record.offset, value=record.value)
+
+
+def _giving_up(run: Run, record: Record, end_us: int) -> list[Reason]:
+    """Return the failure with which a wait ended, and the timeout that fits its length."""
+    outcome = record.outcome
+    if outcome is None or not hasattr(outcome.event, "error") or abs(outcome.time_us - end_us) > _SLIVER_US:
+        return []
+    if outcome.event.error in CLIENT_EXITS:
+        return faults.absence(run, Now(outcome.time_us + _SLIVER_US, 0), record.producer)
+    if outcome.event.error == ABORTED:
+        return [Reason("aborted", record.producer, evidence=(outcome,))]
+    waited_us = outcome.time_us - record.sent_us
+    timers = [
+        name for name in _GIVE_UP_TIMERS if abs(run.client_us(record.producer, name) - waited_us) < 10 * _SLIVER_US
+    ]
+    configs = run.client_configs(record.producer, *timers)[:1]
+    no_retries = Config("retries", "0", record.producer)
+    if no_retries in run.client_configs(record.producer, "retries"):
+        configs += (no_retries,)
+    return [Reason("gave-up", record.producer, configs=configs, detail=outcome.event.error, evidence=(outcome,))]
+
+
+def _account(run: Run, harm: Harm, blocker: Blocker, endings: list[Reason] | None = None) -> Account:
+    start_us, end_us = run.time_us(harm.start_s), run.time_us(harm.end_s)
+    parts = _joined(list(_stretches(blocker, start_us, end_us)))
+    told: list[Reason] = []
+    for part in parts:
+        if part.length_us >= _TOLD_SHARE * (end_us - start_us):
+            told += part.causes
+            told += (end for cause in part.causes for end in faults.ending(run, cause, part.start_us + part.length_us))
+    healings = [began.time_us for began in run.of(PhaseBegan, phase="heal")]
+    told = [event for event in told if event.time_us <= max(end_us, min(healings, default=event.time_us) - 1)]
+    links = [*event_links(run, [*told, *(endings or ())]), *_part_links(run, parts)]
     wait_s = round(harm.end_s - harm.start_s, 3)
-    return Account(f"Why {harm.client or harm.group} waited for {duration_text(wait_s)}", tuple(links), harm, wait_s)
+    return Account(wait_title(harm, wait_s), tuple(sorted(links, key=lambda link: link.at_s)), harm, wait_s)
+
+
+def _stretches(blocker: Blocker, start_us: int, end_us: int) -> Iterator[_Part]:
+    while start_us < end_us:
+        now = Now(start_us, end_us)
+        reason = blocker(now) or _UNKNOWN
+        yield _Part(reason, start_us, now.until_us - start_us, dict.fromkeys(reason.causes))
+        start_us = now.until_us
+
+
+def _joined(stretches: list[_Part]) -> list[_Part]:
+    """Join the stretches that say the same: those that are adjacent, and all of a reason that keeps recurring."""
+    periods: list[_Part] = []
+    latest: dict[object, _Part] = {}
+    ends_us: dict[object, int] = {}
+    for stretch in stretches:
+        key = stretch.reason.statement
+        if key in latest and stretch.start_us - ends_us[key] <= _SLIVER_US:
+            latest[key].add(stretch)
+        else:
+            latest[key] = stretch
+            periods.append(stretch)
+        ends_us[key] = stretch.start_us + stretch.length_us
+    counts = Counter(period.reason.statement for period in periods)
+    parts: dict[object, _Part] = {}
+    for index, period in enumerate(periods):
+        key = period.reason.statement
+        is_recurring = counts[key] > _PERIODS_MAX or period.reason is _UNKNOWN
+        part = parts.setdefault(key if is_recurring else index, period)
+        if part is not period:
+            if part.length_us <= _SLIVER_US:
+                part.start_us = period.start_us
+            part.add(period)
+            part.periods += 1
+    return list(parts.values())
+
+
+def _part_links(run: Run, parts: list[_Part]) -> Iterator[Link]:
+    """Round the running total, so that the parts add up to the wait."""
+    total_us = 0
+    for part in parts:
+        wait_ms = round((total_us + part.length_us) / 1000) - round(total_us / 1000)
+        total_us += part.length_us
+        if wait_ms:
+            link = link_of(part.reason, run.seconds(part.start_us), part.periods)
+            yield replace(link, wait_s=wait_ms / 1000, steps=faults.steps_of(part.causes))

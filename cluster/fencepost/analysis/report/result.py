@@ -22,6 +22,7 @@ from fencepost.analysis.report.remarks import NOT_IN_TEXT, Remark, sentences
 from fencepost.analysis.report.timeline import Timeline
 from fencepost.analysis.report.unacknowledged import UnacknowledgedRecords
 from fencepost.base.json_objects import JsonFields
+from fencepost.base.trace.event import Traced
 
 Outcome = Literal["holds", "violated", "unknown"]
 Verdict = Literal["as-expected", "different", "inconclusive"]
@@ -158,6 +159,8 @@ class StoryEntry:
     kind: str
     node: str
     text: str
+    event: Traced | None = field(default=None, compare=False)
+    """Its evidence, unless the result was read from JSON."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -79,7 +79,9 @@ def build_story(
             if incarnation in (None, path.incarnation) and path.append.time_us >= sent_us
         ]
         if own := _own_path(paths, reports, (epochs or {}).get(offset)):
-            in_logs += _log_entries(own, is_only_copy=len(offsets) == 1, has_history=observed is None)
+            in_logs += _log_entries(
+                own, is_only_copy=len(offsets) == 1 and _has_followers(trace, own), has_history=observed is None
+            )
             in_logs += _reuse(own, paths[paths.index(own) + 1 :])
     builder = _StoryBuilder(partition, in_logs, value, start_us, observed)
     for traced in _select(trace, incarnation, *_KINDS, *(type(entry.traced.event) for entry in in_logs)):
@@ -96,6 +98,18 @@ def _select(trace: Sequence[Traced], incarnation: int | None, *kinds: type[Trace
         for traced, number in with_incarnations(trace, *kinds)
         if number in (None, incarnation) or isinstance(traced.event, _ProducerEvent)
     )
+
+
+def _has_followers(trace: Sequence[Traced], path: RecordPath) -> bool:
+    """Whether the partition had more than one replica when a record was appended."""
+    append = path.append.event
+    replicas = [
+        state.event.replicas
+        for state in select(trace, PartitionMetadataApplied)
+        if (state.event.topic, state.event.partition) == (append.topic, append.partition)
+        if state.time_us <= path.append.time_us
+    ]
+    return not replicas or len(replicas[-1]) > 1
 
 
 def _own_path(paths: Sequence[RecordPath], reports: Sequence[Traced], epoch: int | None) -> RecordPath | None:
@@ -245,7 +259,7 @@ class _StoryBuilder:
                 self._add(*entry)
 
     def _entry(self, traced: Traced, kind: str, node: str, text: str) -> StoryEntry:
-        return StoryEntry((traced.time_us - self._start_us) / US_PER_SECOND, kind, node, text)
+        return StoryEntry((traced.time_us - self._start_us) / US_PER_SECOND, kind, node, text, traced)
 
     def _add(self, traced: Traced, kind: str, action: str, node: str = "") -> None:
         if not self._entries:

@@ -1,4 +1,4 @@
-"""Chooses the harm that a run's sequence diagram shows: that of a failed check, or else the worst figure.
+"""Ranks the harms of a run, for its accounts and its diagram: first that of a failed check, then the worst figure.
 
 These are the harms in order, with what the diagram shows:
 
@@ -18,7 +18,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from itertools import chain
+from itertools import chain, islice
 from math import inf
 
 from fencepost.analysis.account.harm import Harm, HarmKind
@@ -40,17 +40,31 @@ from fencepost.analysis.report.timeline import Interruption
 _SKIPS = ("group-skip", "share-archived", "share-skip", "share-removed", "share-unprocessed")
 _REPEATS = ("group-repeat", "share-repeat")
 _ABORTED_READS = ("aborted-read", "share-aborted-read")
-_REORDERINGS = ("nonmonotonic-send", "int-nonmonotonic-send")
+REORDERINGS = ("nonmonotonic-send", "int-nonmonotonic-send")
 
 
 def worst_harm(result: RunResult) -> Harm | None:
     """Return a record that was lost, skipped, failed, repeated, delayed or reordered, or else an outage."""
+    return next(_candidates(result, waits_first=False), None)
+
+
+def ranked_harms(result: RunResult) -> list[Harm]:
+    """Return the worst harm of each kind and subject. As in the headline, waits and outages precede repeats."""
+    harms: dict[object, Harm] = {}
+    worst = islice(_candidates(result, waits_first=True), 1)
+    for harm in chain(worst, _harms(result, figures_of(result), waits_first=True)):
+        subject = harm.offset if harm.offset >= 0 else (harm.client, harm.group)
+        harms.setdefault((harm.kind, harm.partition, subject), harm)
+    return list(harms.values())
+
+
+def _candidates(result: RunResult, *, waits_first: bool) -> Iterator[Harm]:
     figures, failed = figures_of(result), result.failed_checks
     # Even a usual wait is harm if it fails a check, but it does not explain an outage.
     waits = {figure for figure in figures.values if figure.kind == "wait" and figures.amount(figure)}
     waits -= {wait for wait in waits for check in failed if check.is_about(Figure("stall", wait.subject))}
     checked = {figure for figure in figures.harmful | waits if any(check.is_about(figure) for check in failed)}
-    candidates = chain(
+    return chain(
         *(_final_state(check, result) for check in failed),
         # A figure's record may be outside a check's scope or window.
         *(_harms_of_check(check, result) for check in failed if check.scope or check.window_s),
@@ -58,9 +72,8 @@ def worst_harm(result: RunResult) -> Harm | None:
         *(_harms_of_check(check, result) for check in failed),
         *(_replica_changes(check) for check in failed if check.partition and not check.is_as_expected),
         *(_rebalance(check) for check in failed if not check.is_as_expected or check is leading_check(result)),
-        (_instead_of(failed, harm) for harm in _harms(result, figures)),
+        (_instead_of(failed, harm) for harm in _harms(result, figures, waits_first=waits_first)),
     )
-    return next(candidates, None)
 
 
 def _final_state(check: CheckResult, result: RunResult) -> Iterator[Harm]:
@@ -135,7 +148,7 @@ def _of_cluster(outage: Outage) -> Iterator[Harm]:
         yield Harm("partition-outage", outage.sentence, partition=outage.name, start_s=start_s, end_s=end_s)
 
 
-def _harms(result: RunResult, figures: Figures) -> Iterator[Harm]:
+def _harms(result: RunResult, figures: Figures, *, waits_first: bool = False) -> Iterator[Harm]:
     def records(figure: Figure, noun: str = "record") -> str:
         return count(int(figures.amount(figure)), noun)
 
@@ -153,17 +166,19 @@ def _harms(result: RunResult, figures: Figures) -> Iterator[Harm]:
         summary = f"Group {figure.subject} processed {records(figure, 'aborted record')}."
         yield from of_anomaly("read", _ABORTED_READS, summary, figure.subject)
     if (figure := Figure("reordered")) in figures.harmful:
-        yield from of_anomaly("order", _REORDERINGS, f"The log has {records(figure)} out of order.")
+        yield from of_anomaly("order", REORDERINGS, f"The log has {records(figure)} out of order.")
     for kind, predicate in (("failed", "failed"), ("unknown", "had an unknown outcome")):
         for figure in figures.harms(kind):
             yield Harm("failed-send", f"{records(figure, 'send')} of {figure.subject} {predicate}.", figure.subject)
+    interruptions = chain(_waits(result, figures, is_unusual=True), _outages(result, figures))
+    if waits_first:
+        yield from interruptions
     if (figure := Figure("duplicates")) in figures.harmful:
         yield from of_anomaly("write", ("duplicate",), f"The log has {records(figure, 'duplicate')}.")
     for figure in figures.harms("repeated"):
         summary = f"Group {figure.subject} processed {records(figure)} more than once."
         yield from of_anomaly("read", _REPEATS, summary, figure.subject)
-    yield from _waits(result, figures, is_unusual=True)
-    yield from _outages(result, figures)
+    yield from interruptions
     yield from _waits(result, figures, is_unusual=False)
 
 

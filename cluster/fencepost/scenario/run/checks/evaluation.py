@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 
-from fencepost.analysis.account.of_wait import account_of_wait
+from fencepost.analysis.account.run import Run
 from fencepost.analysis.clients.client_values import result_totals
 from fencepost.analysis.clients.ledger import Ledger
 from fencepost.analysis.cluster.fault_hits import describe_miss
@@ -28,10 +28,10 @@ from fencepost.analysis.outages.tracking.tracker import OutageTracker
 from fencepost.analysis.outcomes.checker import HistoryOperation
 from fencepost.analysis.outcomes.evidence import Evidence, ReplicaLog
 from fencepost.analysis.report import CheckResult, RunResult, given_up, verdict_of
+from fencepost.analysis.report.accounts import accounts_of
 from fencepost.analysis.report.narration import moments_of
 from fencepost.analysis.report.remarks import Remark, remarks_of
 from fencepost.analysis.report.timeline import timeline_of
-from fencepost.analysis.report.worst_harm import worst_harm
 from fencepost.analysis.verdicts import RUN_VERDICTS
 from fencepost.base.config.configs import Configs
 from fencepost.base.ids import TopicPartition
@@ -168,7 +168,6 @@ class Evaluation:
         self._steps = steps
         configs = Configs.of(spec.properties, spec.profile)
         self._join_delay_us = 1000 * configs.integer("group.initial.rebalance.delay.ms")
-        self._configs = configs
         self.warm_up_us = 0
         """How much of the run its scenario declares to be start-up."""
         self.has_duration = False
@@ -345,11 +344,10 @@ class Evaluation:
     def _narrated(self, result: RunResult, start_us: int, end_us: int) -> RunResult:
         trace, view = self.observer.trace, self.observer.view
         of_clients = client_changes(result.outages, result.delays, _seconds(end_us - start_us))
-        harm, session_ms = worst_harm(result), self._configs.integer("broker.session.timeout.ms")
-        waits = [harm] if harm and harm.kind in ("send-wait", "read-wait") else []
+        run = Run(trace, start_us, self.invariants.evidence.setting, is_traced=self.sees_inside)
         return replace(
             result,
-            accounts=tuple(account_of_wait(wait, trace, start_us, session_ms) for wait in waits),
+            accounts=accounts_of(result, run, end_us),
             moments=moments_of(trace, view.names, of_clients, start_us, end_us),
             near_miss=near_miss(trace, view.brokers, start_us, end_us) if self.sees_inside else None,
         )

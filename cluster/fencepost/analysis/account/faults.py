@@ -1,0 +1,195 @@
+"""The root of every chain: the step that took a process or a link away, however long ago it fired."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from itertools import permutations
+from typing import Any
+
+from fencepost.analysis.account.reason import Events, Now, Reason, between, last_by
+from fencepost.analysis.account.run import Run
+from fencepost.analysis.cluster.event_text import step_text
+from fencepost.analysis.cluster.faults import sides_of
+from fencepost.analysis.cluster.steps import StepExecution
+from fencepost.base.fault_catalogue import kind_of
+from fencepost.base.trace.events import (
+    BrokerStateChanged,
+    DiskFailed,
+    NodeFaulted,
+    NodeStarted,
+    StepEnded,
+    StepFired,
+    Traced,
+)
+from fencepost.base.trace.faults import ClientFaulted
+from fencepost.base.trace.waits import OperationRequested
+
+PLAIN_ACTIONS = ("kill", "stop", "start", "restart", "pause", "resume", "power-off")
+"""The change of the process says all about these."""
+_PROMPT_US = 250_000
+_RUNNING = ("started", "resumed")
+_SEPARATING = ("isolate", "partition", "ring")
+
+
+def processes(run: Run, name: str) -> Events:
+    """Return the changes of a node's or a client's process."""
+    return run.of(NodeFaulted, target=name) or run.of(ClientFaulted, client=name)
+
+
+def process_event(run: Run, change: Traced[Any]) -> Reason:
+    """Return a change of a process, with the step that took it away. A node can also exit by itself."""
+    event = change.event
+    name = event.target if isinstance(event, NodeFaulted) else event.client
+    if getattr(event, "reason", ""):
+        steps = steps_of(local_faults(run, Now(change.time_us, 0), name))
+        return Reason("exited", name, detail=event.reason, steps=steps, evidence=(change,))
+    if event.state in _RUNNING:
+        return Reason(event.state, name, evidence=(change,))
+    steps = interrupting_steps(run, name, change.time_us)
+    actions = [step.event.action for step in run.steps if step.event.step in steps]
+    detail = "".join(action for action in actions if action not in PLAIN_ACTIONS)
+    return Reason(event.state, name, detail=detail, steps=steps, evidence=(*_handover(run, change, name), change))
+
+
+def _handover(run: Run, change: Traced[Any], name: str) -> Events:
+    """Return the start of the controlled shutdown that a stop ended, because a broker leaves the ISRs then."""
+    previous = last_by(processes(run, name), change.time_us - 1)
+    states = run.of(BrokerStateChanged, state="shutting-down") if change.event.state == "stopped" else []
+    since_start = between(states, previous.time_us if previous else 0, change.time_us)
+    return [state for state in since_start if run.name(state.event.broker) == name][:1]
+
+
+def ending(run: Run, cause: Reason, time_us: int) -> list[Reason]:
+    """Return the end of a fault, or the return of a process, if that came at about a time."""
+    period = time_us - _PROMPT_US, time_us + 1000
+    if cause.kind == "fault":
+        ends = between(run.of(StepEnded, step=cause.steps[0]), *period)
+        return [Reason("healed", detail=step_text(cause.evidence[0].event), evidence=(end,)) for end in ends]
+    changes = between(processes(run, cause.subject), *period) if cause.steps else ()
+    return [process_event(run, change) for change in changes if change.event.state in _RUNNING]
+
+
+def interrupting_steps(run: Run, name: str, time_us: int) -> tuple[str, ...]:
+    """Return the last step up to a time that ends or freezes a process, if there is one."""
+    own = [step for step in run.steps if name in step.event.targets and step.fired_us <= time_us]
+    return tuple(step.event.step for step in own if kind_of(step.event.action).interrupts_process)[-1:]
+
+
+def added_load(run: Run, now: Now) -> list[Reason]:
+    """Return the events that may have given the brokers more work: lost brokers, moved replicas and new load."""
+    absences = [event for name in run.names.values() for event in last_absence(run, now, name)]
+    actions = "reassign", "reconfigure", "start", "add-broker", "reset-offsets"
+    return [*absences, *(step for action in actions for step in operations(run, now.time_us, action))]
+
+
+def absence(run: Run, now: Now, name: str) -> list[Reason]:
+    """Return the event since which a process has been down or paused, if it is."""
+    change = now.last(processes(run, name))
+    return [] if change is None or change.event.state in _RUNNING else [process_event(run, change)]
+
+
+def last_absence(run: Run, now: Now, name: str, since_us: int = 0) -> list[Reason]:
+    """Return a process's latest absence and its return, unless that was before `since_us`."""
+    changes = processes(run, name)
+    if (last := now.last(changes)) is None or last.event.state not in _RUNNING:
+        return absence(run, now, name)
+    if last.time_us < since_us:
+        return []
+    return [process_event(run, change) for change in between(changes, 0, last.time_us)[-2:]]
+
+
+def step_event(run: Run, step: StepExecution) -> Reason:
+    """Return the firing of a step that is not told as a change of a process."""
+    event = step.event
+    arguments = [request.event.arguments for request in run.of(OperationRequested, step=event.step)]
+    text = " ".join(filter(None, (step_text(event).strip(" →"), *(arguments or [event.options]))))
+    kind = "fault" if kind_of(event.action).is_lasting else "step"
+    evidence = tuple(run.of(StepFired, step=event.step))
+    return Reason(kind, parties=event.targets, detail=text, steps=(event.step,), evidence=evidence)
+
+
+def operations(run: Run, time_us: int, action: str, subject: str = "") -> list[Reason]:
+    """Return the last operator step of some kind up to a time, if there is one on a subject."""
+
+    def is_about_subject(step: StepExecution) -> bool:
+        requests = run.of(OperationRequested, step=step.event.step)
+        return not subject or subject in step.event.targets or any(subject in one.event.subjects for one in requests)
+
+    steps = [step for step in run.steps if step.event.action == action and step.fired_us <= time_us]
+    return [step_event(run, step) for step in steps if is_about_subject(step)][-1:]
+
+
+def cuts(run: Run, now: Now, one: str, other: str) -> list[Reason]:
+    """Return the active faults that stop all traffic between two nodes or clients."""
+
+    def is_cut(fault: StepFired) -> bool:
+        return (fault.blocks_link or fault.action in _SEPARATING) and _is_between(run, fault, one, other)
+
+    return _active(run, now, is_cut)
+
+
+def link_faults(run: Run, now: Now, one: str, other: str) -> list[Reason]:
+    """Return the faults that stop the traffic between two parties, or else those that delay or fail some of it."""
+    return cuts(run, now, one, other) or _active(run, now, lambda fault: _is_between(run, fault, one, other))
+
+
+def local_faults(run: Run, now: Now, node: str) -> list[Reason]:
+    """Return the active faults of a node's disk."""
+    return _active(run, now, lambda fault: kind_of(fault.action).group == "disk" and node in fault.targets)
+
+
+def disk_failure(run: Run, now: Now, broker: str) -> list[Reason]:
+    """Return the first failure of a broker's disk since its process started, and the fault behind it."""
+    start = now.last(run.of(NodeStarted, node=broker))
+    for failure in now.past(run.of(DiskFailed, node=broker), start.time_us if start else 0)[:1]:
+        event = Reason("disk-full" if failure.event.is_full else "disk-error", broker, evidence=(failure,))
+        return [*local_faults(run, Now(failure.time_us, 0), broker), event]
+    return []
+
+
+def obstacles(run: Run, now: Now, name: str, peer: str) -> list[Reason]:
+    """Return what keeps a process from serving a peer, or slows it down."""
+    return absence(run, now, name) or [*link_faults(run, now, name, peer), *local_faults(run, now, name)]
+
+
+def past_faults(run: Run, now: Now, one: str, other: str, since_us: int) -> list[Reason]:
+    """Return the last fault between two parties that has ended since a time, and its end."""
+    for step in reversed(run.steps):
+        ended_us = step.ended_us or step.fired_us
+        if since_us <= ended_us and _is_between(run, step.event, one, other) and not now.is_before(ended_us):
+            began, ends = step_event(run, step), run.of(StepEnded, step=step.event.step)
+            if began.kind != "fault" or not ends:
+                return [began]
+            return [began, Reason("healed", detail=step_text(step.event), evidence=(ends[0],))]
+    return []
+
+
+def steps_of(reasons: Iterable[Reason]) -> tuple[str, ...]:
+    """Return the steps behind some events."""
+    return tuple(dict.fromkeys(step for reason in reasons for step in reason.steps))
+
+
+def _active(run: Run, now: Now, matches: Callable[[StepFired], bool]) -> list[Reason]:
+    lasting = (step for step in run.steps if (kind := kind_of(step.event.action)).is_lasting and kind.spares_processes)
+    return [
+        step_event(run, step) for step in lasting if matches(step.event) and now.is_within(step.fired_us, step.ended_us)
+    ]
+
+
+def _is_between(run: Run, fault: StepFired, one: str, other: str) -> bool:
+    """Whether a fault acts on the traffic between two parties, in either direction."""
+    group = kind_of(fault.action).group
+    if one == other or group not in ("network", "requests"):
+        return False
+    sides = sides_of(fault) or [list(fault.targets)]
+    named = {name for side in sides for name in side}.union(fault.spared, run.names.values())
+
+    def is_on(index: int, name: str) -> bool:
+        return name in sides[index] or (index in fault.open_sides and name not in named)
+
+    if len(sides) == 1:
+        is_between_nodes = {one, other} <= {*run.names.values()}
+        return (is_on(0, one) or is_on(0, other)) and not (group == "requests" and is_between_nodes)
+    is_overlapping = fault.action in ("partition", "ring") and any(one in side and other in side for side in sides)
+    pairs = permutations(range(len(sides)), 2)
+    return not is_overlapping and any(is_on(first, one) and is_on(second, other) for first, second in pairs)

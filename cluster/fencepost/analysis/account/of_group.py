@@ -1,0 +1,395 @@
+"""What a partition of a group waits for while no working member has it: a member, a rebalance, or a timer."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import groupby, pairwise
+from typing import Any, NamedTuple
+
+from fencepost.analysis.account import faults
+from fencepost.analysis.account.link import Config, Move
+from fencepost.analysis.account.of_partition import Partition
+from fencepost.analysis.account.of_request import Requests, coordinator_wait
+from fencepost.analysis.account.reason import Now, Reason, between, last_by
+from fencepost.analysis.account.run import Run
+from fencepost.analysis.cluster.entities import configs_by_name
+from fencepost.analysis.outages.outage import OFFSETS_TOPIC
+from fencepost.base.trace import groups
+from fencepost.base.trace.events import RecordConsumed, Traced
+from fencepost.base.trace.shares import ShareMemberAssigned, ShareRecordProcessed
+from fencepost.base.trace.waits import WorkloadFailed, WorkloadStarted
+
+_ASSIGNMENTS = (groups.GroupAssigned, groups.ConsumerAssigned)
+_SLACK_US = 250_000
+"""For the requests between a timer and its effect, such as a commit before a member rejoins."""
+_EXIT_US = 1_500_000
+"""A member that fails leaves its group within this time."""
+
+
+class Ownership(NamedTuple):
+    """From `time_us`, a member owns a partition. If `is_over`, it is the last owner, and the partition has none."""
+
+    time_us: int
+    member: str
+    client: str
+    is_over: bool
+    traced: Traced[Any]
+
+
+def ownerships(run: Run, group: str) -> dict[str, list[Ownership]]:
+    """Return the owners of each partition of a group over time. An eager member gives up all when it rejoins."""
+    changes: dict[str, list[Ownership]] = {}
+    owned: dict[str, tuple[str, ...]] = {}
+    for traced in run.of(*_ASSIGNMENTS, groups.MemberRemoved, groups.JoinRequested, group=group):
+        event = traced.event
+        member = event.revoked_by if isinstance(event, groups.JoinRequested) else event.member
+        kept = event.partitions if isinstance(event, _ASSIGNMENTS) else ()
+        for name in owned.get(member, ()):
+            if name not in kept and changes[name][-1].member == member:
+                changes[name].append(Ownership(traced.time_us, member, event.client, True, traced))
+        for name in kept:
+            changes.setdefault(name, []).append(Ownership(traced.time_us, member, event.client, False, traced))
+        owned[member] = kept
+    return changes
+
+
+def reassignments(group: str, owners: dict[str, list[Ownership]]) -> Iterator[Reason]:
+    """Yield each time that partitions went from one client to another."""
+    taken = [
+        (new, Move(name, old.client, new.client))
+        for name, changes in sorted(owners.items())
+        for old, new in pairwise(changes)
+        if not new.is_over and old.client != new.client
+    ]
+    for _, together in groupby(sorted(taken, key=lambda one: one[0].time_us), lambda one: one[0].time_us // _SLACK_US):
+        assignments, moves = zip(*together, strict=True)
+        partitions = tuple(move.partition for move in moves)
+        yield Reason("assigned", group, partitions=partitions, moves=moves, evidence=(assignments[0].traced,))
+
+
+def work_wait(run: Run, now: Now, client: str) -> Reason | None:
+    """Return the record that a built-in consumer is processing, if its work takes time."""
+    settings = run.of(WorkloadStarted, node=client)
+    if not any(start.event.work_us for start in settings):
+        return None
+    if (done := now.next(run.of(RecordConsumed, ShareRecordProcessed, node=client))) is None:
+        return None
+    for start in sorted(settings, key=lambda start: -start.event.work_us):
+        work_us = start.event.work_us
+        began_us = done.time_us - work_us
+        if work_us and last_by(settings, began_us) is start and not now.is_before(began_us - 2000):
+            changes = faults.operations(run, start.time_us, "reconfigure", client)
+            causes = [change for change in changes if change.time_us == start.time_us]
+            configs = (Config("work", f"{work_us / 1000:g}ms", client),)
+            return Reason("busy", client, configs=configs, evidence=(done,)).because(causes)
+    return None
+
+
+class GroupWait:
+    """The wait of one partition for a member of a group."""
+
+    def __init__(self, run: Run, group: str, partition: str, since_us: int) -> None:
+        self._run, self._group, self._partition, self._since_us = run, group, partition, since_us
+        self._ownerships = ownerships(run, group)
+        self._owners = self._ownerships.get(partition, [])
+        self._states = run.of(groups.GroupStateChanged, group=group)
+        self._removals = run.of(groups.MemberRemoved, group=group)
+        self._awaited = run.of(groups.RebalanceAwaited, group=group)
+
+    def owner(self, now: Now) -> Ownership | None:
+        """Return the member that has the partition, whether or not it works."""
+        owner = now.last(self._owners)
+        return None if owner is None or owner.is_over else owner
+
+    def __call__(self, now: Now) -> Reason | None:
+        """Return what the partition waits for. None means that its owner works, or that the trace does not show it."""
+        if owner := self.owner(now):
+            gone = self._gone(now, owner.client, owner.time_us) or self._replaced(now, owner)
+            reason = self._member_wait(now, owner.member, owner.client, gone) if gone else None
+        else:
+            reason = self._without_owner(now)
+        return reason and reason.because(self._moves(now))
+
+    def share_wait(self, now: Now) -> Reason | None:
+        """Return what the partition of a share group waits for, if none of the members that have it works."""
+        run, assignments = self._run, self._run.of(ShareMemberAssigned, group=self._group)
+        latest = {one.event.member: one for one in now.past(assignments)}
+        removed = {removal.event.member for removal in now.past(self._removals)}
+        holders = [
+            one for name, one in latest.items() if self._partition in one.event.partitions and name not in removed
+        ]
+        silences = [self._gone(now, holder.event.client, holder.time_us) for holder in holders]
+        if holders:
+            holder = holders[0].event
+            return self._member_wait(now, holder.member, holder.client, silences[0]) if all(silences) else None
+        if stuck := coordinator_wait(run, now, OFFSETS_TOPIC, self._group):
+            return stuck
+        taken = now.next(assignments, lambda one: self._partition in one.event.partitions)
+        if taken is None or self._are_all_away(now):
+            return self._without_members(now)
+        return self._next_heartbeat(now, taken, "share")
+
+    def held_up_rebalance(self, now: Now, owner: Ownership) -> list[Reason]:
+        """Return the start of a rebalance that waits only for the partition's owner."""
+        state, awaited = now.last(self._states), now.last(self._awaited)
+        if not (state and awaited and state.event.state == "PreparingRebalance"):
+            return []
+        is_last = awaited.event.members == (owner.member,)
+        return [Reason("rebalancing", self._group, (owner.client,), evidence=(awaited,))] if is_last else []
+
+    def _coordinator(self, now: Now) -> Partition | None:
+        key = self._run.coordinator_partition(OFFSETS_TOPIC, self._group)
+        return None if key is None else Partition(self._run, key)
+
+    def _gone(self, now: Now, client: str, since_us: int) -> list[Reason]:
+        """Return why a member is silent. A process that has restarted since a time is another member."""
+        run = self._run
+        absence = faults.last_absence(run, now, client, since_us)
+        if absence and absence[-1].kind != "resumed":
+            return absence
+        coordinator = self._coordinator(now)
+        return faults.cuts(run, now, client, coordinator.leader(now)) if coordinator else []
+
+    def _replaced(self, now: Now, owner: Ownership) -> list[Reason]:
+        """Return the assignment that shows that the owner's client has come back as another member."""
+        latest = now.last(self._run.of(*_ASSIGNMENTS, client=owner.client))
+        if latest is None or latest.event.member == owner.member or not self._run.members(self._group):
+            return []  # the instances of a user's client can share a client ID
+        return [Reason("new-member", owner.client, (self._group,), evidence=(latest,))]
+
+    def _member_wait(self, now: Now, member: str, client: str, gone: list[Reason]) -> Reason:
+        """Return the timer that ends a silent member's membership, unless the member returns first."""
+        run, owned = self._run, self._owned_by(member, gone[0].time_us)
+        if stuck := coordinator_wait(run, now, OFFSETS_TOPIC, self._group):
+            return stuck.because(gone)
+        removal = now.next(self._removals, lambda removal: removal.event.member == member)
+        returns = now.next(run.of(*_ASSIGNMENTS, group=self._group), lambda one: one.event.member == member)
+        if removal and returns and returns.time_us < removal.time_us:
+            removal = None
+        state = now.last(self._states)
+        is_rebalancing = state is not None and state.event.state in ("PreparingRebalance", "CompletingRebalance")
+        kind = "member-away"
+        configs: tuple[Config, ...] = ()
+        if removal and removal.event.reason == "session":
+            kind, configs = "member-session", (self._session_config(removal),)
+        elif removal and removal.event.reason == "rebalance" and is_rebalancing:
+            kind, configs = (
+                "rebalance-timeout",
+                (Config("max.poll.interval.ms", str(removal.event.timeout_ms), client),),
+            )
+        elif gone[-1].kind == "started":
+            kind = "member-restarting"
+        elif removal is None and (joins := run.of(groups.JoinRequested, client=client)):
+            session = Config("session.timeout.ms", str(joins[-1].event.session_timeout_ms), client)
+            kind, configs = "member-kept", (session,)
+        evidence = (removal,) if removal and configs else gone[0].evidence
+        return Reason(kind, client, (self._group,), owned, configs, evidence=evidence).because(gone)
+
+    def _session_config(self, removal: Traced[groups.MemberRemoved]) -> Config:
+        run, event = self._run, removal.event
+        if any(join.event.client == event.client for join in run.of(groups.JoinRequested, group=self._group)):
+            return Config("session.timeout.ms", str(event.timeout_ms), event.client)
+        protocol = "share" if run.of(ShareMemberAssigned, group=self._group) else "consumer"
+        return Config(f"group.{protocol}.session.timeout.ms", str(event.timeout_ms))
+
+    def _owned_by(self, member: str, time_us: int) -> tuple[str, ...]:
+        """Return the partitions that a member had just before a time."""
+        owners = {name: last_by(changes, time_us - 1) for name, changes in self._ownerships.items()}
+        owned = sorted(name for name, owner in owners.items() if owner and owner.member == member and not owner.is_over)
+        return tuple(owned)
+
+    def _without_owner(self, now: Now) -> Reason | None:
+        run, state = self._run, now.last(self._states)
+        if not run.is_traced:
+            return self._without_members(now) if self._are_all_away(now) else None
+        if stuck := coordinator_wait(run, now, OFFSETS_TOPIC, self._group):
+            return stuck
+        if state is None or not state.event.members:
+            return self._without_members(now)
+        if state.event.state in ("PreparingRebalance", "CompletingRebalance"):
+            reason = self._rebalance_wait(now)
+        else:
+            reason = self._handover_wait(now)
+        previous = now.last(self._owners)  # a cooperative group takes a partition away in the rebalance before
+        earlier = self._trigger(Now(previous.time_us, 0)) if previous else ()
+        return reason and reason.because(earlier, self._trigger(now))
+
+    def _are_all_away(self, now: Now) -> bool:
+        members = self._run.members(self._group)
+        return bool(members) and all(faults.absence(self._run, now, name) for name in members)
+
+    def _without_members(self, now: Now) -> Reason | None:
+        run, members = self._run, self._run.members(self._group)
+        removal = now.last(self._removals)
+        left = list(self.removal_events(removal)) if removal else []
+        absences = [event for name in members for event in faults.absence(run, now, name)]
+        running = [name for name in members if not faults.absence(run, now, name)]
+        for name in running:
+            if busy := work_wait(run, now, name):
+                return busy.because(left)
+            if cut := self._gone(now, name, now.time_us):
+                return Reason("member-cut-off", name, (self._group,), evidence=cut[0].evidence).because(cut, left)
+            if (coordinator := self._coordinator(now)) and (reason := self._request_wait(now, coordinator, name)):
+                return reason.because(left)
+        if not members and removal is None:
+            return None
+        return Reason("no-member", self._group, evidence=(removal,) if removal else ()).because(absences, left)
+
+    def _request_wait(self, now: Now, coordinator: Partition, client: str) -> Reason | None:
+        requests = Requests(coordinator, client, self._since_us)
+        return requests.wait(now) or requests.delay(now)
+
+    def _rebalance_wait(self, now: Now) -> Reason | None:
+        """Of the members that a classic rebalance waits for, those that it gets last decide its length."""
+        run, awaited = self._run, now.last(self._awaited)
+        if awaited is None:
+            return None
+        if awaited.event.phase == "initial-delay":
+            configs = run.broker_configs(awaited.node, now.time_us, "group.initial.rebalance.delay.ms")
+            return Reason("initial-delay", self._group, configs=configs, evidence=(awaited,))
+        began, ended = now.last(self._states), now.next(self._states)
+        assert began is not None, "a rebalance is a state of its group"
+        phase = between(self._awaited, awaited.time_us, ended.time_us - 1 if ended else run.trace[-1].time_us)
+        last = next((one for one in reversed(phase) if {*one.event.members} & {*awaited.event.members}), None)
+        if last is None:
+            return Reason("pending-member", self._group, evidence=(awaited,))
+        members = [
+            pair
+            for pair in zip(last.event.members, last.event.clients, strict=True)
+            if pair[0] in awaited.event.members
+        ]
+        for member, client in members:
+            if gone := self._gone(now, client, self._joined_us(member, began.time_us)):
+                return self._member_wait(now, member, client, gone)
+        client, clients = members[0][1], tuple(sorted(client for _, client in members))
+        heard_us = began.time_us + run.client_us(client, "heartbeat.interval.ms") + _SLACK_US
+        is_prompt = ended is not None and ended.time_us <= heard_us
+        if not is_prompt and (busy := work_wait(run, now, client)):
+            configs = (*busy.configs, *run.client_configs(client, "max.poll.records"))
+            return Reason("busy-member", self._group, (client,), configs=configs, evidence=(last,)).because(busy.causes)
+        configs = run.client_configs(client, "heartbeat.interval.ms")
+        if awaited.event.phase == "join" and configs and now.is_before(heard_us):
+            return Reason("heartbeat", self._group, clients, configs=configs, evidence=(last,))
+        coordinator = self._coordinator(now)
+        delay = self._request_wait(now, coordinator, client) if coordinator else None
+        return delay or Reason(f"member-{awaited.event.phase}", self._group, clients, evidence=(last,))
+
+    def _joined_us(self, member: str, before_us: int) -> int:
+        """Return when a member last got an assignment, or else the time of the generation before."""
+        assignments = between(self._run.of(*_ASSIGNMENTS, group=self._group), 0, before_us)
+        own = [one.time_us for one in assignments if one.event.member == member]
+        earlier = last_by(self._states, before_us - 1)
+        return own[-1] if own else earlier.time_us if earlier else before_us
+
+    def _handover_wait(self, now: Now) -> Reason | None:
+        """Without a barrier, the last owner must give the partition up before the next one can get it."""
+        run, previous, successor = self._run, now.last(self._owners), now.next(self._owners)
+        if previous and isinstance(previous.traced.event, _ASSIGNMENTS) and now.is_before(self._released_us(previous)):
+            client = previous.client
+            if gone := self._gone(now, client, previous.time_us):
+                return self._member_wait(now, previous.member, client, gone)
+            busy = work_wait(run, now, client)
+            reason = Reason(
+                "revocation", client, (), (self._partition,), busy.configs if busy else (), evidence=(previous.traced,)
+            )
+            return reason.because(busy.causes if busy else ())
+        if successor is None:
+            return None
+        if gone := self._gone(now, successor.client, now.time_us):
+            return Reason("client-away", successor.client, evidence=gone[0].evidence).because(gone)
+        is_new_protocol = isinstance(successor.traced.event, groups.ConsumerAssigned)
+        if is_new_protocol and (heartbeat := self._next_heartbeat(now, successor.traced, "consumer")):
+            return heartbeat
+        coordinator = self._coordinator(now)
+        return self._request_wait(now, coordinator, successor.client) if coordinator else None
+
+    def _next_heartbeat(self, now: Now, assignment: Traced[Any], protocol: str) -> Reason | None:
+        """In the newer protocols, a member gets its assignment in the response to a heartbeat."""
+        run, name = self._run, f"{protocol}.heartbeat.interval.ms"
+        configs = run.broker_configs(assignment.node, assignment.time_us, f"group.{name}")
+        applied = last_by(run.of(groups.GroupConfigApplied, group=self._group), assignment.time_us)
+        if applied and (value := configs_by_name(applied.event.configs).get(name)):
+            configs = (Config(name, value, self._group),)
+        if not configs or now.is_before(assignment.time_us - 1000 * int(configs[0].value) - _SLACK_US):
+            return None
+        client = assignment.event.client
+        return Reason("next-heartbeat", client, (), (self._partition,), configs, evidence=(assignment,))
+
+    def _released_us(self, previous: Ownership) -> int | None:
+        """Return when a member that was told to revoke the partition reported that, rejoined, or was removed."""
+        kinds = groups.ConsumerReported, groups.MemberRemoved, groups.JoinRequested
+
+        def is_release(traced: Traced[Any]) -> bool:
+            event = traced.event
+            if isinstance(event, groups.JoinRequested):
+                return event.client == previous.client
+            return event.member == previous.member and self._partition not in getattr(event, "partitions", ())
+
+        release = Now(previous.time_us, 0).next(self._run.of(*kinds, group=self._group), is_release)
+        return release.time_us if release else None
+
+    def _trigger(self, now: Now) -> Iterator[Reason]:
+        """Yield the members that have left or joined since the group was last stable."""
+        states = now.past(self._states)
+        stable = [index for index, state in enumerate(states[:-1]) if state.event.state in ("Stable", "Empty")]
+        if not stable:
+            return
+        before, began = states[stable[-1]], states[stable[-1] + 1]
+        for removal in between(self._removals, began.time_us, now.time_us):
+            yield from self.removal_events(removal)
+        if {*began.event.members} - {*before.event.members}:
+            yield from self._join_events(began, before)
+
+    def _join_events(self, began: Traced[Any], before: Traced[Any]) -> Iterator[Reason]:
+        run = self._run
+        kinds = groups.JoinRequested, groups.ConsumerAssigned
+        requests = between(run.of(*kinds, group=self._group), began.time_us - _SLACK_US, began.time_us + _SLACK_US)
+        joins = [one for one in requests if getattr(one.event, "member", "") not in before.event.members]
+        if not joins:
+            return
+        client = min(joins, key=lambda join: abs(join.time_us - began.time_us)).event.client
+        since_us = began.time_us - _EXIT_US
+        starts = [step for step in run.steps if step.event.action == "start" and client in step.event.targets]
+        steps = tuple(step.event.step for step in starts if since_us <= step.fired_us <= began.time_us)
+        steps += faults.steps_of(faults.last_absence(run, Now(began.time_us, 0), client, since_us))
+        yield Reason("joined", client, (self._group,), steps=steps, evidence=(began,))
+
+    def removal_events(self, removal: Traced[groups.MemberRemoved]) -> Iterator[Reason]:
+        """Yield a member's removal, and what led to it."""
+        run, client, then = self._run, removal.event.client, Now(removal.time_us, 0)
+        group = (self._group,)
+        if removal.event.reason != "left":
+            yield from self._gone(then, client, self._joined_us(removal.event.member, removal.time_us))[:1]
+            yield Reason("removed", client, group, evidence=(removal,))
+            return
+        changes = faults.processes(run, client)
+        stops = between(changes, removal.time_us - _SLACK_US, removal.time_us + _EXIT_US)
+        failures = between(run.of(WorkloadFailed, node=client), removal.time_us - _EXIT_US, removal.time_us)
+        if any(stop.event.state == "stopped" for stop in stops):
+            steps = faults.interrupting_steps(run, client, removal.time_us)
+            yield Reason("shut-down", client, group, steps=steps, evidence=(removal,))
+        elif busy := work_wait(run, then, client):
+            configs = run.client_configs(client, "max.poll.interval.ms", "max.poll.records")
+            yield from busy.causes
+            yield Reason("evicted", client, group, configs=configs, evidence=(removal,))
+        elif failures:
+            yield Reason("failed", client, group, detail=failures[-1].event.problem, evidence=(removal, failures[-1]))
+        else:
+            yield from faults.last_absence(run, then, client, removal.time_us - _EXIT_US)
+            yield Reason("left", client, group, evidence=(removal,))
+
+    def _moves(self, now: Now) -> Iterator[Reason]:
+        """Yield the assignment that ends the wait, with every partition that changed hands with this one."""
+        if (taken := now.next(self._owners, lambda owner: not owner.is_over)) is None:
+            return
+        previous = now.last(self._owners)
+        before_us = previous.time_us if previous and previous.is_over else now.time_us
+        moves = []
+        for name, changes in sorted(self._ownerships.items()):
+            old, new = last_by(changes, before_us), last_by(changes, taken.time_us + _SLACK_US)
+            lost_by = old.client if old else ""
+            if new and not new.is_over and (lost_by != new.client or new.traced is taken.traced):
+                moves.append(Move(name, lost_by, new.client))
+        partitions = tuple(move.partition for move in moves)
+        if moves:
+            yield Reason("assigned", self._group, partitions=partitions, moves=tuple(moves), evidence=(taken.traced,))

@@ -1,0 +1,354 @@
+"""What a partition waits for: the quorum, a leader, or the commit of a record."""
+
+from __future__ import annotations
+
+from functools import cached_property
+from itertools import pairwise
+from typing import Any
+
+from msgspec.structs import replace
+
+from fencepost.analysis.account import faults
+from fencepost.analysis.account.link import Config
+from fencepost.analysis.account.reason import Events, Now, Reason, between
+from fencepost.analysis.account.run import Run
+from fencepost.base.ids import NO_NODE, TopicPartition
+from fencepost.base.trace import events
+from fencepost.base.trace.capacity import CapacityAwaited, fetcher_name
+from fencepost.base.trace.events import Traced
+from fencepost.base.trace.restarts import BrokerPhaseBegan
+
+_SESSION = "broker.session.timeout.ms"
+_ROUNDS_MAX = 4
+"""The timers do not account for an election that needs more rounds."""
+_ELECTION_TIMERS = ("controller.quorum.fetch.timeout.ms", "controller.quorum.election.timeout.ms")
+
+
+def quorum_wait(run: Run, now: Now) -> Reason | None:
+    """Return why no controller can change the metadata, if none can."""
+    changes = run.all(events.ControllerActivated, events.ControllerResigned)
+    if not run.is_traced or (active := now.last(run.all(events.ControllerActivated))) is None:
+        return None
+    known = now.last(run.all(events.RaftVotersChanged))
+    voters = run.named(known.event.voters) if known and known.event.voters else run.voters
+    running = [name for name in voters if not faults.absence(run, now, name)]
+
+    def reaches_majority(name: str) -> bool:
+        return sum(not faults.cuts(run, now, name, other) for other in running) > len(voters) // 2
+
+    successor = now.next(run.all(events.ControllerActivated))
+    ending = [Reason("controller", successor.node, evidence=(successor,))] if successor else []
+    if not any(map(reaches_majority, running)):
+        absences = [event for name in voters for event in faults.absence(run, now, name)]
+        cuts = [cut for name in running for other in running for cut in faults.cuts(run, now, name, other)]
+        return Reason("no-quorum", evidence=(active,)).because(absences, cuts, ending)
+    has_resigned = any(change.node == active.node for change in now.past(changes, active.time_us + 1))
+    interruptions = faults.last_absence(run, now, active.node, active.time_us)
+    has_restarted = any(event.kind not in ("paused", "resumed") for event in interruptions)
+    if active.node in running and reaches_majority(active.node) and not (has_resigned or has_restarted):
+        to_brokers = [faults.cuts(run, now, active.node, name) for name in run.names.values() if name not in voters]
+        if len(to_brokers) < 2 or not all(to_brokers):  # with one broker, it may be the one that is cut off
+            return None
+        return Reason("controller-cut-off", active.node, evidence=(active,)).because(*to_brokers)
+    causes = [event for name in voters for event in faults.last_absence(run, now, name, active.time_us)]
+    for name in voters:
+        causes += faults.obstacles(run, now, active.node, name)
+        causes += faults.past_faults(run, now, active.node, name, active.time_us)
+    configs = run.broker_configs(active.node, now.time_us, *_ELECTION_TIMERS)
+    fetch_us, election_us = (1000 * int(config.value) for config in configs) if configs else (0, 0)
+    since_us = max((cause.time_us for cause in causes), default=active.time_us)
+    if not now.is_before(since_us + fetch_us + _ROUNDS_MAX * election_us):
+        return Reason("no-winner", evidence=(active,)).because(causes, ending)
+    return Reason("controller-election", configs=configs, evidence=(active,)).because(causes, ending)
+
+
+def capacity_wait(run: Run, now: Now, broker: str, peer: str) -> Reason | None:
+    """Return the resource of a broker for which a client or follower waits much of the time."""
+    reports = run.of(CapacityAwaited, node=broker)
+    if (first := now.next(reports)) is None or now.is_before(first.time_us - first.event.interval_us):
+        return None
+    waits = [
+        (waited_us, report)
+        for report in between(reports, first.time_us, first.time_us)
+        for name, waited_us in zip(report.event.peers, report.event.waited_us, strict=True)
+        if name == peer and 4 * waited_us >= report.event.interval_us
+    ]
+    if not waits:
+        return None
+    _, report = max(waits, key=lambda wait: wait[0])
+    return Reason("capacity", broker, detail=report.event.resource, evidence=(report,)).because(
+        faults.added_load(run, now)
+    )
+
+
+class Partition:
+    """Each query returns None if the partition does not wait for that."""
+
+    def __init__(self, run: Run, key: TopicPartition) -> None:
+        self.run, self.key, self.states = run, key, run.states(key)
+        self.names = (str(key),)
+        self._roles = run.of(events.PartitionRoleChanged, partition=key)
+        self._progress: dict[tuple[str, int], Events] = {}
+
+    @cached_property
+    def watermarks(self) -> Events:
+        """The events that report a leader's high watermark."""
+        marks = self.run.of(events.HighWatermarkAdvanced, events.PartitionRoleChanged, partition=self.key)
+        return [mark for mark in marks if mark.event.role == "leader"]
+
+    def leader(self, now: Now) -> str:
+        """Return the leader in the newest metadata, or an empty string."""
+        state = now.last(self.states)
+        return "" if state is None or state.event.leader == NO_NODE else self.run.name(state.event.leader)
+
+    def last_election(self, now: Now) -> Traced[Any] | None:
+        """Return the state with which the present leader took over, unless it is the first leader."""
+        states = now.past(self.states)
+        changes = [new for old, new in pairwise(states) if old.event.leader != new.event.leader]
+        return changes[-1] if changes else None
+
+    def election_event(self, state: Traced[Any]) -> Reason:
+        """Return the event that a broker became the leader."""
+        before = self.states[self.states.index(state) - 1].event
+        is_clean = state.event.leader in (*before.electable, *before.last_known_elr, *before.adding_replicas)
+        kind = "elected" if is_clean else "elected-uncleanly"
+        return Reason(kind, self.run.name(state.event.leader), partitions=self.names, evidence=(state,))
+
+    def leader_wait(self, now: Now) -> Reason | None:
+        """Return why the partition has no leader that runs and is in touch with the controller."""
+        run, state = self.run, now.last(self.states)
+        deletion = now.last(run.of(events.TopicDeleted, topic=self.key.topic))
+        if deletion and state and deletion.event.metadata_offset > state.event.metadata_offset:
+            steps = faults.operations(run, deletion.time_us, "delete-topic", self.key.topic)
+            return Reason("no-topic", self.key.topic, evidence=(deletion,)).because(steps)
+        if state is None:
+            return None
+        if not (leader := self.leader(now)):
+            return self._offline(now, state).because(self._next_election(now, state))
+        if away := self.away(now, leader):
+            titled = [replace(away[0], partitions=self.names), *away[1:]] if away[0].subject else away
+            return self._leader_away(now, state, away).because(titled, self._next_election(now, state))
+        if run.is_traced and (role := now.next(self._roles, lambda role: role.node == leader)):
+            own = [one for one in now.past(self._roles) if one.node == leader]
+            is_unaware = role.event.role == "leader" and not (own and own[-1].event.role == "leader")
+            if is_unaware:
+                reason = Reason("leader-unaware", leader, partitions=self.names, evidence=(role,))
+                return reason.because(self._controller_faults(now, leader))
+        return None
+
+    def away(self, now: Now, broker: str) -> list[Reason]:
+        """Return the events since which a broker is down, paused, starting, or cut off from a working controller."""
+        run = self.run
+        if absent := faults.absence(run, now, broker):
+            return absent
+        change, ready = now.last(faults.processes(run, broker)), now.last(run.of(events.NodeReady, node=broker))
+        if (
+            run.is_traced
+            and change
+            and change.event.state == "started"
+            and not (ready and ready.time_us >= change.time_us)
+        ):
+            return faults.last_absence(run, now, broker)
+        active = now.last(run.all(events.ControllerActivated))
+        if active is None or not (cuts := faults.cuts(run, now, broker, active.node)):
+            return []
+        is_isolated = all(faults.cuts(run, now, broker, name) for name in run.names.values() if name != broker)
+        return cuts if is_isolated or quorum_wait(run, now) is None else []
+
+    def _controller_faults(self, now: Now, broker: str) -> list[Reason]:
+        active = now.last(self.run.all(events.ControllerActivated))
+        return faults.obstacles(self.run, now, broker, active.node) if active else []
+
+    def _next_election(self, now: Now, state: Traced[Any]) -> list[Reason]:
+        """Return the election that ends the wait, without one of a broker that is not running."""
+        previous = state.event.leader
+        for later in self.states[self.states.index(state) + 1 :]:
+            is_new, previous = later.event.leader not in (previous, NO_NODE), later.event.leader
+            if is_new and not faults.absence(self.run, Now(later.time_us, 0), self.run.name(previous)):
+                return [self.election_event(later)]
+        return []
+
+    def _leader_away(self, now: Now, state: Traced[Any], away: list[Reason]) -> Reason:
+        run, leader = self.run, self.leader(now)
+        others = [name for name in run.named(state.event.electable) if name != leader]
+        if not run.is_traced:
+            return Reason("leader-away", leader, partitions=self.names, evidence=(state,))
+        if starting := self._starting(now, leader):
+            return starting
+        is_back = away[-1].kind == "started"
+        if not others and not is_back:
+            return self._eligible_wait(now, state, (leader,))
+        if quorum := quorum_wait(run, now):
+            return quorum
+        active = now.last(run.all(events.ControllerActivated))
+        configs = run.broker_configs(active.node if active else leader, now.time_us, _SESSION)
+        kind = "old-session" if is_back else "broker-session"
+        reason = Reason(kind, leader, partitions=self.names, configs=configs, evidence=(state,))
+        return reason.because(self._controller_change(now, away[0].time_us))
+
+    def _controller_change(self, now: Now, since_us: int) -> list[Reason]:
+        """A new controller starts every broker's session again."""
+        active = now.last(self.run.all(events.ControllerActivated))
+        return [Reason("controller", active.node, evidence=(active,))] if active and active.time_us > since_us else []
+
+    def _starting(self, now: Now, broker: str) -> Reason | None:
+        phase = now.last(self.run.of(BrokerPhaseBegan, node=broker))
+        if phase is None or faults.absence(self.run, now, broker):
+            return None
+        if not now.is_before(phase.time_us + phase.event.duration_us):
+            return None
+        return Reason(f"broker-{phase.event.phase}", broker, evidence=(phase,))
+
+    def _offline(self, now: Now, state: Traced[Any]) -> Reason:
+        run, event = self.run, state.event
+        eligible = run.named(event.electable or event.last_known_elr or event.replicas)
+        running = [name for name in eligible if not faults.absence(run, now, name)]
+        histories = [cause for name in eligible for cause in self._history(now, name)]
+        if running and (quorum := quorum_wait(run, now)):
+            return quorum.because(histories)
+        for name in running:
+            if starting := self._starting(now, name):
+                return starting.because(histories)
+        return self._eligible_wait(now, state, eligible).because(histories)
+
+    def _eligible_wait(self, now: Now, state: Traced[Any], eligible: tuple[str, ...]) -> Reason:
+        replicas = self.run.named(state.event.replicas)
+        if len(replicas) == 1:
+            configs = (Config("replication.factor", "1", self.key.topic),)
+            return Reason("only-replica", "", replicas, self.names, configs, evidence=(state,))
+        others = [name for name in replicas if name not in eligible]
+        setting = self.run.topic_setting(self.key.topic, eligible[0], now.time_us)
+        is_forbidden = not setting.unclean_leader_election and not all(self.away(now, name) for name in others)
+        unclean = (Config("unclean.leader.election.enable", "false", self.key.topic),) if is_forbidden else ()
+        reason = Reason("eligible-replica", "", eligible, self.names, unclean, evidence=(state,))
+        return reason.because(*(self._why_out_of_sync(now, name) for name in others))
+
+    def _history(self, now: Now, broker: str) -> list[Reason]:
+        """Return what keeps a broker from serving, or else what did so last."""
+        present = self.away(now, broker) or faults.disk_failure(self.run, now, broker)
+        present = present or self._controller_faults(now, broker)
+        return present or self._why_out_of_sync(now, broker)
+
+    def _why_out_of_sync(self, now: Now, broker: str) -> list[Reason]:
+        """Return what kept a broker away when it last left the ISR, and what has happened to its process since."""
+        run = self.run
+        states = now.past(self.states)
+        in_sync = [index for index, state in enumerate(states[:-1]) if broker in run.named(state.event.isr)]
+        if not in_sync:
+            return faults.obstacles(run, now, broker, self.leader(now))
+        before, left = states[in_sync[-1]], states[in_sync[-1] + 1]
+        then = Now(left.time_us - 1, left.time_us)
+        peers = [name for name in run.named(before.event.isr) if name != broker]
+        causes = self.away(then, broker) or faults.disk_failure(run, then, broker)
+        causes = causes or self._controller_faults(then, broker)
+        causes = causes or [fault for peer in peers for fault in faults.link_faults(run, then, broker, peer)]
+        return [*causes, *faults.last_absence(run, now, broker, left.time_us)]
+
+    def min_isr_wait(self, now: Now) -> Reason | None:
+        """Return the replicas that are missing from an ISR that is too small to commit."""
+        run, state = self.run, now.last(self.states)
+        if state is None or not (leader := self.leader(now)):
+            return None
+        now.last(run.of(events.TopicConfigApplied, topic=self.key.topic))
+        replicas, isr = run.named(state.event.replicas), run.named(state.event.isr)
+        needed = run.topic_setting(self.key.topic, leader, now.time_us).min_insync_replicas
+        if len(isr) >= min(needed, len(replicas)):
+            return None
+        missing = tuple(name for name in replicas if name not in isr)
+        configs = (Config("min.insync.replicas", str(needed), self.key.topic),)
+        reason = Reason("min-isr", leader, missing, self.names, configs, evidence=(state,))
+        for name in missing:
+            reason = reason.because(self._why_out_of_sync(now, name), faults.obstacles(run, now, name, leader))
+        if not all(faults.absence(run, now, name) for name in missing) and (quorum := quorum_wait(run, now)):
+            reason = reason.because(quorum.causes)
+        grown = now.next(self.states, lambda later: len(later.event.isr) > len(isr))
+        joined = tuple(name for name in run.named(grown.event.isr) if name not in isr) if grown else ()
+        return reason.because([Reason("in-sync", "", joined, self.names, evidence=(grown,))] if grown else [])
+
+    def commit_wait(self, now: Now, offset: int, since_us: int) -> Reason | None:
+        """Return what keeps the leader from committing the record at an offset, which it has had since a time."""
+        if reason := self.leader_wait(now) or self.min_isr_wait(now):
+            return reason
+        run, state, leader = self.run, now.last(self.states), self.leader(now)
+        if state is None or not run.is_traced:
+            return None
+        followers = [number for number in state.event.isr if number != state.event.leader]
+        fetches = {number: self._fetch_beyond(leader, number, offset, since_us) for number in followers}
+        behind = {number: fetch for number, fetch in fetches.items() if now.is_before(fetch.time_us if fetch else None)}
+        if not behind:
+            return None
+        if blocked := self.follower_wait(now, run.named(behind)):
+            return blocked
+        for number in behind:
+            for broker, peer in ((leader, fetcher_name(number)), (run.name(number), fetcher_name(number))):
+                if capacity := capacity_wait(run, now, broker, peer):
+                    return capacity
+        reason = Reason("follower", leader, run.named(behind), self.names, evidence=(state,))
+        for name in reason.parties:
+            earlier = faults.last_absence(run, now, name, since_us) or faults.past_faults(
+                run, now, name, leader, since_us
+            )
+            reason = reason.because(earlier)
+        return reason.because(faults.local_faults(run, now, leader))
+
+    def _fetch_beyond(self, leader: str, follower: int, offset: int, since_us: int) -> Traced[Any] | None:
+        if (leader, follower) not in self._progress:
+            fetches = self.run.of(events.FollowerProgressed, partition=self.key)
+            self._progress[leader, follower] = [
+                fetch for fetch in fetches if fetch.node == leader and fetch.event.follower == follower
+            ]
+        then = Now(since_us - 1, since_us)
+        return then.next(self._progress[leader, follower], lambda fetch: fetch.event.log_end_offset > offset)
+
+    def follower_wait(self, now: Now, followers: tuple[str, ...] | None = None) -> Reason | None:
+        """Return those of some followers, by default the whole ISR, that a fault holds up. The timer removes them."""
+        run, state, leader = self.run, now.last(self.states), self.leader(now)
+        if state is None or not leader:
+            return None
+        followers = followers or tuple(name for name in run.named(state.event.isr) if name != leader)
+        causes = {name: self._held_up(now, name, leader) for name in followers}
+        if not (held := tuple(name for name in followers if causes[name])):
+            return None
+        reason = Reason("follower", leader, held, self.names, evidence=(state,)).because(*causes.values())
+        shrunk = now.next(self.states, lambda later: not {*held} <= {*run.named(later.event.isr)})
+        is_still_held = shrunk and any(self._held_up(Now(shrunk.time_us - 1, 0), name, leader) for name in held)
+        is_silent = any(faults.absence(run, now, name) or faults.cuts(run, now, name, leader) for name in held)
+        if not run.is_traced or not (is_silent or is_still_held):
+            return reason
+        if quorum := quorum_wait(run, now):
+            return Reason("follower-without-quorum", leader, held, self.names, evidence=(state,)).because(
+                reason.causes, quorum.causes
+            )
+        timer = _SESSION if any(self.away(now, name) for name in held) else "replica.lag.time.max.ms"
+        ending: list[Reason] = []
+        if shrunk and is_still_held:
+            requests = between(run.of(events.IsrChangeRequested, partition=self.key), state.time_us, shrunk.time_us)
+            is_requested = any(not {*held} <= {*run.named(request.event.isr)} for request in requests)
+            timer = "replica.lag.time.max.ms" if is_requested else timer
+            removed = tuple(name for name in held if name not in run.named(shrunk.event.isr))
+            ending = [Reason("out-of-sync", "", removed, self.names, evidence=(shrunk,))]
+        configs = run.broker_configs(leader, now.time_us, timer)
+        return Reason(
+            "follower-timer" if is_silent or timer == _SESSION else "slow-follower",
+            leader,
+            held,
+            self.names,
+            configs,
+            evidence=(state,),
+        ).because(reason.causes, ending)
+
+    def _held_up(self, now: Now, follower: str, leader: str) -> list[Reason]:
+        away = self.away(now, follower)
+        is_running = not away or away[0].kind == "fault"
+        return faults.obstacles(self.run, now, follower, leader) if is_running else away
+
+    def any_wait(self, now: Now) -> Reason | None:
+        """Return what keeps the partition from committing any record."""
+        return self.leader_wait(now) or self.min_isr_wait(now) or self.follower_wait(now)
+
+    def outage_wait(self, now: Now) -> Reason | None:
+        """Like `any_wait`, or else return what the oldest uncommitted record waits for."""
+        if reason := self.any_wait(now):
+            return reason
+        mark = now.last(self.watermarks)
+        return self.commit_wait(now, mark.event.high_watermark, mark.time_us) if mark else None

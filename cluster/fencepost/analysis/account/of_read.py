@@ -1,0 +1,228 @@
+"""What a record waits for before a reader has finished it: its write, its commit, a member, a replica, or others."""
+
+from __future__ import annotations
+
+from itertools import groupby
+from typing import Any
+
+from fencepost.analysis.account import faults
+from fencepost.analysis.account.harm import Harm
+from fencepost.analysis.account.link import Config
+from fencepost.analysis.account.of_group import GroupWait, work_wait
+from fencepost.analysis.account.of_partition import Partition
+from fencepost.analysis.account.of_request import Requests, coordinator_wait, error_causes
+from fencepost.analysis.account.of_send import SendWait
+from fencepost.analysis.account.reason import Now, Reason, between
+from fencepost.analysis.account.records import Record
+from fencepost.analysis.account.run import Run
+from fencepost.analysis.outages.outage import OFFSETS_TOPIC
+from fencepost.base.ids import TRANSACTION_TOPIC
+from fencepost.base.trace import events
+from fencepost.base.trace.clients import FetchRedirected, ProduceAppended, RecordsFetched, RequestFailed
+from fencepost.base.trace.events import Traced
+from fencepost.base.trace.shares import ShareMemberAssigned, ShareRecordProcessed, ShareRecordsAcquired
+from fencepost.base.trace.transactions import TransactionDecided, TransactionEnded
+from fencepost.base.trace.waits import COMMIT, WorkloadBlocked, WorkloadFailed
+
+_STEADY_US = 250_000
+"""A reader that finishes a record this often is working through a backlog."""
+_FAILURE_US = 1_250_000
+"""A built-in client waits a second after a failure."""
+
+
+class ReadWait:
+    """The wait of one record for a group, or for a consumer without one."""
+
+    def __init__(self, run: Run, record: Record, harm: Harm) -> None:
+        group, start_us, end_us = harm.group, run.time_us(harm.start_s), run.time_us(harm.end_s)
+        self._run, self._record, self._group, self._start_us = run, record, group, start_us
+        self._partition = partition = Partition(run, record.partition)
+        self._readers = run.members(group) if group else [harm.client]
+        self._is_shared = any(run.workload(name, start_us).is_share_group for name in self._readers)
+        self._members = GroupWait(run, group, partition.names[0], start_us) if group else None
+        self._send = SendWait(partition, record.producer, record.sent_us, end_us)
+        self._requests: dict[str, Requests] = {}
+        self._stored_us = self._storage_time(end_us)
+        marks = between(partition.watermarks, 0, end_us)
+        self._commits = [next(same) for _, same in groupby(marks, self._is_committed)]
+        """When the leader's high watermark passed the record. That of a new leader may be below it again."""
+        self._transactions = self._open_transactions()
+
+    def _storage_time(self, end_us: int) -> int | None:
+        """Return when a leader appended the record. None stands for never."""
+        run, record = self._run, self._record
+        if not run.is_traced:
+            return record.acknowledged_us
+        batches = between(run.of(ProduceAppended, partition=record.partition), record.sent_us, end_us)
+        own = [one for one in batches if 0 <= record.offset - one.event.base_offset < one.event.count]
+        return own[-1].time_us if own else None
+
+    def _is_committed(self, mark: Traced[Any]) -> bool:
+        return bool(mark.event.high_watermark > self._record.offset)
+
+    def _open_transactions(self) -> list[tuple[Traced[ProduceAppended], Traced[TransactionEnded] | None]]:
+        """Return the first batch and the marker of each transaction that was open at the record's offset."""
+        run, record = self._run, self._record
+        fetches = (fetch for name in self._readers for fetch in run.of(RecordsFetched, client=name)[:1])
+        is_configured = any(run.setting.client(name).isolation == "read_committed" for name in self._readers)
+        if not (is_configured or any(fetch.event.committed_only for fetch in fetches)):
+            return []
+        began: dict[int, Traced[ProduceAppended]] = {}
+        ended = []
+        for traced in run.of(ProduceAppended, TransactionEnded, partition=record.partition):
+            event = traced.event
+            if isinstance(event, TransactionEnded):
+                if (first := began.pop(event.producer_id, None)) and event.offset > record.offset:
+                    ended.append((first, traced))
+            elif event.transactional_id and event.base_offset <= record.offset:
+                began.setdefault(event.producer_id, traced)
+        return [*((first, None) for first in began.values()), *reversed(ended)]
+
+    def __call__(self, now: Now) -> Reason | None:
+        """Return what the record waits for at a moment, or None if the trace does not show that."""
+        if now.is_before(self._stored_us):
+            return self._send(now)
+        if (mark := now.last(self._commits)) and not self._is_committed(mark):
+            reason = self._partition.commit_wait(now, self._record.offset, max(self._stored_us or 0, mark.time_us))
+            return reason and reason.because(self._uncommitted())
+        if reason := self._transaction_wait(now):
+            return reason
+        if self._members is not None and not self._is_shared:
+            return self._members(now) or self._owner_wait(now, self._members)
+        if self._members is not None and (reason := self._lock_wait(now) or self._members.share_wait(now)):
+            return reason
+        present = [name for name in self._readers if not faults.absence(self._run, now, name)]
+        return next(filter(None, (self._reader_wait(now, name) for name in present or self._readers)), None)
+
+    def _owner_wait(self, now: Now, members: GroupWait) -> Reason | None:
+        if (owner := members.owner(now)) is None:
+            return self._partition.leader_wait(now)
+        reason = self._reader_wait(now, owner.client)
+        return reason.because(members.held_up_rebalance(now, owner)) if reason and reason.kind == "busy" else reason
+
+    def _uncommitted(self) -> list[Reason]:
+        batches = between(self._run.of(ProduceAppended, partition=self._record.partition), 0, self._stored_us or 0)
+        reader = self._group or self._readers[0]
+        return [Reason("uncommitted", batches[-1].node, (reader,), self._partition.names, evidence=(batches[-1],))]
+
+    def _transaction_wait(self, now: Now) -> Reason | None:
+        run = self._run
+        for first, marker in self._transactions:
+            if not now.is_before(marker.time_us if marker else None):
+                continue
+            producer, name = first.event.client, first.event.transactional_id
+            if stuck := coordinator_wait(run, now, TRANSACTION_TOPIC, name):
+                return stuck
+            until_us = marker.time_us if marker else run.trace[-1].time_us
+            decisions = between(run.of(TransactionDecided, transactional_id=name), first.time_us, until_us)
+            causes = faults.last_absence(run, now, producer, first.time_us)
+            causes = causes or faults.link_faults(run, now, producer, self._partition.leader(now))
+            timeout_us = run.client_us(producer, "transaction.timeout.ms")
+            has_expired = not decisions and 0 < timeout_us <= until_us - first.time_us + _STEADY_US
+            configs = run.client_configs(producer, "transaction.timeout.ms") if has_expired else ()
+            reason = Reason("transaction", producer, (), self._partition.names, configs, evidence=(first,))
+            kind = "committed" if marker and marker.event.is_commit else "aborted"
+            return reason.because(causes, [Reason(kind, producer, evidence=(marker,))] if marker else [])
+        return None
+
+    def _lock_wait(self, now: Now) -> Reason | None:
+        """A share group delivers a record again only when the lock of a member that has vanished expires."""
+        run, record = self._run, self._record
+        locks = [
+            lock
+            for lock in run.of(ShareRecordsAcquired, partition=record.partition)
+            if lock.event.group == self._group and lock.event.first_offset <= record.offset <= lock.event.last_offset
+        ]
+        if (lock := now.last(locks)) is None or not now.is_before(lock.time_us + 1000 * lock.event.lock_ms):
+            return None
+        holder = self._members_by_id().get(lock.event.member, "")
+        if not (gone := faults.last_absence(run, now, holder, lock.time_us)) or gone[-1].kind == "resumed":
+            return self._reader_wait(now, holder) if holder else None
+        configs = (Config("group.share.record.lock.duration.ms", str(lock.event.lock_ms)),)
+        return Reason("lock", holder, configs=configs, evidence=(lock,)).because(gone)
+
+    def _members_by_id(self) -> dict[str, str]:
+        return {one.event.member: one.event.client for one in self._run.of(ShareMemberAssigned, group=self._group)}
+
+    def _reader_wait(self, now: Now, reader: str) -> Reason | None:
+        run = self._run
+        if absent := faults.absence(run, now, reader):
+            return Reason("client-away", reader, evidence=absent[0].evidence).because(absent)
+        if reader not in self._requests:
+            self._requests[reader] = Requests(self._partition, reader, self._start_us)
+        requests = self._requests[reader]
+        return (
+            work_wait(run, now, reader)
+            or self._replica_wait(now, reader, requests)
+            or requests.wait(now)
+            or self._offsets_wait(now, reader)
+            or self._failure_wait(now, reader)
+            or requests.delay(now)
+            or self._fetch_wait(now, reader)
+            or self._backlog_wait(now, reader)
+        )
+
+    def _replica_wait(self, now: Now, reader: str, requests: Requests) -> Reason | None:
+        """A consumer stays with the follower that its leader chose until a request to that one fails."""
+        run, partition = self._run, self._partition
+        redirections = run.of(FetchRedirected, partition=partition.key)
+        redirection = now.last([one for one in redirections if one.event.client == reader])
+        if redirection is None:
+            return None
+        replica, election = run.name(redirection.event.replica), partition.last_election(now)
+        causes = faults.obstacles(run, now, replica, reader) or faults.link_faults(run, now, replica, redirection.node)
+        is_silent = bool(causes) and causes[0].kind in ("paused", "powered-off", "fault")
+        has_new_leader = election is not None and election.time_us > redirection.time_us
+        if not is_silent or has_new_leader or requests.has_failed(now, replica, redirection.time_us):
+            return None
+        configs = run.client_configs(reader, "client.rack", "request.timeout.ms")
+        return Reason("read-replica", reader, (replica,), partition.names, configs, evidence=(redirection,)).because(
+            causes
+        )
+
+    def _offsets_wait(self, now: Now, reader: str) -> Reason | None:
+        """A member needs its coordinator to commit, and to find its position after an assignment."""
+        run = self._run
+        if self._members is None or (owner := self._members.owner(now)) is None:
+            return None
+        finished = now.last(run.of(events.RecordConsumed, node=reader))
+        finished_us = finished.time_us if finished else 0
+        blocks = [one for one in run.of(WorkloadBlocked, node=reader) if one.event.what == COMMIT]
+        block = Now(finished_us, 0).next(blocks)
+        is_committing = block is not None and block.time_us - block.event.waited_us <= finished_us + _STEADY_US
+        if not is_committing and finished_us > owner.time_us:
+            return None
+        reason = coordinator_wait(run, now, OFFSETS_TOPIC, self._group)
+        if reason is None and (key := run.coordinator_partition(OFFSETS_TOPIC, self._group)):
+            requests = Requests(Partition(run, key), reader, min(self._start_us, finished_us or self._start_us))
+            reason = requests.wait(now) or requests.delay(now)
+        if block is None or not is_committing:
+            return reason
+        if reason is None:
+            return Reason("offset-commit", reader, (self._group,), evidence=(block,))
+        return reason.because([Reason("commit-blocked", reader, (self._group,), evidence=(block,))])
+
+    def _failure_wait(self, now: Now, reader: str) -> Reason | None:
+        failure = now.last(self._run.of(WorkloadFailed, node=reader))
+        if failure is None or not now.is_before(failure.time_us + _FAILURE_US):
+            return None
+        error = now.last(self._run.of(RequestFailed, client=reader))
+        causes = error_causes(self._run, error) if error else []
+        return Reason("failure", reader, detail=failure.event.problem, evidence=(failure,)).because(causes)
+
+    def _fetch_wait(self, now: Now, reader: str) -> Reason | None:
+        run = self._run
+        configs = run.client_configs(reader, "fetch.min.bytes", "fetch.max.wait.ms")
+        if not any(config.name == "fetch.min.bytes" and int(config.value) > 1 for config in configs):
+            return None
+        fetch = now.next(run.of(RecordsFetched, client=reader))
+        if fetch is None or now.is_before(fetch.time_us - run.client_us(reader, "fetch.max.wait.ms")):
+            return None
+        return Reason("fetch-wait", reader, configs=configs, evidence=(fetch,))
+
+    def _backlog_wait(self, now: Now, reader: str) -> Reason | None:
+        finished = self._run.of(events.RecordConsumed, ShareRecordProcessed, node=reader)
+        last, following = now.last(finished), now.next(finished)
+        if last is None or following is None or following.time_us - last.time_us > _STEADY_US:
+            return None
+        return Reason("backlog", reader, evidence=(last,))

@@ -1,0 +1,164 @@
+"""The accounts that are no waits: a record's history and proof, a reader that was overtaken, and a run without harm."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from typing import Any
+
+from fencepost.analysis.account import faults
+from fencepost.analysis.account.chain import event_links
+from fencepost.analysis.account.harm import Harm
+from fencepost.analysis.account.link import Account, Config, Link
+from fencepost.analysis.account.of_group import GroupWait, ownerships, reassignments
+from fencepost.analysis.account.of_partition import Partition
+from fencepost.analysis.account.reason import Now, Reason, between, last_by
+from fencepost.analysis.account.run import Run
+from fencepost.analysis.account.wording import with_configs
+from fencepost.analysis.cluster.wording import count
+from fencepost.base.fault_catalogue import kind_of
+from fencepost.base.ids import NO_NODE, TopicPartition
+from fencepost.base.own_clients import is_probe
+from fencepost.base.plain_text import shown
+from fencepost.base.trace import events
+from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted, RequestFailed
+from fencepost.base.trace.events import Traced
+from fencepost.base.trace.faults import ClientFaulted
+from fencepost.base.trace.groups import GroupStateChanged, MemberRemoved, OffsetRemoved
+from fencepost.base.trace.shares import ShareRecordProcessed
+
+_LISTED_MAX = 6
+_MARKERS = ("when", "note", "heal")
+
+
+def proven_link(run: Run, kind: str, at_s: float, text: str, rows: tuple[dict[str, Any], ...]) -> Link:
+    """Return an entry of a record's history, or a fact of its cause, with the steps behind its events."""
+    steps: tuple[str, ...] = ()
+    configs: tuple[Config, ...] = ()
+    for traced in map(Traced.from_json, rows):
+        configs = configs or _deciding_configs(run, traced)
+        if isinstance(traced.event, events.StepFired):
+            steps += (traced.event.step,)
+        elif isinstance(traced.event, events.NodeFaulted | ClientFaulted):
+            steps += faults.process_event(run, traced).steps
+    clause = text.replace(f" at {at_s:.3f}s", "")  # a fact states its time, which a link has beside its text
+    return Link(kind, round(at_s, 3), with_configs(clause, configs), steps=steps, configs=configs, events=rows)
+
+
+def _deciding_configs(run: Run, traced: Traced[Any]) -> tuple[Config, ...]:
+    match event := traced.event:
+        case events.RecordAcknowledged(offset=-1):
+            return (Config("acks", "0", traced.node),)
+        case events.RecordAcknowledged():
+            response = last_by(run.of(ProduceCompleted, client=traced.node), traced.time_us)
+            return (Config("acks", "1", traced.node),) if response and response.event.acks == 1 else ()
+        case events.LogStartMoved(reason="retention"):
+            setting = run.topic_setting(event.topic, traced.node, traced.time_us)
+            limits = {"retention.ms": setting.retention_ms, "retention.bytes": setting.retention_bytes}
+            return tuple(Config(name, str(limit), event.topic) for name, limit in limits.items() if limit is not None)
+        case OffsetRemoved(reason="expired"):
+            return run.broker_configs(traced.node, traced.time_us, "offsets.retention.minutes")
+    return ()
+
+
+def account_of_record(harm: Harm, subject: str, links: list[Link]) -> Account:
+    """Return the account of a record that was lost, skipped, repeated or reordered."""
+    ordered = tuple(sorted(links, key=lambda link: link.at_s))
+    if ordered:
+        harm = replace(harm, start_s=ordered[0].at_s, end_s=ordered[-1].at_s)
+    return Account(f"History of {subject}", ordered, harm)
+
+
+def group_history(run: Run, harm: Harm, end_s: float) -> list[Link]:
+    """Return who processed a record, and what happened to its group's members from its send until a time."""
+    key, end_us = TopicPartition.parse(harm.partition), run.time_us(end_s) + 1000
+    batches = run.of(ProduceAppended, partition=key)
+    appends = (one.time_us for one in batches if 0 <= harm.offset - one.event.base_offset < one.event.count)
+    start_us, members = next(appends, end_us), run.members(harm.group)
+    reads = run.of(events.RecordConsumed, ShareRecordProcessed, partition=key)
+    own = [read for read in reads if read.node in members and read.event.offset == harm.offset]
+    found = [Reason("processed", read.node, evidence=(read,)) for read in own[:2]]
+    for name in members:
+        found += faults.absence(run, Now(start_us, 0), name)
+        found += (faults.process_event(run, one) for one in between(faults.processes(run, name), start_us, end_us))
+    group = GroupWait(run, harm.group, harm.partition, start_us)
+    for removal in between(run.of(MemberRemoved, group=harm.group), start_us, end_us):
+        found += group.removal_events(removal)
+    return event_links(run, found)
+
+
+def overtaken_readers(run: Run) -> Iterator[Account]:
+    """Yield an account for each built-in consumer without a group whose next records were deleted."""
+    errors = [one for one in run.of(RequestFailed, error="OFFSET_OUT_OF_RANGE") if one.event.api == "Fetch"]
+    for reader in dict.fromkeys(error.event.client for error in errors):
+        workload = run.workload(reader, run.zero_us)
+        if workload.group or not workload.reads:
+            continue
+        own = (error for error in errors if error.event.client == reader)
+        gaps = [gap for error in own for name in error.event.partitions if (gap := _gap(run, error, name))]
+        if missed := {(ack.event.topic, ack.event.partition, ack.event.offset) for acks, _ in gaps for ack in acks}:
+            (first, *_), causes = gaps[0]
+            summary = f"{shown(reader)} missed {count(len(missed))}, because the log was deleted beyond its position."
+            partition = str(TopicPartition(first.event.topic, first.event.partition))
+            harm = Harm("read", summary, reader, "", partition, first.event.offset, first.event.value)
+            yield account_of_record(harm, f"{partition}@{harm.offset} ({harm.value})", event_links(run, causes))
+
+
+def _gap(run: Run, error: Traced[RequestFailed], name: str) -> tuple[list[Traced[Any]], list[Reason]] | None:
+    """Return the acknowledged records that a reader passed over after an error, and the events that led to that."""
+    key, reader, then = TopicPartition.parse(name), error.event.client, Now(error.time_us, 0)
+    reads = [read for read in run.of(events.RecordConsumed, partition=key) if read.node == reader]
+    last, following = then.last(reads), then.next(reads)
+    if last is None:
+        return None
+    deletions = between(run.of(events.LogStartMoved, partition=key), 0, error.time_us)
+    passing = [
+        one for one in deletions if one.node == error.node and one.event.log_start_offset > last.event.offset + 1
+    ]
+    if not passing:
+        return None
+    end = following.event.offset if following else passing[-1].event.log_start_offset
+    acks = run.of(events.RecordAcknowledged, partition=key)
+    missed = [ack for ack in acks if last.event.offset < ack.event.offset < end and not is_probe(ack.event.value)]
+    deletion = passing[0]
+    configs = _deciding_configs(run, deletion)
+    requested = [] if configs else faults.operations(run, deletion.time_us, "delete-records")
+    policy = run.client_configs(reader, "auto.offset.reset")
+    causes = [
+        *faults.last_absence(run, then, reader, last.time_us),
+        *faults.past_faults(run, then, reader, error.node, last.time_us),
+        *requested,
+        Reason("deleted", deletion.node, (reader,), (name,), configs, evidence=(deletion,)),
+        Reason("skipped", reader, configs=policy, detail=count(len(missed)), evidence=(error,)),
+    ]
+    return (missed, causes) if missed else None
+
+
+def what_happened(run: Run, end_us: int, harm: Harm | None = None) -> Account:
+    """Return a short list of the faults and of the cluster's reactions, for a run or a harm without a chain."""
+    links = event_links(run, (event for event in _changes(run) if run.zero_us <= event.time_us < end_us))
+    title = "What happened" if len(links) <= _LISTED_MAX else f"The first {_LISTED_MAX} of {len(links)} events"
+    return Account(title, tuple(links[:_LISTED_MAX]), harm)
+
+
+def _changes(run: Run) -> Iterator[Reason]:
+    for change in run.all(events.NodeFaulted, ClientFaulted):
+        yield faults.process_event(run, change)
+    for step in run.steps:
+        kind = kind_of(step.event.action)
+        if not (kind.interrupts_process or step.event.action in (*faults.PLAIN_ACTIONS, *_MARKERS)):
+            yield faults.step_event(run, step)
+    for activated in run.all(events.ControllerActivated):
+        yield Reason("controller", activated.node, evidence=(activated,))
+    leaders: dict[tuple[str, int], int] = {}
+    for state in run.all(events.PartitionMetadataApplied):
+        key = TopicPartition(state.event.topic, state.event.partition)
+        if leaders.setdefault(key, state.event.leader) != state.event.leader and not key.topic.startswith("__"):
+            leaders[key] = state.event.leader
+            is_running = state.event.leader != NO_NODE and not faults.absence(
+                run, Now(state.time_us, 0), run.name(state.event.leader)
+            )
+            if is_running and last_by(run.states(key), state.time_us) is state:
+                yield Partition(run, key).election_event(state)
+    for group in dict.fromkeys(state.event.group for state in run.all(GroupStateChanged)):
+        yield from reassignments(group, ownerships(run, group))

@@ -1,0 +1,219 @@
+"""What a client's request to a partition waits for, whether it writes or reads."""
+
+from __future__ import annotations
+
+from fencepost.analysis.account import faults
+from fencepost.analysis.account.link import Config
+from fencepost.analysis.account.of_partition import Partition, capacity_wait
+from fencepost.analysis.account.reason import Now, Reason, between, time_of
+from fencepost.analysis.account.run import Run
+from fencepost.base.trace.clients import ProduceCompleted, RecordsFetched, RequestFailed, RequestThrottled
+from fencepost.base.trace.events import Traced
+from fencepost.base.trace.waits import CONNECT, ConnectionFailed
+
+_BACKOFF_US = 1_000_000
+"""The longest backoff of Kafka's clients, unless one is configured."""
+_DOUBLINGS_MAX = 20
+_SLACK_US = 250_000
+"""For the jitter of a timer, and the requests that follow it."""
+_SILENT = ("paused", "powered-off", "fault")
+"""A broker in these states does not close its connections, so only a timeout tells a client."""
+_OF_TRANSACTIONS = ("InitProducerId", "AddPartitionsToTxn", "AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn")
+_OF_PROTOCOL = ("MEMBER_ID_REQUIRED", "REBALANCE_IN_PROGRESS")
+
+
+def coordinator_wait(run: Run, now: Now, topic: str, name: str) -> Reason | None:
+    """Return why the coordinator of a group or a transactional ID cannot store anything."""
+    key = run.coordinator_partition(topic, name)
+    if key is None or (reason := Partition(run, key).any_wait(now)) is None:
+        return None
+    began = min(reason.causes, key=time_of, default=reason)
+    return reason.because([Reason("coordinator", name, partitions=(str(key),), evidence=began.evidence[:1])])
+
+
+def error_causes(run: Run, error: Traced[RequestFailed]) -> list[Reason]:
+    """Return the step that made a broker reject a request, if the error shows one."""
+    if error.event.injected:
+        return faults.link_faults(run, Now(error.time_us, 0), error.node, error.event.client)
+    if error.event.error.endswith("AUTHORIZATION_FAILED"):
+        return faults.operations(run, error.time_us, "revoke")
+    return faults.local_faults(run, Now(error.time_us, 0), error.node)
+
+
+class Requests:
+    """The requests of one client to one partition, in a wait that began at `since_us`."""
+
+    def __init__(self, partition: Partition, client: str, since_us: int) -> None:
+        self._run, self._partition, self._client, self._since_us = partition.run, partition, client, since_us
+        self._failures = self._run.of(ConnectionFailed, node=client)
+        self._timeouts = [one for one in self._failures if one.event.timed_out and one.event.broker >= 0]
+        responses = self._run.of(ProduceCompleted, RecordsFetched, client=client)
+        self._responses = [
+            response
+            for response in between(responses, since_us - _BACKOFF_US, responses[-1].time_us if responses else 0)
+            if (response.event.topic, response.event.partition) == partition.key
+            if not isinstance(response.event, ProduceCompleted) or response.event.is_acknowledged
+        ]
+        self._errors = [
+            error
+            for error in self._run.of(RequestFailed, client=client)
+            if error.event.error not in _OF_PROTOCOL
+            if not error.event.partitions or partition.names[0] in error.event.partitions
+        ]
+
+    def quota_wait(self, now: Now) -> Reason | None:
+        """Return the quota for which a broker has muted the client."""
+        throttled = now.last(self._run.of(RequestThrottled, client=self._client))
+        if throttled is None or not now.is_before(throttled.time_us + 1000 * throttled.event.throttle_ms):
+            return None
+        name = "producer_byte_rate" if throttled.event.api == "Produce" else "consumer_byte_rate"
+        configs = (Config(name, str(throttled.event.limit), self._client),)
+        reason = Reason("quota", self._client, (throttled.node,), configs=configs, evidence=(throttled,))
+        return reason.because(faults.operations(self._run, throttled.time_us, "quota"))
+
+    def wait(self, now: Now) -> Reason | None:
+        """Return what keeps the client from being served by the leader, the most basic need first."""
+        return (
+            self._partition.leader_wait(now)
+            or self._link_wait(now, faults.cuts(self._run, now, self._client, self._partition.leader(now)), "cut-off")
+            or self._timeout_wait(now)
+            or self._former_leader_wait(now)
+            or self.quota_wait(now)
+        )
+
+    def delay(self, now: Now) -> Reason | None:
+        """Return what else delays the client, although it can reach a working leader."""
+        run, leader = self._run, self._partition.leader(now)
+        retry = self._retry_wait(now)
+        if retry and retry.causes:
+            return retry
+        return (
+            self._link_wait(now, faults.obstacles(run, now, leader, self._client), "link")
+            or capacity_wait(run, now, leader, self._client)
+            or self._search_wait(now)
+            or retry
+            or self._reconnect_wait(now)
+        )
+
+    def has_failed(self, now: Now, broker: str, since_us: int) -> bool:
+        """Whether the client has given up a connection to a broker since a time."""
+        failures = now.past(self._failures, since_us)
+        return any(self._run.name(failure.event.broker) == broker for failure in failures)
+
+    def _link_wait(self, now: Now, causes: list[Reason], kind: str) -> Reason | None:
+        if not causes or not (leader := self._partition.leader(now)):
+            return None
+        return Reason(kind, self._client, (leader,), self._partition.names, evidence=causes[0].evidence).because(causes)
+
+    def _timeout_wait(self, now: Now, *, of_any_broker: bool = False) -> Reason | None:
+        """Return a request to the leader, or an attempt to connect to it, that is in progress and will time out."""
+        run = self._run
+        if (failure := now.next(self._timeouts)) is None:
+            return None
+        broker, api = run.name(failure.event.broker), failure.event.timed_out
+        name = "socket.connection.setup.timeout.ms" if api == CONNECT else "request.timeout.ms"
+        began_us = failure.time_us - run.client_us(self._client, name)
+        if api == CONNECT:  # its timeout has jitter, and grows with each failure
+            previous = now.last(self._failures)
+            longest_us = 3 * run.client_us(self._client, name)
+            began_us = max(previous.time_us if previous else 0, failure.time_us - longest_us)
+        leaders = {self._partition.leader(then) for then in (now, Now(began_us, 0), Now(self._since_us, 0))}
+        if now.is_before(began_us) or not (broker in leaders or api in _OF_TRANSACTIONS or of_any_broker):
+            return None
+        causes = faults.obstacles(run, now, broker, self._client)
+        causes = causes or faults.last_absence(run, now, broker, began_us)
+        configs = run.client_configs(self._client, name)
+        kind = "connect-timeout" if api == CONNECT else "request-timeout"
+        reason = Reason(kind, self._client, (broker,), configs=configs, detail=api, evidence=(failure,))
+        return reason.because(causes or faults.past_faults(run, now, broker, self._client, began_us))
+
+    def is_served_since(self, now: Now, time_us: int) -> bool:
+        """Whether a broker has acknowledged or delivered records of the partition to the client since a time."""
+        response = now.last(self._responses)
+        return response is not None and response.time_us > time_us
+
+    def _former_leader_wait(self, now: Now) -> Reason | None:
+        """A client that has sent a request to a silent leader does not look for the next one."""
+        run, partition = self._run, self._partition
+        election = partition.last_election(now)
+        if election is None or election.time_us < self._since_us:
+            return None
+        former = partition.leader(Now(self._since_us, 0))
+        if former in ("", partition.leader(now)):
+            return None
+        causes = faults.absence(run, now, former) or faults.cuts(run, now, former, self._client)
+        causes = causes or faults.past_faults(run, now, former, self._client, self._since_us)
+        if not causes or causes[0].kind not in _SILENT or self.has_failed(now, former, causes[0].time_us):
+            return None
+        error = now.last(self._errors)
+        if error and error.node == former and error.time_us >= election.time_us:
+            return None
+        configs = run.client_configs(self._client, "request.timeout.ms")
+        expiry_us = self._since_us + run.client_us(self._client, "request.timeout.ms")
+        if self.is_served_since(now, election.time_us) or not now.is_before(expiry_us):
+            return None
+        reason = Reason("former-leader", self._client, (former,), partition.names, configs, evidence=(election,))
+        return reason.because(causes, [partition.election_event(election)])
+
+    def _backoff_us(self) -> int:
+        names = "retry.backoff.ms", "retry.backoff.max.ms"
+        return max(_BACKOFF_US, *(self._run.client_us(self._client, name) for name in names)) + _SLACK_US
+
+    def _backoff_configs(self) -> tuple[Config, ...]:
+        """The backoff doubles up to its maximum, unless it begins above that."""
+        configs = self._run.client_configs(self._client, "retry.backoff.ms", "retry.backoff.max.ms")
+        return tuple(sorted(configs, key=lambda config: float(config.value))[-1:])
+
+    def _search_wait(self, now: Now) -> Reason | None:
+        """A client finds a new leader with its next metadata request, after a backoff."""
+        partition, election = self._partition, self._partition.last_election(now)
+        if election is None or not partition.leader(now) or election.time_us < self._since_us - self._backoff_us():
+            return None
+        if self.is_served_since(now, election.time_us):
+            return None
+        if timeout := self._timeout_wait(now, of_any_broker=True):  # the one that it has asked for metadata
+            return timeout
+        failure = now.last(self._timeouts)
+        searching_us = max(election.time_us, failure.time_us if failure else 0)
+        if not now.is_before(searching_us + 2 * self._backoff_us()):  # one for the metadata, and one for the retry
+            return None
+        leader = (partition.leader(now),)
+        reason = Reason(
+            "find-leader", self._client, leader, partition.names, self._backoff_configs(), evidence=(election,)
+        )
+        former = partition.leader(Now(election.time_us - 1, 0))
+        steps = faults.last_absence(self._run, now, former, self._since_us - self._backoff_us())
+        return reason.because(steps[:1], [partition.election_event(election)])
+
+    def _retry_wait(self, now: Now) -> Reason | None:
+        error = now.last(self._errors)
+        if error is None:
+            return None
+        attempts = len(now.past(self._errors, self._since_us - _BACKOFF_US))
+        first_us = self._run.client_us(self._client, "retry.backoff.ms") or _BACKOFF_US
+        doubled_us = first_us * 2 ** min(attempts, _DOUBLINGS_MAX)
+        if not now.is_before(error.time_us + min(doubled_us, self._backoff_us())):
+            return None
+        if self.is_served_since(now, error.time_us):
+            return None
+        detail = f"{error.event.api} with {error.event.error}"
+        reason = Reason("retry", self._client, configs=self._backoff_configs(), detail=detail, evidence=(error,))
+        return reason.because(error_causes(self._run, error))
+
+    def _reconnect_wait(self, now: Now) -> Reason | None:
+        run, leader = self._run, self._partition.leader(now)
+        failure = now.last(self._failures)
+        causes = faults.past_faults(run, now, leader, self._client, self._since_us)
+        backoff_us = max(_BACKOFF_US, run.client_us(self._client, "reconnect.backoff.max.ms")) + self._backoff_us()
+        is_backing_off = failure is not None and now.is_before(failure.time_us + backoff_us)
+        if failure and is_backing_off and not self.is_served_since(now, failure.time_us):
+            broker = run.name(failure.event.broker)
+            causes = causes or faults.obstacles(run, Now(failure.time_us, 0), broker, self._client)
+            if (again := now.next(self._failures)) and again.time_us < failure.time_us + backoff_us:
+                moved = faults.operations(run, now.time_us, "readdress", leader)
+                return Reason("no-connection", self._client, evidence=(failure,)).because(causes, moved)
+            configs = run.client_configs(self._client, "reconnect.backoff.max.ms")
+            return Reason("reconnect", self._client, configs=configs, evidence=(failure,)).because(causes)
+        if causes and not self.is_served_since(now, causes[-1].time_us):
+            return Reason("after-fault", self._client, (leader,), evidence=causes[-1].evidence).because(causes)
+        return None

@@ -1,0 +1,108 @@
+"""What a send waits for: a quota, a connection, a leader, its own backoff or timeout, or the commit."""
+
+from __future__ import annotations
+
+from typing import Any, NamedTuple
+
+from fencepost.analysis.account import faults
+from fencepost.analysis.account.of_partition import Partition
+from fencepost.analysis.account.of_request import Requests, coordinator_wait
+from fencepost.analysis.account.reason import Now, Reason, between, time_of
+from fencepost.base.ids import TRANSACTION_TOPIC
+from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted
+from fencepost.base.trace.events import Traced
+from fencepost.base.trace.transactions import TransactionDecided
+
+_ALL_REPLICAS = -1
+
+
+class _Attempt(NamedTuple):
+    """A batch that a broker held from `arrived_us` until `time_us`."""
+
+    time_us: int
+    arrived_us: int
+    traced: Traced[Any]
+
+
+class SendWait:
+    """A producer's batches to one partition complete in order, so each send waits for what the oldest one does."""
+
+    def __init__(self, partition: Partition, producer: str, start_us: int, end_us: int) -> None:
+        self._run, self._partition, self._producer, self._start_us = partition.run, partition, producer, start_us
+        self._requests = Requests(partition, producer, start_us)
+        self._workload = self._run.workload(producer, start_us)
+        self._attempts = sorted(self._find_attempts(end_us), key=time_of)
+        batches = self._run.of(ProduceCompleted, client=producer)
+        self._awaits_commit = any(batch.event.acks == _ALL_REPLICAS for batch in batches[:1] + batches[-1:])
+
+    def _find_attempts(self, end_us: int) -> list[_Attempt]:
+        run, key = self._run, self._partition.key
+        completions = [one for one in run.of(ProduceCompleted, partition=key) if one.event.client == self._producer]
+        attempts = [
+            _Attempt(one.time_us, one.time_us - one.event.latency_us, one)
+            for one in completions
+            if one.time_us > self._start_us
+            and one.time_us - one.event.latency_us < end_us
+            and one.event.base_offset >= 0
+        ]
+        completed = {(one.node, one.event.leader_epoch, one.event.base_offset) for one in completions}
+        for append in between(run.of(ProduceAppended, partition=key), 0, end_us):
+            event = append.event
+            if event.client == self._producer and (append.node, event.leader_epoch, event.base_offset) not in completed:
+                exits = faults.processes(run, append.node)  # a broker that is killed reports no completion
+                ended = Now(append.time_us, 0).next(exits, lambda one: one.event.state not in ("paused", "resumed"))
+                attempts.append(_Attempt(ended.time_us if ended else end_us, append.time_us, append))
+        return attempts
+
+    def __call__(self, now: Now) -> Reason | None:
+        """Return what the send waits for at a moment, or None if the trace does not show that."""
+        run, requests = self._run, self._requests
+        if absent := faults.absence(run, now, self._producer):
+            return Reason("client-away", self._producer, evidence=absent[0].evidence).because(absent)
+        return (
+            self._in_broker(now)
+            or requests.wait(now)
+            or (self._partition.min_isr_wait(now) if self._awaits_commit else None)
+            or self._transaction_wait(now)
+            or self._linger_wait(now)
+            or requests.delay(now)
+        )
+
+    def _in_broker(self, now: Now) -> Reason | None:
+        """Return what a broker that holds one of the producer's batches waits for."""
+        attempt, partition = now.next(self._attempts), self._partition
+        if attempt is None or now.is_before(attempt.arrived_us):
+            return None
+        broker, batch, leader = attempt.traced.node, attempt.traced.event, partition.leader(now)
+        if leader and broker != leader:
+            election = partition.last_election(now)
+            configs = self._run.client_configs(self._producer, "request.timeout.ms")
+            reason = Reason(
+                "former-leader", self._producer, (broker,), partition.names, configs, evidence=(attempt.traced,)
+            )
+            return reason.because(partition.away(now, broker), [partition.election_event(election)] if election else [])
+        if batch.acks != _ALL_REPLICAS:
+            return None
+        return partition.commit_wait(now, batch.base_offset + batch.count - 1, attempt.arrived_us)
+
+    def _transaction_wait(self, now: Now) -> Reason | None:
+        """A record of a transaction has its outcome only when the transaction ends."""
+        run, name = self._run, self._workload.transactional_id
+        if not name:
+            return None
+        if stuck := coordinator_wait(run, now, TRANSACTION_TOPIC, name):
+            return stuck
+        decision = now.last(run.of(TransactionDecided, node=self._producer))
+        if decision and decision.time_us >= self._start_us:
+            key = run.coordinator_partition(TRANSACTION_TOPIC, name)
+            requests = key and Requests(Partition(run, key), self._producer, self._start_us)
+            ending = Reason("ending-transaction", self._producer, evidence=(decision,))
+            return (requests and (requests.wait(now) or requests.delay(now))) or ending
+        if not self._requests.is_served_since(now, self._start_us) or not self._workload.transaction_us:
+            return None
+        return self._requests.delay(now) or Reason("open-transaction", self._producer)
+
+    def _linger_wait(self, now: Now) -> Reason | None:
+        if not now.is_before(self._start_us + self._workload.send_delay_us):
+            return None
+        return Reason("linger", self._producer, configs=self._run.client_configs(self._producer, "linger.ms"))

@@ -1,0 +1,109 @@
+"""A link while its account is being built, and the moment at which a wait is examined."""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections.abc import Callable, Iterable, Sequence
+from operator import attrgetter
+from typing import Any, Protocol, TypeVar
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from fencepost.analysis.account.link import Config, Move
+from fencepost.base.trace.events import Traced
+
+Events = list[Traced[Any]]
+
+time_of = attrgetter("time_us")
+
+
+class Reason(Struct, frozen=True):
+    """An event, or what a record waits for. Most fields are those of `Link`.
+
+    `detail` is a word or phrase that the sentence needs, such as an error's name. `causes` are the events that began
+    and ended a wait.
+    """
+
+    kind: str
+    subject: str = ""
+    parties: tuple[str, ...] = ()
+    partitions: tuple[str, ...] = ()
+    configs: tuple[Config, ...] = ()
+    detail: str = ""
+    moves: tuple[Move, ...] = ()
+    steps: tuple[str, ...] = ()
+    evidence: tuple[Traced[Any], ...] = ()
+    causes: tuple[Reason, ...] = ()
+
+    @property
+    def time_us(self) -> int:
+        """When an event happened."""
+        return self.evidence[0].time_us
+
+    @property
+    def statement(self) -> tuple[object, ...]:
+        """What it says. Parts that say the same are one."""
+        return self.kind, self.subject, self.parties, self.partitions, self.configs, self.detail
+
+    def because(self, *causes: Iterable[Reason]) -> Reason:
+        """Return it with further causes."""
+        return replace(self, causes=(*self.causes, *(cause for some in causes for cause in some)))
+
+
+class _Timed(Protocol):
+    @property
+    def time_us(self) -> int: ...
+
+
+_Item = TypeVar("_Item", bound=_Timed)
+
+
+class Now:
+    """A time within a wait. Whatever was learned through it stays true until `until_us`.
+
+    Each query moves `until_us` up to the time at which its result changes, so a wait is divided without sampling.
+    """
+
+    def __init__(self, time_us: int, until_us: int) -> None:
+        self.time_us, self.until_us = time_us, until_us
+
+    def is_before(self, time_us: int | None) -> bool:
+        """Whether a time is still to come. None stands for never."""
+        if time_us is not None and self.time_us < time_us:
+            self.until_us = min(self.until_us, time_us)
+        return time_us is None or self.time_us < time_us
+
+    def is_within(self, start_us: int, end_us: int | None) -> bool:
+        """Whether a period has begun, and has not ended."""
+        return not self.is_before(start_us) and self.is_before(end_us)
+
+    def last(self, series: Sequence[_Item]) -> _Item | None:
+        """Return the latest item so far."""
+        index = self._position(series)
+        return series[index - 1] if index else None
+
+    def past(self, series: Sequence[_Item], since_us: int = 0) -> Sequence[_Item]:
+        """Return the items so far, from a time on."""
+        return series[bisect_right(series, since_us - 1, key=time_of) : self._position(series)]
+
+    def next(self, series: Sequence[_Item], matches: Callable[[_Item], object] = bool) -> _Item | None:
+        """Return the first item to come that matches. Hindsight shows which timer ended a wait."""
+        later = (series[index] for index in range(self._position(series), len(series)))
+        return next(filter(matches, later), None)
+
+    def _position(self, series: Sequence[_Item]) -> int:
+        index = bisect_right(series, self.time_us, key=time_of)
+        if index < len(series):
+            self.is_before(series[index].time_us)
+        return index
+
+
+def last_by(series: Sequence[_Item], time_us: int) -> _Item | None:
+    """Return the latest item up to a time."""
+    return Now(time_us, time_us).last(series)
+
+
+def between(series: Sequence[_Item], start_us: int, end_us: int) -> Sequence[_Item]:
+    """Return the items of a period, including both ends."""
+    return series[bisect_right(series, start_us - 1, key=time_of) : bisect_right(series, end_us, key=time_of)]

@@ -1,0 +1,138 @@
+"""The events and settings of a finished run, indexed on demand for the accounts."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Sequence
+from functools import cached_property
+from operator import attrgetter
+from typing import Any
+
+from fencepost.analysis.account.link import Config
+from fencepost.analysis.account.reason import Events, last_by, time_of
+from fencepost.analysis.cluster.entities import configs_by_name
+from fencepost.analysis.cluster.handlers import dispatch
+from fencepost.analysis.cluster.setting import Setting, TopicSetting
+from fencepost.analysis.cluster.steps import StepExecution, Steps
+from fencepost.analysis.logs.config_timeline import ConfigTimeline
+from fencepost.base.ids import TopicPartition
+from fencepost.base.key_hash import key_hash
+from fencepost.base.trace import events
+from fencepost.base.trace.events import Traced, TraceEvent
+from fencepost.base.trace.selection import select
+from fencepost.base.trace.waits import WorkloadStarted
+from fencepost.base.units import US_PER_SECOND
+
+_KEYS: dict[str, Callable[[Traced[Any]], object]] = {
+    "node": attrgetter("node"),
+    "partition": attrgetter("event.topic", "event.partition"),
+}
+
+
+class Run:
+    """`is_traced` is false for Apache Kafka, whose state is only polled. `zero_us` is when the faults began."""
+
+    def __init__(
+        self, trace: Sequence[Traced], zero_us: int, setting: Setting | None = None, *, is_traced: bool = True
+    ) -> None:
+        self.trace, self.zero_us, self.setting, self.is_traced = trace, zero_us, setting or Setting(), is_traced
+        self._indexes: dict[object, defaultdict[object, Events]] = {}
+        self._states: dict[TopicPartition, Events] = {}
+        starts = self.all(events.NodeStarted)
+        self.names: dict[int, str] = {**self.setting.names} | {start.event.node_id: start.node for start in starts}
+        controllers = {start.node for start in starts if "controller" in start.event.roles}
+        self.voters = self.setting.voters or tuple(sorted(controllers))
+
+    def seconds(self, time_us: int) -> float:
+        """Return a time as a result states it."""
+        return round((time_us - self.zero_us) / US_PER_SECOND, 3)
+
+    def time_us(self, at_s: float) -> int:
+        """Return the time in the trace, to the millisecond."""
+        return self.zero_us + round(at_s * US_PER_SECOND)
+
+    def name(self, node_id: int) -> str:
+        """Return the name of a node."""
+        return self.names.get(node_id, f"broker {node_id}")
+
+    def all(self, *kinds: type[TraceEvent]) -> Events:
+        """Return the events of some kinds, in the order of time."""
+        if kinds not in self._indexes:
+            self._indexes[kinds] = defaultdict(list, {"": sorted(select(self.trace, *kinds), key=time_of)})
+        return self._indexes[kinds][""]
+
+    def of(self, *kinds: type[TraceEvent], **wanted: object) -> Events:
+        """Return those with one `node`, one `partition`, or one value of any other field."""
+        ((field, value),) = wanted.items()
+        if (kinds, field) not in self._indexes:
+            index = self._indexes[kinds, field] = defaultdict(list)
+            key_of = _KEYS.get(field) or attrgetter(f"event.{field}")
+            for traced in self.all(*kinds):
+                index[key_of(traced)].append(traced)
+        return self._indexes[kinds, field][value]
+
+    @cached_property
+    def steps(self) -> list[StepExecution]:
+        """The firings of steps, without those of faults that hit nothing."""
+        steps = Steps.of(self.trace)
+        missed = steps.misses()
+        return [step for name, step in steps.executions.items() if events.base_step(name) not in missed]
+
+    def states(self, partition: TopicPartition) -> Events:
+        """Return each state of a partition, when the first node applied it."""
+        if partition not in self._states:
+            states = self._states[partition] = []
+            for traced in self.of(events.PartitionMetadataApplied, partition=partition):
+                if not states or states[-1].event.is_older_than(traced.event):
+                    states.append(traced)
+        return self._states[partition]
+
+    def partitions(self, topic: str) -> list[TopicPartition]:
+        """Return the partitions that a topic has ever had."""
+        numbers = {traced.event.partition for traced in self.of(events.PartitionMetadataApplied, topic=topic)}
+        return [TopicPartition(topic, number) for number in sorted(numbers)]
+
+    def coordinator_partition(self, topic: str, key: str) -> TopicPartition | None:
+        """Return the partition whose leader coordinates a group or a transactional ID."""
+        partitions = self.partitions(topic)
+        return partitions[key_hash(key) % len(partitions)] if partitions else None
+
+    def members(self, group: str) -> list[str]:
+        """Return the built-in clients of a group."""
+        return sorted({start.node for start in self.of(WorkloadStarted, group=group)})
+
+    def workload(self, client: str, time_us: int) -> WorkloadStarted:
+        """Return a client's settings at a time. They are empty unless it is built in."""
+        starts = self.of(WorkloadStarted, node=client)
+        start = last_by(starts, time_us) or next(iter(starts), None)
+        return start.event if start else WorkloadStarted()
+
+    def client_configs(self, client: str, *names: str) -> tuple[Config, ...]:
+        """Return those of some configs whose values are known."""
+        known = configs_by_name(self.workload(client, self.zero_us).configs)
+        return tuple(Config(name, known[name], client) for name in names if name in known)
+
+    def client_us(self, client: str, name: str) -> int:
+        """Return a client's config of milliseconds in microseconds, or 0 if it is not known."""
+        return sum(round(1000 * float(config.value)) for config in self.client_configs(client, name))
+
+    def broker_configs(self, node: str, time_us: int, *names: str) -> tuple[Config, ...]:
+        """Return some numeric configs of a node at a time, if nodes report their configs."""
+        timeline = self._timeline
+        known = names if timeline.is_traced else ()
+        return tuple(Config(name, str(timeline.lowest(name, node, time_us, time_us))) for name in known)
+
+    def topic_setting(self, topic: str, node: str, time_us: int) -> TopicSetting:
+        """Return the newest configs of a topic at a time."""
+        return self._timeline.during(topic, node, time_us, time_us)[-1]
+
+    @cached_property
+    def _timeline(self) -> ConfigTimeline:
+        timeline = ConfigTimeline(self.setting)
+        for traced in self.all(events.NodeConfigured, events.BrokerConfigApplied, events.TopicConfigApplied):
+            dispatch(timeline.handlers, traced)
+        return timeline
+
+    def named(self, node_ids: Iterable[int]) -> tuple[str, ...]:
+        """Return the names of some nodes, sorted."""
+        return tuple(sorted(map(self.name, node_ids)))

@@ -1,0 +1,188 @@
+"""One sentence for each kind of link. The configs that decided it follow in parentheses."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+from fencepost.analysis.account.harm import Harm
+from fencepost.analysis.account.link import UNEXPLAINED, Config, Move
+from fencepost.analysis.account.reason import Reason
+from fencepost.analysis.cluster.wording import listed
+from fencepost.analysis.outages.outage import duration_text
+from fencepost.base.plain_text import shown
+
+_NAMES_MAX = 4
+
+PROCESS_STATES = {
+    "killed": "{parties}{as_leader} {is} killed{by_action}",
+    "stopped": "{parties}{as_leader} {is} stopped{by_action}",
+    "paused": "{parties}{as_leader} {is} paused{by_action}",
+    "powered-off": "{parties}{as_leader} {is} powered off{by_action}",
+    "started": "{parties} {is} started",
+    "resumed": "{parties} {is} resumed",
+}
+_EVENTS = {
+    **PROCESS_STATES,
+    "exited": "{subject} exits: {detail}",
+    "disk-full": "The disk of {subject} is full",
+    "disk-error": "The disk of {subject} returns an error",
+    "processed": "{subject} processes it",
+    "rebalancing": "A rebalance of {subject} begins, and waits for {parties}",
+    "fault": "Fault begins: {detail}",
+    "healed": "Fault ends: {detail}",
+    "step": "Step: {detail}",
+    "controller": "{subject} becomes the active controller",
+    "elected": "{subject} becomes the leader of {partitions}",
+    "elected-uncleanly": "{subject}, which was not in sync, becomes the leader of {partitions}",
+    "in-sync": "The ISR of {partitions} gains {parties}",
+    "out-of-sync": "The ISR of {partitions} loses {parties}",
+    "coordinator": "The coordinator of {subject} depends on {partitions}",
+    "uncommitted": "{subject} stores the record, which {parties} cannot read until the high watermark passes it",
+    "commit-blocked": "{subject} is blocked in a commit of its offsets",
+    "committed": "The transaction of {subject} is committed",
+    "aborted": "The transaction of {subject} is aborted",
+    "gave-up": "{subject} gives up on the send with {detail}",
+    "joined": "{subject} joins group {parties}, which starts a rebalance",
+    "new-member": "{subject} is back in group {parties} as a new member, but the old one has not left",
+    "left": "{subject} leaves group {parties}",
+    "shut-down": "{subject} shuts down, and leaves group {parties}",
+    "evicted": "{subject} has not polled in time, and leaves group {parties}",
+    "failed": "{subject} {detail}, and leaves group {parties}",
+    "removed": "{subject} is removed from group {parties}",
+    "assigned": "{moves}",
+    "deleted": "{subject} deletes records of {partitions} that {parties} has not read",
+    "skipped": "{subject} continues at the next record that it can get, and misses {detail}",
+}
+_PARTS = {
+    UNEXPLAINED: "This time is unexplained",
+    # a leader
+    "no-quorum": "The controllers have no majority, so no leader can be elected",
+    "controller-election": "The controllers have yet to elect an active controller",
+    "controller-cut-off": "No broker can reach the active controller, {subject}",
+    "no-winner": "No controller gets the votes of a majority",
+    "broker-session": "{subject} stays the leader of {partitions} until its session expires",
+    "old-session": "{subject} cannot register again until the session of its old process expires",
+    "leader-away": "{subject} is still listed as the leader of {partitions}",
+    "leader-unaware": "{subject} has yet to learn that it leads {partitions}",
+    "only-replica": "{partitions} waits for {parties}, its only replica",
+    "eligible-replica": "{partitions} waits for {any_party}, because no other replica is eligible to lead",
+    "broker-starting": "{subject} is starting (restarts: startup-time)",
+    "broker-recovering": "{subject} is recovering its logs",
+    "broker-closing": "{subject} is closing its logs",
+    "no-topic": "Topic {subject} does not exist",
+    # a commit
+    "min-isr": "{partitions} has too few replicas in sync, and waits for {any_party}",
+    "follower": "The commit waits for {parties} to fetch from {subject}",
+    "follower-timer": "The commit waits for {parties}, which only a timeout removes from the ISR of {partitions}",
+    "slow-follower": "The commit waits for {parties}, which {is} slow, but still in the ISR of {partitions}",
+    "follower-without-quorum": "The commit waits for {parties}. Without an active controller, the ISR cannot shrink",
+    "capacity": "Requests queue, because {subject} is at the limit of its capacity ({detail})",
+    # a request
+    "client-away": "The record waits for {subject} to run again",
+    "quota": "{parties} throttles {subject}, which exceeds its quota",
+    "cut-off": "{subject} cannot reach {parties}, the leader of {partitions}",
+    "link": "The requests of {subject} to {parties} are held up",
+    "after-fault": "The connection of {subject} to {parties} has yet to recover",
+    "connect-timeout": "{subject} tries to connect to {parties} until that times out",
+    "request-timeout": "{subject} waits until its {detail} request to {parties} times out",
+    "former-leader": "{subject} still waits for a response from {parties}, which no longer leads {partitions}",
+    "find-leader": "{subject} has yet to find the new leader",
+    "retry": "{subject} backs off after a broker has rejected {detail}",
+    "no-connection": "The attempts of {subject} to connect keep failing",
+    "reconnect": "{subject} backs off before it connects again",
+    "linger": "{subject} waits for more records to fill its batch",
+    "open-transaction": "{subject} keeps the transaction of the record open",
+    "ending-transaction": "{subject} waits for the end of its transaction",
+    # a read
+    "transaction": "An open transaction of {subject} blocks read_committed consumers of {partitions}",
+    "read-replica": "{subject} reads {partitions} from the follower {parties}, and waits for it",
+    "lock": "The record stays locked for {subject}",
+    "busy": "{subject} is busy with this record or earlier ones",
+    "backlog": "{subject} is reading earlier records",
+    "fetch-wait": "The fetch of {subject} waits for more data",
+    "offset-commit": "{subject} waits for its commit of offsets",
+    "failure": "{subject} {detail}",
+    # a rebalance
+    "no-member": "Group {subject} has no member",
+    "member-cut-off": "{subject} cannot reach the coordinator of {parties}",
+    "member-away": "The group waits for {subject}, which is still a member{with_partitions}",
+    "member-kept": "The group waits for {subject}, which stays a member{with_partitions} while its session lasts",
+    "member-restarting": "{subject} has yet to join again",
+    "member-session": "The group waits for the session of {subject} to expire{keeps_partitions}",
+    "rebalance-timeout": "The rebalance waits for {subject}'s old membership until the rebalance timeout",
+    "initial-delay": "The first rebalance of the empty group waits for more members",
+    "heartbeat": "The rebalance waits for the next heartbeat of {parties}",
+    "busy-member": "The rebalance waits for {parties}, which is busy with its batch",
+    "member-join": "The rebalance waits for {parties} to join again",
+    "member-sync": "The rebalance waits for {parties} to assign the partitions",
+    "pending-member": "The rebalance waits for a new member that has an ID, and has not joined with it",
+    "revocation": "The group waits for {subject} to give up {partitions}",
+    "next-heartbeat": "{subject} gets {partitions} only with its next heartbeat",
+}
+
+
+def sentence(reason: Reason, times: int = 1) -> str:
+    """Describe an event or a part that occurred a number of times."""
+    template = _EVENTS.get(reason.kind) or _PARTS[reason.kind]
+    partitions = _some_of(reason.partitions, "partitions")
+    words = {
+        "subject": shown(reason.subject),
+        "parties": _some_of(reason.parties, "others"),
+        "any_party": " or ".join(map(shown, reason.parties)),
+        "is": "is" if len(reason.parties) == 1 else "are",
+        "partitions": partitions,
+        "with_partitions": f" with {partitions}" if reason.partitions else "",
+        "keeps_partitions": f", before it reassigns {partitions}" if reason.partitions else "",
+        "as_leader": f", the leader of {partitions}," if reason.partitions else "",
+        "by_action": f" ({reason.detail})" if reason.detail else "",
+        "detail": reason.detail,
+        "moves": _moves_text(reason.moves),
+    }
+    text = template.format_map(words)
+    if times > 1 and reason.kind != UNEXPLAINED:
+        text += f", {times:,} times"
+    return with_configs(text, reason.configs)
+
+
+def with_configs(clause: str, configs: Sequence[Config]) -> str:
+    """End a sentence, with the configs that decided it."""
+    return f"{clause} ({', '.join(map(str, configs))})." if configs else f"{clause}."
+
+
+def wait_title(harm: Harm, wait_s: float) -> str:
+    """Return the heading of a wait's account."""
+    length = duration_text(wait_s) if wait_s >= 0.1 else f"{1000 * wait_s:.0f} ms"
+    match harm.kind:
+        case "failed-send":
+            return f"Why a send of {shown(harm.client)} got no acknowledgement in {length}"
+        case "read-wait":
+            return f"Why a record waited {length} for {shown(harm.group or harm.client)}"
+        case "partition-outage":
+            return f"Why {harm.partition} was out for {length}"
+        case "quorum-outage":
+            return f"Why no controller was active for {length}"
+    return f"Why {shown(harm.client)} waited for {length}"
+
+
+def _some_of(names: Sequence[str], plural: str) -> str:
+    texts = list(map(shown, names))
+    if len(texts) > _NAMES_MAX:
+        texts[_NAMES_MAX - 1 :] = [f"{len(texts) - _NAMES_MAX + 1} more {plural}".removesuffix(" others")]
+    return listed(texts)
+
+
+def _moves_text(moves: Iterable[Move]) -> str:
+    by_owners: dict[tuple[str, str], list[str]] = {}
+    for move in moves:
+        by_owners.setdefault((move.taken_by, move.lost_by), []).append(move.partition)
+    clauses = []
+    for (taker, loser), names in by_owners.items():
+        partitions = _some_of(names, "partitions")
+        if loser == taker:
+            clauses.append(f"{shown(taker)} gets {partitions} back")
+        else:
+            clauses.append(f"{shown(taker)} takes {partitions}" + (f" from {shown(loser)}" if loser else ""))
+    if len(clauses) > _NAMES_MAX:
+        moved = sum(map(len, list(by_owners.values())[_NAMES_MAX - 1 :]))
+        clauses[_NAMES_MAX - 1 :] = [f"{moved} more partitions move"]
+    return ", and ".join(filter(None, (", ".join(clauses[:-1]), *clauses[-1:])))

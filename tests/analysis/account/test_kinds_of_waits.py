@@ -1,0 +1,149 @@
+"""Each kind of wait is divided into the right parts, with the configs that decided them and the step at the root."""
+
+import pytest
+
+from fencepost.analysis.account import wording
+from fencepost.analysis.account.link import Move
+from fencepost.analysis.account.of_wait import account_of_wait
+from fencepost.analysis.account.reason import Now, Reason
+from fencepost.analysis.account.run import Run
+from fencepost.analysis.report.harm import harms
+from fencepost.base.trace.events import PhaseBegan, Traced
+from fencepost.scenario import make_plan, read_document, run_in_simulation
+
+SHOP = "shop: {produce: orders, rate: 4/s}"
+READER = "r1: {consume: orders, config: {auto.offset.reset: earliest}}"
+ONE_PARTITION = "{replicas: [[b1, b2, b3]], config: {min.insync.replicas: 2}}"
+
+
+def simulated(clients, steps, topic=ONE_PARTITION, cluster="", **options):
+    scenario = f"""
+        lab: v2
+        name: account
+        duration: 20s
+        cluster: {{topics: {{orders: {topic}}}, {cluster}}}
+        clients: {{{clients}}}
+        steps: [{steps}]"""
+    return run_in_simulation(make_plan(read_document(scenario)), 1, "", is_hashing=False, **options)
+
+
+def members(config, count=2, last=""):
+    member = "consume: orders, group: g, commit: after, config: {auto.offset.reset: earliest, %s}"
+    clients = [f"w{number}: {{{member % config.replace('#', str(number))}" for number in range(1, count + 1)]
+    return f"{SHOP}, {'}, '.join(clients)}{last}}}"
+
+
+def main_parts(account):
+    """Return the kind and the configs of each part that is at least a twentieth of the wait."""
+    assert sum(part.wait_s for part in account.parts) == pytest.approx(account.wait_s)
+    parts = [part for part in account.parts if part.wait_s >= account.wait_s / 20]
+    return [" ".join((part.kind, *map(str, part.configs))) for part in parts]
+
+
+SESSION = "broker-session broker.session.timeout.ms=9000"
+OF_BROKERS = {
+    "killed leader": (SHOP, "kill: b1", [SESSION]),
+    "paused leader": (SHOP, "pause: b1, for: 14s", [SESSION, "former-leader request.timeout.ms=30000"]),
+    "isolated leader": (SHOP, "isolate: b1, for: 40s", [SESSION, "request-timeout request.timeout.ms=30000"]),
+    "killed follower": (SHOP, "kill: b2", ["follower-timer broker.session.timeout.ms=9000"]),
+    "follower that is cut off": (
+        SHOP,
+        "partition: [[b1], [b2]], for: 5s",
+        ["follower-timer replica.lag.time.max.ms=30000"],
+    ),
+    "too few replicas": (SHOP, "stop: [b2, b3], for: 14s", ["min-isr min.insync.replicas=2"]),
+    "client that is cut off": (f"{SHOP}, {READER}", "isolate: r1, for: 5s", ["cut-off", "after-fault"]),
+    "quota": (
+        "shop: {produce: orders, rate: 4/s, size: 10KB}",
+        "quota: {client: shop, producer-byte-rate: 10KB/s}",
+        ["quota producer_byte_rate=10000"],
+    ),
+}
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("clients", "fault", "parts"), OF_BROKERS.values(), ids=OF_BROKERS)
+def test_wait_for_brokers(clients, fault, parts):
+    account = simulated(clients, f"{{id: root, at: 3s, {fault}}}").result.accounts[0]
+    assert [part for part in main_parts(account) if not part.startswith("find-leader")] == parts
+    assert account.steps == ("root",)
+
+
+HEARTBEAT = "heartbeat heartbeat.interval.ms=3000"
+COOPERATIVE = "partition.assignment.strategy: cooperative-sticky"
+OF_GROUPS = {
+    "classic": (members("session.timeout.ms: 7000"), "kill: w2", "member-session session.timeout.ms=7000", "w1"),
+    "restarted": (
+        members("max.poll.interval.ms: 6000"),
+        "kill: w2, for: 1s",
+        "rebalance-timeout max.poll.interval.ms=6000",
+        "w2",
+    ),
+    "static": (members("group.instance.id: i#"), "stop: w2, for: 6s", "member-kept session.timeout.ms=45000", "w2"),
+    "cooperative": (members(COOPERATIVE, 3, ", joins-later: true"), "start: w3", HEARTBEAT, "w3"),
+    "new protocol": (
+        members("group.protocol: consumer"),
+        "kill: w2",
+        "member-session group.consumer.session.timeout.ms=45000",
+        "w1",
+    ),
+}
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("clients", "fault", "part", "taker"), OF_GROUPS.values(), ids=OF_GROUPS)
+def test_wait_for_a_group_names_its_timer_and_who_took_the_partition(clients, fault, part, taker):
+    run = simulated(clients, f"{{id: root, at: 12s, {fault}}}", "{partitions: 4, replication-factor: 3}")
+    account = run.result.accounts[0]
+    assert part in main_parts(account)
+    assert account.steps == ("root",)
+    assert Move(account.harm.partition, "w2", taker) in [move for link in account.links for move in link.moves]
+
+
+@pytest.mark.thorough
+def test_chain_has_the_earlier_fault_and_not_the_harmless_one():
+    steps = """{id: quorum, at: 1s, kill: [c1, c2], for: 8s}, {id: crash, at: 4s, kill: b1},
+        {id: harmless, at: 6s, pause: b3, for: 300ms}"""
+    run = simulated(SHOP, steps)
+    account = run.result.accounts[0]
+    assert main_parts(account)[:2] == ["no-quorum", SESSION]
+    assert account.steps == ("quorum", "crash")
+    zero_us = next(traced.time_us for traced in run.trace if traced.event == PhaseBegan("faults"))
+    assert account_of_wait(Run(run.trace, zero_us), account.harm) == account
+
+
+@pytest.mark.thorough
+def test_wait_is_unexplained_without_the_events_of_brokers():
+    run = simulated(SHOP, "{id: crash, at: 3s, kill: b1}")
+    zero_us = next(traced.time_us for traced in run.trace if traced.event == PhaseBegan("faults"))
+    records = [traced for traced in run.trace if traced.event.kind.startswith("Record")]
+    account = account_of_wait(Run(records, zero_us, is_traced=False), run.result.accounts[0].harm)
+    assert account.unexplained_s == account.wait_s > 5
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("pause", "is_overtaken"), [("12s", True), ("1s", False)])
+def test_reader_that_retention_overtakes_is_in_the_headline(pause, is_overtaken):
+    topic = "{replicas: [[b1]], config: {retention.ms: 4000, segment.ms: 1000}}"
+    checks = "config: {log.retention.check.interval.ms: 1000, log.initial.task.delay.ms: 1000}"
+    result = simulated(f"{SHOP}, {READER}", f"{{id: away, at: 3s, pause: r1, for: {pause}}}", topic, checks).result
+    assert any("r1 missed" in sentence for sentence in harms(result)) == is_overtaken
+    assert ("retention.ms=4000" in map(str, result.accounts[0].configs)) == is_overtaken
+
+
+@pytest.mark.thorough
+def test_result_that_is_not_printed_has_no_accounts():
+    assert simulated(SHOP, "{id: crash, at: 3s, kill: b1}", narrated=()).result.accounts == ()
+
+
+def test_moment_lasts_until_the_result_of_a_query_changes():
+    series = [Traced(time_us, "lab", PhaseBegan("faults")) for time_us in (10, 20, 30)]
+    now = Now(10, 100)
+    assert (now.last(series), now.next(series), now.until_us) == (series[0], series[1], 20)
+    assert now.is_before(15) and now.until_us == 15
+
+
+def test_long_lists_of_names_are_counted():
+    moves = tuple(Move(f"orders-{number}", "w0", f"w{number}") for number in range(1, 9))
+    text = wording.sentence(Reason("assigned", moves=moves))
+    assert text.endswith("w3 takes orders-3 from w0, and 5 more partitions move.")
