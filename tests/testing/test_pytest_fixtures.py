@@ -90,6 +90,8 @@ def test_suite_shares_cluster_and_failure_report_shows_cluster_events(tmp_path: 
     assert re.search(r"f1: kill (b\d)\n(.*\n)*.* \1 is killed\n(.*\n)*.* leads test_broken-", reported)
     assert re.search(r"b\d logs: INFO .*restarting the fetcher for broker \d", reported)
     assert re.search(r"Partitions now:\n(.*\n)*  test_broken-\d-0: leader b\d, ISR b\d,b\d\n", reported)
+    page = Path(re.search(r"Report: (\S*test_broken\S*)", run.stdout)[1]).read_text()
+    assert "AssertionError: the application failed" in page
     assert not list((tmp_path / "home").iterdir()), "a cluster was left behind"
 
 

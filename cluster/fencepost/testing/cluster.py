@@ -405,10 +405,10 @@ class Cluster(FaultVerbs[Fault]):
         self._reported_failovers.clear()
         self._send("mark")
 
-    def report(self, path: str | Path) -> Path:
-        """Write the HTML report to a file, and return its path."""
+    def report(self, path: str | Path, failure: str = "") -> Path:
+        """Write the HTML report to a file, and return its path. With a `failure`, it shows the test as failed."""
         file = Path(path)
-        write_page(file, self._send("report"))
+        write_page(file, self._send("report", failure=failure))
         return file
 
     def account(self, last_s: float | None = None) -> str:

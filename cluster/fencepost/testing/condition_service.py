@@ -229,9 +229,9 @@ class ConditionService:
         """Describe the crashes of nodes since the mark."""
         return [f"{end.name} has crashed: {end.description}" for end in self._target.crashes_since(self._since_us)]
 
-    async def _report(self, _request: dict[str, Any]) -> str:
+    async def _report(self, request: dict[str, Any]) -> str:
         vocabulary = await self._vocabulary()
-        return await self._checks.report(vocabulary, self._start())
+        return await self._checks.report(vocabulary, self._start(), request.get("failure", ""))
 
     async def _metrics(self, request: dict[str, Any]) -> str:
         await self._target.settle()

@@ -2,11 +2,19 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 
+from fencepost.analysis.report import CheckResult
 from fencepost.analysis.report.html.page import render_page, summarize_run
 from fencepost.lab.output_files import write_page
 from fencepost.scenario import Document, Run
+
+
+def with_failure(run: Run, failure: str) -> Run:
+    """Return the run of a test that raised an exception. It has failed, even if all of its checks hold."""
+    failed = CheckResult("test", "finally", "the test raises no exception", "violated", "holds", failure)
+    return replace(run, result=replace(run.result, verdict="different", checks=(failed, *run.result.checks)))
 
 
 def render_report(document: Document, run: Run) -> str:

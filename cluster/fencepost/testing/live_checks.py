@@ -42,7 +42,7 @@ from fencepost.testing.goals.observation import Observation
 from fencepost.testing.goals.report import GoalResult
 from fencepost.testing.goals.verdict import GoalOutcome, check_goal, invariants_of, own_check
 from fencepost.testing.goals.waiting import final_result
-from fencepost.testing.html_report import render_report
+from fencepost.testing.html_report import render_report, with_failure
 from fencepost.testing.undecided_counts import UndecidedCounts
 
 _RETRY_S = 0.2
@@ -132,13 +132,15 @@ class LiveChecks:
             unchecked = replace(own_check(goal), outcome="unknown", detail=_missing_history(gone))
             return GoalResult(replace(run, checks=(unchecked, *run.checks)))
 
-    async def report(self, vocabulary: Vocabulary, start: TraceCheckpoint) -> str:
-        """Return the HTML report, with the latest checks evaluated again."""
+    async def report(self, vocabulary: Vocabulary, start: TraceCheckpoint, failure: str) -> str:
+        """Return the HTML report, with the latest checks evaluated again, and the test's `failure`, if it has one."""
         since_us = start.time_us
         checks, bindings, goal = self._latest.get(since_us, ([named_check(DEFAULT_CHECK)], {}, None))
         run = await self._evaluate(checks, bindings, start)
         if goal is not None:
             run = Run((await self._await_goal(goal, start, timeout_s=0)).run, run.trace)
+        if failure:
+            run = with_failure(run, failure)
         written = {partition.topic for partition in _first_offsets(run.trace, since_us)}
         topics = {
             name: {"partitions": count, "replication-factor": len(self._state.replicas(TopicPartition(name, 0)))}

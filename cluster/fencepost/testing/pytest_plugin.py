@@ -193,7 +193,8 @@ def pytest_runtest_makereport(item: pytest.Item, call: Any) -> Generator[None, A
             _add_section(report, "Fencepost simulation", parts)
     cluster = (getattr(item, "funcargs", None) or {}).get("fencepost_cluster")
     if report.failed and cluster is not None:
-        parts = [cluster.account, lambda: _write_report(item, cluster.report)]
+        failure = call.excinfo.exconly() if call.excinfo else "the test was expected to fail, but passed"
+        parts = [cluster.account, lambda: _write_report(item, lambda path: cluster.report(path, failure))]
         _add_section(report, f"Fencepost cluster {cluster.name}", parts)
 
 

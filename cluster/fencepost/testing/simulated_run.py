@@ -17,7 +17,7 @@ from types import TracebackType
 from typing import Any
 
 from fencepost.analysis.cluster.state import ClusterState
-from fencepost.analysis.report import CheckResult, terminal_text
+from fencepost.analysis.report import terminal_text
 from fencepost.base.trace.event import TraceEvent
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.faults.parsing import duration_us
@@ -35,7 +35,7 @@ from fencepost.testing.expectations import (
 )
 from fencepost.testing.feeding.feeds import Feeds
 from fencepost.testing.goals.in_simulation import commit_order_warnings
-from fencepost.testing.html_report import write_report
+from fencepost.testing.html_report import with_failure, write_report
 from fencepost.testing.processes.held_records import HeldRecords
 from fencepost.testing.processes.localhost import route_localhost
 from fencepost.testing.processes.supervisor import ClientSupervisor
@@ -162,9 +162,7 @@ class SimulatedRun:
             return None
         run = self._run or self._aborted_run(self._lab)
         if (error := self._exception()) is not None:
-            detail = f"{type(error).__name__}: {error}"
-            failed = CheckResult("test", "finally", "the test raises no exception", "violated", "holds", detail)
-            run = replace(run, result=replace(run.result, verdict="different", checks=(failed, *run.result.checks)))
+            run = with_failure(run, f"{type(error).__name__}: {error}")
         return write_report(path, self._document, run)
 
     def _aborted_run(self, lab: Lab) -> Run:
