@@ -147,3 +147,30 @@ def test_long_lists_of_names_are_counted():
     moves = tuple(Move(f"orders-{number}", "w0", f"w{number}") for number in range(1, 9))
     text = wording.sentence(Reason("assigned", moves=moves))
     assert text.endswith("w3 takes orders-3 from w0, and 5 more partitions move.")
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("pause", "steps"), [("3s, for: 8s", {"away", "cap"}), ("1s, for: 2s", {"cap"})])
+def test_quota_names_an_earlier_pause_only_if_its_backlog_remains(pause, steps):
+    clients = f"shop: {{produce: orders, rate: 4/s, size: 10KB}}, {READER}"
+    cap = "{id: cap, at: 10s, quota: {client: r1, consumer-byte-rate: 20KB/s}}"
+    account = simulated(clients, f"{{id: away, pause: r1, at: {pause}}}, {cap}").result.accounts[0]
+    assert {*account.steps} == steps
+
+
+@pytest.mark.thorough
+def test_added_partition_waits_for_the_metadata_of_a_member():
+    steps = "{id: grow, at: 6s, add-partitions: {topic: orders, total: 2}}, {id: again, at: 7s, restart: shop}"
+    account = simulated(members("metadata.max.age.ms: 30000", 1), steps).result.accounts[0]
+    assert main_parts(account) == ["unassigned metadata.max.age.ms=30000"]
+    assert account.steps == ("grow",)
+
+
+@pytest.mark.thorough
+def test_send_that_is_rejected_for_good_is_not_said_to_back_off():
+    topic = "{replicas: [[b1]], config: {max.message.bytes: 1000}}"
+    result = simulated(
+        "shop: {produce: orders, count: 1, size: 5KB, acks: 1}", "{id: idle, at: 1s, pause: b2}", topic
+    ).result
+    kinds = [link.kind for link in result.accounts[0].links]
+    assert "gave-up" in kinds and "retry" not in kinds

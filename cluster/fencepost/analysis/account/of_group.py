@@ -164,7 +164,8 @@ class GroupWait:
             return stuck.because(gone)
         removal = now.next(self._removals, lambda removal: removal.event.member == member)
         returns = now.next(run.of(*_ASSIGNMENTS, group=self._group), lambda one: one.event.member == member)
-        if removal and returns and returns.time_us < removal.time_us:
+        has_returned = removal and returns and returns.time_us < removal.time_us
+        if has_returned or (removal and removal.event.reason == "left"):
             removal = None
         state = now.last(self._states)
         is_rebalancing = state is not None and state.event.state in ("PreparingRebalance", "CompletingRebalance")
@@ -293,6 +294,8 @@ class GroupWait:
                 "revocation", client, (), (self._partition,), busy.configs if busy else (), evidence=(previous.traced,)
             )
             return reason.because(busy.causes if busy else ())
+        if previous is None and (unknown := self._new_partition_wait(now)):
+            return unknown
         if successor is None:
             return None
         if gone := self._gone(now, successor.client, now.time_us):
@@ -302,6 +305,20 @@ class GroupWait:
             return heartbeat
         coordinator = self._coordinator(now)
         return self._request_wait(now, coordinator, successor.client) if coordinator else None
+
+    def _new_partition_wait(self, now: Now) -> Reason | None:
+        """A classic group rebalances for a new partition only when a member has refreshed its metadata."""
+        run, topic = self._run, self._partition.rpartition("-")[0]
+        join = now.last(run.of(groups.JoinRequested, group=self._group))
+        steps = [
+            step
+            for verb in ("add-partitions", "create-topic")
+            for step in faults.operations(run, now.time_us, verb, topic)
+        ]
+        if join is None or not (added := [step for step in steps if step.time_us > join.time_us]):
+            return None
+        configs = run.client_configs(join.event.client, "metadata.max.age.ms")
+        return Reason("unassigned", self._group, (), (self._partition,), configs, evidence=(join,)).because(added)
 
     def _next_heartbeat(self, now: Now, assignment: Traced[Any], protocol: str) -> Reason | None:
         """In the newer protocols, a member gets its assignment in the response to a heartbeat."""

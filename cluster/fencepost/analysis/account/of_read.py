@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from itertools import groupby
+from functools import cached_property
+from itertools import groupby, product
 from typing import Any
 
 from fencepost.analysis.account import faults
@@ -16,6 +17,7 @@ from fencepost.analysis.account.reason import Now, Reason, between
 from fencepost.analysis.account.records import Record
 from fencepost.analysis.account.run import Run
 from fencepost.analysis.outages.outage import OFFSETS_TOPIC
+from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.base.ids import TRANSACTION_TOPIC
 from fencepost.base.trace import events
 from fencepost.base.trace.clients import FetchRedirected, ProduceAppended, RecordsFetched, RequestFailed
@@ -24,6 +26,8 @@ from fencepost.base.trace.shares import ShareMemberAssigned, ShareRecordProcesse
 from fencepost.base.trace.transactions import TransactionDecided, TransactionEnded
 from fencepost.base.trace.waits import COMMIT, WorkloadBlocked, WorkloadFailed
 
+_BEHIND_OTHERS = ("quota", "busy", "backlog")
+"""These last as long as they do because of the earlier records."""
 _STEADY_US = 250_000
 """A reader that finishes a record this often is working through a backlog."""
 _FAILURE_US = 1_250_000
@@ -80,6 +84,29 @@ class ReadWait:
 
     def __call__(self, now: Now) -> Reason | None:
         """Return what the record waits for at a moment, or None if the trace does not show that."""
+        reason = self._wait(now)
+        return reason.because(self._backlog_causes) if reason and reason.kind in _BEHIND_OTHERS else reason
+
+    @cached_property
+    def _backlog_causes(self) -> list[Reason]:
+        """The interruptions since the reader last finished a record of the partition promptly."""
+        run, key, then = self._run, self._record.partition, Now(self._start_us, 0)
+        sent_us = {sent.event.value: sent.time_us for sent in then.past(run.of(events.RecordSent, partition=key))}
+        reads = then.past(run.of(events.RecordConsumed, ShareRecordProcessed, partition=key))
+        own = (read for read in reversed(reads) if read.node in self._readers)
+        prompt = (read.time_us for read in own if read.time_us - sent_us.get(read.event.value, 0) < OUTAGE_US)
+        since_us = next(prompt, 0)
+        leaders = {self._partition.leader(Now(time_us, 0)) for time_us in (since_us, self._start_us)} - {""}
+        causes = [
+            event
+            for name in (*self._readers, *sorted(leaders))
+            for event in faults.last_absence(run, then, name, since_us)
+        ]
+        for client, leader in product((*self._readers, self._record.producer), sorted(leaders)):
+            causes += faults.past_faults(run, then, client, leader, since_us)
+        return causes
+
+    def _wait(self, now: Now) -> Reason | None:
         if now.is_before(self._stored_us):
             return self._send(now)
         if (mark := now.last(self._commits)) and not self._is_committed(mark):

@@ -10,6 +10,7 @@ from fencepost.analysis.account.run import Run
 from fencepost.base.trace.clients import ProduceCompleted, RecordsFetched, RequestFailed, RequestThrottled
 from fencepost.base.trace.events import Traced
 from fencepost.base.trace.waits import CONNECT, ConnectionFailed
+from fencepost.client.errors import RETRIABLE
 
 _BACKOFF_US = 1_000_000
 """The longest backoff of Kafka's clients, unless one is configured."""
@@ -19,6 +20,7 @@ _SLACK_US = 250_000
 _SILENT = ("paused", "powered-off", "fault")
 """A broker in these states does not close its connections, so only a timeout tells a client."""
 _OF_TRANSACTIONS = ("InitProducerId", "AddPartitionsToTxn", "AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn")
+_RETRIABLE = frozenset(code.name for code in RETRIABLE)
 _OF_PROTOCOL = ("MEMBER_ID_REQUIRED", "REBALANCE_IN_PROGRESS")
 
 
@@ -136,9 +138,9 @@ class Requests:
         """A client that has sent a request to a silent leader does not look for the next one."""
         run, partition = self._run, self._partition
         election = partition.last_election(now)
-        if election is None or election.time_us < self._since_us:
+        if election is None:
             return None
-        former = partition.leader(Now(self._since_us, 0))
+        former = partition.leader(Now(min(self._since_us, election.time_us - 1), 0))
         if former in ("", partition.leader(now)):
             return None
         causes = faults.absence(run, now, former) or faults.cuts(run, now, former, self._client)
@@ -197,7 +199,10 @@ class Requests:
         if self.is_served_since(now, error.time_us):
             return None
         detail = f"{error.event.api} with {error.event.error}"
-        reason = Reason("retry", self._client, configs=self._backoff_configs(), detail=detail, evidence=(error,))
+        if error.event.error in _RETRIABLE:
+            reason = Reason("retry", self._client, configs=self._backoff_configs(), detail=detail, evidence=(error,))
+        else:
+            reason = Reason("rejected", self._client, (error.node,), detail=detail, evidence=(error,))
         return reason.because(error_causes(self._run, error))
 
     def _reconnect_wait(self, now: Now) -> Reason | None:

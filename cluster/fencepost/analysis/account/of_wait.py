@@ -18,13 +18,14 @@ from fencepost.analysis.account.reason import Now, Reason
 from fencepost.analysis.account.records import Record, failed_record, waiting_record
 from fencepost.analysis.account.run import Run
 from fencepost.analysis.account.wording import wait_title
+from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import ABORTED, CLIENT_EXITS, PhaseBegan
 
 Blocker = Callable[[Now], Reason | None]
 
 _TOLD_SHARE = 0.05
-"""The events behind a smaller part of the wait are left out. Its steps are still listed."""
+"""The events behind a smaller part are left out, unless it is as long as an outage. Its steps are still listed."""
 _PERIODS_MAX = 2
 """A reason that recurs more often is one part."""
 _SLIVER_US = 20_000
@@ -104,7 +105,7 @@ def _account(run: Run, harm: Harm, blocker: Blocker, endings: list[Reason] | Non
     parts = _joined(list(_stretches(blocker, start_us, end_us)))
     told: list[Reason] = []
     for part in parts:
-        if part.length_us >= _TOLD_SHARE * (end_us - start_us):
+        if part.length_us >= min(OUTAGE_US, _TOLD_SHARE * (end_us - start_us)):
             told += part.causes
             told += (end for cause in part.causes for end in faults.ending(run, cause, part.start_us + part.length_us))
     healings = [began.time_us for began in run.of(PhaseBegan, phase="heal")]

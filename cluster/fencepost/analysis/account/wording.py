@@ -88,6 +88,7 @@ _PARTS = {
     "former-leader": "{subject} still waits for a response from {parties}, which no longer leads {partitions}",
     "find-leader": "{subject} has yet to find the new leader",
     "retry": "{subject} backs off after a broker has rejected {detail}",
+    "rejected": "{parties} has rejected {detail}",
     "no-connection": "The attempts of {subject} to connect keep failing",
     "reconnect": "{subject} backs off before it connects again",
     "linger": "{subject} waits for more records to fill its batch",
@@ -103,6 +104,7 @@ _PARTS = {
     "offset-commit": "{subject} waits for its commit of offsets",
     "failure": "{subject} {detail}",
     # a rebalance
+    "unassigned": "No member of {subject} is assigned {partitions} until one refreshes its metadata",
     "no-member": "Group {subject} has no member",
     "member-cut-off": "{subject} cannot reach the coordinator of {parties}",
     "member-away": "The group waits for {subject}, which is still a member{with_partitions}",
