@@ -238,16 +238,20 @@ class ConditionService:
         return prometheus_text(self.state, self._target.now_us(), request.get("node"))
 
     async def _account(self, request: dict[str, Any]) -> str:
-        """Return the faults, events and log lines since the mark or for the last `last_s`, and the current state."""
+        """Return the faults, events and log lines since the mark or for the last `last_s`, and the current state.
+
+        Since the mark, the account of the worst harm comes first.
+        """
         last_s = request.get("last_s")
         since_us = self._since_us if last_s is None else self._target.now_us() - int(last_s * US_PER_SECOND)
         await self._target.settle()
         lines = self._timeline.lines(since_us)
+        await asyncio.wait([self._load()])
+        account = await self._checks.account_lines(self._start()) if last_s is None else []
         state = [f"  {line}" for line in self._partition_lines(" ".join(lines))]
         logs = section("Node logs", await asyncio.to_thread(self._log_entries), since_us)
-        return "\n".join(
-            [*self._failovers.since(self._since_us), *lines, *logs, *(["Partitions now:", *state] if state else [])]
-        )
+        state = ["Partitions now:", *state] if state else []
+        return "\n".join([*self._failovers.since(self._since_us), *account, *lines, *logs, *state])
 
     def _partition_lines(self, about: str) -> list[str]:
         """Describe the partitions that a text mentions, and those that are offline or under-replicated."""

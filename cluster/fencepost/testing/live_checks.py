@@ -18,6 +18,7 @@ from pydantic import ValidationError
 
 from fencepost.analysis.invariants.registry import INVARIANTS
 from fencepost.analysis.report import CheckResult, RunResult, terminal_text
+from fencepost.analysis.report.account_text import harm_lines
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.clients import ProduceAppended
 from fencepost.base.trace.events import PhaseBegan, Traced
@@ -131,6 +132,10 @@ class LiveChecks:
             run = (await self._without_history(invariants_of(goal), {}, start, gone)).result
             unchecked = replace(own_check(goal), outcome="unknown", detail=_missing_history(gone))
             return GoalResult(replace(run, checks=(unchecked, *run.checks)))
+
+    async def account_lines(self, start: TraceCheckpoint) -> list[str]:
+        """Return the account of the worst harm since a mark, or nothing if there was none."""
+        return harm_lines((await self._evaluate((), {}, start)).result.accounts)
 
     async def report(self, vocabulary: Vocabulary, start: TraceCheckpoint, failure: str) -> str:
         """Return the HTML report, with the latest checks evaluated again, and the test's `failure`, if it has one."""

@@ -18,6 +18,7 @@ from typing import Any
 
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.report import terminal_text
+from fencepost.analysis.report.account_text import harm_lines
 from fencepost.base.trace.event import TraceEvent
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.faults.parsing import duration_us
@@ -271,6 +272,8 @@ class SimulatedRun:
         has_harm = result is not None and (result.verdict == "different" or result.lost or result.duplicates)
         if result is not None and has_harm and not has_own_report:
             error.add_note(f"What the brokers observed:\n{terminal_text(result)}")
+        elif result is not None and not has_own_report and (lines := harm_lines(result.accounts)):
+            error.add_note("\n".join(lines))
         return error.with_traceback(_from_application(error.__traceback__))
 
 

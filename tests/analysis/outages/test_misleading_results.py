@@ -80,14 +80,15 @@ def test_group_that_waits_for_a_killed_member_shows_its_session_timeout():
     text = SHOP + WORKER + "steps: [{id: s, at: 2s, kill: worker, for: 1s}]"
     result = run(text, "clients/worker/config/session.timeout.ms=6000", "duration=12s")
     assert outage_of(result, "billing").until.endswith(" s after step s ended")
-    assert "stops waiting for the killed process of worker (session.timeout.ms=6000)" in text_of(result)
+    assert "the session of worker to expire, before it reassigns orders-0 (session.timeout.ms=6000)" in text_of(result)
 
 
 def test_added_partition_without_an_owner_has_a_cause_and_waits_for_new_metadata():
     steps = "steps: [{id: s, at: 2s, add-partitions: {topic: orders, total: 2}}, {id: r, at: 3s, restart: shop}]"
     result = run(SHOP + WORKER + steps + expecting("outage(worker) < 1m"))
     assert (outage_of(result, "billing").ended, result.checks[0].outcome) == ("itself", "violated")
-    assert "add-partitions" in text_of(result) and "No member of billing is assigned orders-1" in text_of(result)
+    assert "add-partitions" in text_of(result)
+    assert "no member of billing is assigned orders-1" in terminal_text(result, verbose=True)
 
 
 def test_copier_waits_for_the_partition_that_it_writes():
@@ -122,7 +123,7 @@ def test_ordinary_loss_fits_on_a_screen_with_its_report_and_closing_line():
   - {id: crash, at: 1500ms, kill: leader(orders-0), for: 3s}"""
     result = run(SHOP + text + expecting("no-lost-acks"), "clients/shop/acks=1")
     result = replace(result, replay="fencepost run")
-    assert result.lost and len(terminal_text(result).splitlines()) <= 22
+    assert result.lost and len(terminal_text(result).splitlines()) <= 28
     assert "shop sends it" in terminal_text(result, verbose=True)
 
 

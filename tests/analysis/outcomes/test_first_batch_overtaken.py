@@ -27,4 +27,5 @@ def test_duplicate_and_reordering_have_the_overtaken_batch_as_their_cause():
     result = run_in_simulation(make_plan(read_document(DOCUMENT)), 1, "").result
     text = " ".join(terminal_text(result).split())
     assert result.verdict == "as-expected", text
-    assert text.count("b2 appended a later batch from p1 at offset 0") == 2, text
+    cause = "b2 appended a later batch from p1 at offset 0"
+    assert cause in text and sum(cause in anomaly.event for anomaly in result.anomalies) == 2, text

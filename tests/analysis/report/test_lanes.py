@@ -8,6 +8,7 @@ from functools import cache
 import pytest
 from tests.scenario.run.test_what_a_result_says import run
 
+from fencepost.analysis.account.link import Account, Link
 from fencepost.analysis.outages.delay import Lane
 from fencepost.analysis.report import terminal_text
 from fencepost.analysis.report.figures.definitions import LOST
@@ -15,7 +16,6 @@ from fencepost.analysis.report.harm import harms
 from fencepost.analysis.report.html.lane_chart import lane_chart
 from fencepost.analysis.report.lanes import lane_lines
 from fencepost.analysis.report.layout import columns_of
-from fencepost.analysis.report.result import RecordStory, StoryEntry
 from fencepost.analysis.report.terminal import closing_line, counts_line
 from fencepost.analysis.report.timeline import Interruption, Leadership, StateLane, StepLane, Timeline
 from fencepost.analysis.report.variants import compare, variants_text
@@ -186,12 +186,12 @@ def test_comparison_does_not_deny_a_loss_that_is_unknown():
     assert [row.cell(LOST) for row in comparison.table.rows] == ["0", "?"] and "not known" in comparison.headline[0]
 
 
-@pytest.mark.parametrize(("events", "has_quiet_lane"), [(2, True), (14, False)])
+@pytest.mark.parametrize(("events", "has_quiet_lane"), [(2, True), (30, False)])
 def test_only_a_long_result_omits_its_quiet_lanes(events, has_quiet_lane):
-    entries = tuple(StoryEntry(time_s, "elected", "b1", "becomes leader") for time_s in range(events))
+    links = tuple(Link("elected", time_s, "b1 becomes leader.") for time_s in range(events))
     clients = delay("slow", [81] * 10), delay("quick", [0.1] * 10)
     steps = [StepLane(f"s{n}", "kill b1", ((n, n + 1),)) for n in range(5)]
-    result = result_with(*clients, steps=steps, lost=4, history=RecordStory("orders-0", (7,), "tea", entries))
+    result = result_with(*clients, steps=steps, accounts=(Account("What happened", links),))
     text = terminal_text(result)
     assert "slow writes" in text and text.count("becomes leader") == events
     assert ("quick writes" in text) == has_quiet_lane

@@ -6,7 +6,7 @@ import pytest
 
 from fencepost.analysis.report import terminal_text
 from fencepost.analysis.report.html.overview import overview
-from fencepost.analysis.report.narration import Narrator, moments_of, story_events, timed_lines
+from fencepost.analysis.report.narration import Narrator, moments_of
 from fencepost.base.ids import NO_NODE
 from fencepost.base.trace import events
 from fencepost.base.trace.groups import GroupStateChanged
@@ -90,7 +90,7 @@ def test_start_and_shutdown_of_the_cluster_are_not_reported():
 def told(*timed):
     """Return the story of some events, each after its time in seconds. The final healing is at 100 s."""
     trace = [events.Traced(int(at_s * 1e6), "c1", event) for at_s, event in timed]
-    return [moment.text for moment in moments_of(trace, {1: "b1", 2: "b2"}, (), 0, 100_000_000)]
+    return [moment.text for moment in moments_of(trace, {1: "b1", 2: "b2"}, 0, 100_000_000)]
 
 
 def test_partitions_that_move_together_share_a_moment():
@@ -177,26 +177,27 @@ def simulated(steps, **options):
 
 
 @pytest.mark.thorough
-def test_result_and_report_tell_a_failover():
-    result = simulated("[{at: 2s, kill: b1, for: 3s}]")
-    assert [event.text for event in overview(result).events] == [
-        "b1, the leader of orders-0, is killed.",
-        "b2 becomes the leader of orders-0. In sync: b2, b3.",
-        "shop and billing resume.",
-        "b1 is started. b1 joins the in-sync replicas of orders-0.",
-    ]
-    assert "\n".join(timed_lines(overview(result).events)) in terminal_text(result)
+def test_terminal_page_and_json_show_the_same_account():
+    result = simulated("[{at: 1s, kill: b3}, {at: 5s, kill: b2, for: 6s}]")
+    (title, rows), *_ = overview(result).accounts
+    text, links = " ".join(terminal_text(result).split()), result.to_json()["accounts"][0]["links"]
+    assert title in text and all(f"{row.text} {row.wait}".strip() in text for row in rows)
+    assert " ".join(row.text for row in rows) == " ".join(
+        link["text"] for link in links if link["wait_s"] is None or link["wait_s"] >= 0.05
+    )
+    assert "min.insync.replicas=2" in text
 
 
 @pytest.mark.thorough
-def test_short_story_keeps_the_reason_for_the_longest_wait():
-    result = simulated("[{at: 1s, kill: b3}, {at: 5s, kill: b2, for: 6s}]")
-    fault, reason = story_events(result, 2)
-    assert fault.text == "b2 is killed."
-    assert "wait for b2" in reason.text
-    assert any("1 replica in sync, and needs 2" in event.text for event in story_events(result, 3))
+def test_verbose_result_has_every_event_and_the_account_of_each_harm():
+    result = simulated("[{at: 1s, pause: billing, for: 5s}, {at: 8s, kill: b1, for: 3s}]")
+    short, verbose = terminal_text(result), terminal_text(result, verbose=True)
+    first, second, *_ = result.accounts
+    assert first.title in short and second.title not in short and "b1 is started" not in short
+    assert first.title in verbose and second.title in verbose and "b1 is started" in verbose
 
 
 @pytest.mark.thorough
 def test_run_that_is_not_printed_has_no_story():
-    assert simulated("[{at: 2s, kill: b1}]", narrated=()).moments == ()
+    result = simulated("[{at: 2s, kill: b1}]", narrated=())
+    assert result.moments == result.accounts == ()

@@ -35,13 +35,13 @@ def producer(settings=""):
             CUT,
             producer(),
             "after b2 and b3 have left the ISR",
-            "s: b1 waits for b2 and b3 to fetch",
+            "s: The commit waits for b2 and b3",
         ),
         (
             f"{CUT}, {{id: crash, at: 1100ms, kill: b1}}",
             producer(),
             "b2 stores the producer's retry at offset 4",
-            "s: b1 is down, but still the leader",
+            "s: b1 stays the leader of orders-0 until",
         ),
         (
             "{id: cause, at: 1s, lose-reply: b1, apis: [Produce], count: 1}",
@@ -60,15 +60,15 @@ def producer(settings=""):
             "{id: cause, at: 900ms, pause: r1, for: 2s}",
             f"{producer()}, r1: {{consume: orders}}",
             "r1 processes orders-0@4 after 1.9 s",
-            "1.9 s: r1 is paused",
+            "1.9 s: The record waits for r1 to run again",
         ),
         (
             "{id: cause, at: 900ms, hold: b1 -> p1}",
             producer("size: 10KB, config: {buffer.memory: 32768, max.block.ms: 200}"),
             "BufferExhaustedException",
-            "the buffer of p1 is full",
+            "p1 cannot reach b1",
         ),
-        ("{id: cause, at: 1s, kill: brokers}", "", "had no reachable leader", "has no leader"),
+        ("{id: cause, at: 1s, kill: brokers}", "", "had no reachable leader", "no other replica is eligible"),
     ],
     ids=["waited", "retried", "duplicated", "dropped", "failed", "read-late", "full-buffer", "no-clients"],
 )
@@ -78,8 +78,8 @@ def test_diagram_begins_at_the_fault_and_shows_the_harm(steps, clients, title, r
     assert "another record" not in diagram.title
     assert next(diagram.rows()).event.event.step == "cause"
     assert any(row in drawn.text for drawn in diagram.rows())
-    trace, harm = diagram.conversation.trace, diagram.conversation.harm
-    without_messages = Conversation(trace, StoredNames.of((), trace), has_fields=False, harm=harm)
+    trace, accounts = diagram.conversation.trace, diagram.conversation.accounts
+    without_messages = Conversation(trace, StoredNames.of((), trace), has_fields=False, accounts=accounts)
     assert draw(without_messages, Query()).title == diagram.title
 
 
@@ -87,7 +87,7 @@ INCIDENTS = {
     "broker-loss-overload": ("kill b3", "uses all of its outbound bandwidth"),
     "brokers-at-new-addresses": ("readdress", "waits to reach the leader"),
     "controller-with-new-disk": ("wipe c3", "rejected: it has a new disk"),
-    "degraded-disk": ("disk-slow b3", "which waits for b3"),
+    "degraded-disk": ("disk-slow b3", "The commit waits for b3"),
     "expired-offsets": ("never processes", "expired", "no committed offset"),
     "idempotent-producer-stall": ("stop b2", "OUT_OF_ORDER_SEQUENCE_NUMBER"),
     "idle-connection-dropped": ("blackhole", "the request has not reached b1"),
@@ -95,7 +95,7 @@ INCIDENTS = {
     "one-directory-fills": ("reassign", "its disk is full", "has no leader"),
     "poison-record": ("has not processed orders-0@40", "crashes on the poison record"),
     "quota-grows-lag": ("consumer-byte-rate", "throttles worker"),
-    "rebalance-loop": ("processes it again", "max.poll.interval.ms"),
+    "rebalance-loop": ("w1 is busy", "max.poll.interval.ms"),
     "recovery-restart-loop": ("kill b3", "waits for b3"),
     "reordered-retries": ("is sent before", "NOT_ENOUGH_REPLICAS"),
     "replica-catch-up": ("wipe b3", "uses all of its outbound bandwidth"),
@@ -181,5 +181,5 @@ def test_titles_agree_with_the_histories_of_the_clients(seed):
 def test_restarted_broker_that_leads_nothing_does_not_wait_for_followers():
     text = scenario(f"{CUT}, {{id: crash, at: 1100ms, kill: b1, for: 100ms}}").replace("  profile: fast\n", "")
     rows = "\n".join(row.text for row in diagram_of(text, "harm").rows() if row.at_s >= 1.2)
-    assert "b1 has restarted, and no broker leads orders-0 yet" in rows
-    assert "b1 waits for b2" not in rows
+    assert "b1 cannot register again until" in rows
+    assert "waits for b2" not in rows

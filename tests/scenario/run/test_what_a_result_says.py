@@ -85,9 +85,9 @@ clients:
 
 @pytest.mark.thorough
 def test_deliberate_abort_is_not_an_error():
-    text = terminal_text(run(JOB))
+    text = terminal_text(result := run(JOB))
     assert "in transactions that it aborted on purpose" in text
-    assert "job aborts its transaction" in text
+    assert "job aborts its transaction" in [entry.text for entry in result.history.entries]
     assert "error" not in text
     assert "gave up" not in text
 

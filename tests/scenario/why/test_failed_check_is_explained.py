@@ -59,7 +59,7 @@ def test_failed_check_comes_first(checks, figure, title):
     messages = MessageStore()
     run = run_in_simulation(plan, 1, "", on_simulation=messages.attach, is_hashing=False)
     assert Experiment(plan, run.result).studied[0].name == figure
-    assert title in draw(Conversation(run.trace, messages, harm=worst_harm(run.result)), Query("harm")).title
+    assert title in draw(Conversation(run.trace, messages, accounts=run.result.accounts), Query("harm")).title
 
 
 def test_wrong_final_leader_is_explained_by_every_change_and_not_by_the_longest_outage():
@@ -146,5 +146,4 @@ expect: [{finally: failed(shop) == 0}]
 def test_why_command_does_not_displace_the_history_of_a_record():
     run = run_in_simulation(make_plan(read_document(ABORTED_READS)), 1, "fencepost run a.yaml --on sim --seed 1")
     text = terminal_text(run.result)
-    assert "History of" in text and "--why" not in text
-    assert "--why" in terminal_text(run.result, verbose=True)
+    assert "History of" in text and "--why" in text

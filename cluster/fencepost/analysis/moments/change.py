@@ -17,9 +17,8 @@ _PARTITIONS_MAX = 2
 
 
 class Role(IntEnum):
-    """What a change is to the story of a run. A short story omits the last of these first."""
+    """What a change is to a run, from the most important to the least."""
 
-    REASON = 0
     FAULT = 1
     REACTION = 2
     REPAIR = 3

@@ -39,8 +39,6 @@ class OutageEvent:
     """The index of the same failure in the result's `obstacles`."""
     lasted_s: float = 0.0
     """How long the state lasted, if the event is a state of the cluster."""
-    is_failed_send: bool = False
-    """Whether the result's `given_up` counts it too."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,14 +12,14 @@ WIDTH = 80
 _BEFORE_UNIT = re.compile(r"(?<=\d) (?=(m?s|times)\b)")
 
 
-def wrapped(text: str, indent: int = 2, hanging: int = 4) -> list[str]:
+def wrapped(text: str, indent: int = 2, hanging: int = 4, width: int = WIDTH) -> list[str]:
     """Wrap text to the terminal width. A number stays with its unit."""
     first, rest = " " * indent, " " * hanging
     text = _BEFORE_UNIT.sub("\0", text)
     if not text.isascii():  # textwrap counts characters, so a wide one gets a filler
         text = "".join(character.ljust(columns_of(character), "\1") for character in text)
     lines = textwrap.wrap(
-        text, WIDTH, initial_indent=first, subsequent_indent=rest, break_long_words=False, break_on_hyphens=False
+        text, width, initial_indent=first, subsequent_indent=rest, break_long_words=False, break_on_hyphens=False
     )
     return [line.replace("\0", " ").replace("\1", "") for line in lines]
 

@@ -1,4 +1,4 @@
-"""Tells the story of a run: change by change while it happens, and as a few moments in its result."""
+"""Lists what changes in a run: change by change while it happens, and as the full list of its moments."""
 
 from __future__ import annotations
 
@@ -11,13 +11,10 @@ from fencepost.analysis.moments.change import MOMENT_S, Change, Moment, Role, de
 from fencepost.analysis.moments.cluster import ClusterChanges, changes_between, settled
 from fencepost.analysis.outages.outage import OutageEvent
 from fencepost.analysis.report.layout import WIDTH, wrapped
-from fencepost.analysis.report.result import RunResult
 from fencepost.base.plain_text import shown
 from fencepost.base.trace.events import LoadStopped, PhaseBegan, Traced
 from fencepost.base.trace.selection import select
 from fencepost.base.units import US_PER_SECOND
-
-LINES_MAX = 8
 
 _PARTITIONS_MAX = 3
 """One crash can change hundreds of partitions. A live run follows only the first few that change."""
@@ -27,7 +24,7 @@ _TEXT_LENGTH_MAX = 400
 _TIME_WIDTH = 11
 _NARRATED_PHASES = ("faults", "heal", "recover")
 _ALIKE_S = 1.0
-"""Partitions or clients that do the same within this time move together."""
+"""Partitions that do the same within this time move together."""
 
 
 class Narrator:
@@ -72,11 +69,9 @@ class Narrator:
         return shown(described(changes), _TEXT_LENGTH_MAX) if is_followed else ""
 
 
-def moments_of(
-    trace: Sequence[Traced], names: Mapping[int, str], of_clients: Iterable[Change], start_us: int, end_us: int
-) -> tuple[Moment, ...]:
-    """Return the story of a finished run, from the start of its faults until the final healing at `end_us`."""
-    changes = [*settled(changes_between(trace, names, start_us, end_us)), *of_clients]
+def moments_of(trace: Sequence[Traced], names: Mapping[int, str], start_us: int, end_us: int) -> tuple[Moment, ...]:
+    """Return what changed in a finished run, from the start of its faults until the final healing at `end_us`."""
+    changes = settled(changes_between(trace, names, start_us, end_us))
     for traced in select(trace, LoadStopped):
         stop_s = (traced.time_us - start_us) / US_PER_SECOND
         if any(change.at_s > stop_s + _ALIKE_S for change in changes):
@@ -96,11 +91,11 @@ def _simultaneous(changes: Iterable[Change]) -> list[list[Change]]:
 
 
 def _belongs_to(moment: Sequence[Change], change: Change) -> bool:
-    """A fault shares its moment only with other faults, and a reason or a further leader has a line of its own."""
+    """A fault shares its moment only with other faults, and a further leader has a line of its own."""
     since_s, roles = change.at_s - moment[0].at_s, (moment[-1].wording.role, change.wording.role)
     elections = (each for each in moment if each.partition == change.partition and each.is_election)
     is_successor = change.is_election and any(each.who != change.who for each in elections)
-    if Role.REASON in roles or is_successor:
+    if is_successor:
         return False
     if Role.FAULT in roles:
         return since_s <= MOMENT_S and change.wording == moment[-1].wording
@@ -119,34 +114,6 @@ def _with_repeats(repeats: Sequence[Moment]) -> Moment:
     first, last = repeats[0], repeats[-1]
     more = f" ({len(repeats):,} times, until {last.at_s:.1f}s)" if len(repeats) > 1 else ""
     return first._replace(text=first.text + more)
-
-
-def story_events(result: RunResult, lines: int = LINES_MAX) -> list[OutageEvent]:
-    """Return the most important moments that fit in some lines. The last one says how many others there were."""
-    chosen: list[Moment] = []
-    for moment in _by_importance(result):
-        if len(timed_lines([*chosen, moment])) > lines:
-            break
-        chosen.append(moment)
-    chosen.sort(key=result.moments.index)
-    if chosen and (omitted := len(result.moments) - len(chosen)):
-        last = chosen[-1]
-        marked = (last._replace(text=f"{last.text} {mark}") for mark in (f"(+{omitted:,} more)", "…"))
-        chosen[-1] = next((each for each in marked if len(timed_lines([*chosen[:-1], each])) <= lines), last)
-    return [OutageEvent(at_s, "fault" if role is Role.FAULT else "cluster", text) for at_s, role, text in chosen]
-
-
-def _by_importance(result: RunResult) -> list[Moment]:
-    """The first long outage leads, with its first fault and its reasons. Otherwise, earlier moments do."""
-    alike = [outage for outage in result.outages if outage.kind == result.outages[0].kind]
-    long = (outage for outage in alike if outage.duration_s >= alike[0].duration_s / 2)
-    first = min(long, key=attrgetter("start_s"), default=None)
-    during = [each for each in result.moments if first and first.start_s - _ALIKE_S <= each.at_s <= first.end_s]
-    essential = [moment for moment in during if moment.role is Role.FAULT][:1]
-    essential += (moment for moment in during if moment.role is Role.REASON)
-    return sorted(
-        result.moments, key=lambda each: (each not in essential, max(each.role, Role.REACTION), each not in during)
-    )
 
 
 def timed_lines(events: Iterable[OutageEvent | Moment]) -> list[str]:

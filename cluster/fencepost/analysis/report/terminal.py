@@ -1,4 +1,4 @@
-"""Formats a result for a terminal: the harm, the lanes, the story, and the command that replays the run.
+"""Formats a result for a terminal: the harm, the lanes, the account, and the command that replays the run.
 
 The text is plain, so that a name such as `[acks-1]` is never markup and a pipe gets what a screen gets.
 """
@@ -7,21 +7,21 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from itertools import dropwhile
 from typing import NamedTuple
 
+from fencepost.analysis.account.link import Account
 from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.outcomes.counts import ShareGroupRecords
 from fencepost.analysis.plurals import noun_for
 from fencepost.analysis.report import harm
+from fencepost.analysis.report.account_text import account_lines
 from fencepost.analysis.report.figures.definitions import DEFINITIONS
 from fencepost.analysis.report.lanes import lane_lines
 from fencepost.analysis.report.layout import WIDTH, shortened, wrapped
 from fencepost.analysis.report.leading_check import failure_sentence, leading_check
-from fencepost.analysis.report.narration import story_events, timed_lines
-from fencepost.analysis.report.result import Anomaly, CheckResult, RunResult, StoryEntry
+from fencepost.analysis.report.narration import timed_lines
+from fencepost.analysis.report.result import Anomaly, CheckResult, ProvenFact, RunResult
 from fencepost.analysis.verdicts import BY_NAME, FAIL, PASS, VerdictWords, worst
-from fencepost.base.own_clients import READER
 
 REPLAY_PREFIX = "  replay: "
 WHY_PREFIX = "  why:    "
@@ -34,7 +34,6 @@ _LINES_MAX = 28
 _UNEXPECTED = {"violated": "failed", "holds": "held, but should have failed", "unknown": "could not be decided"}
 _MARKS = {"holds": "✔", "violated": "✖", "unknown": "?"}
 _VIOLATIONS_SHOWN_MAX = 3
-_STORY_SHOWN_MAX = 16
 _MISSING = (*harm.LOSSES, "lost-write", "removed", "group-skip", "share-skip", "share-archived")
 
 
@@ -49,7 +48,8 @@ class CheckText(NamedTuple):
 def terminal_text(result: RunResult, *, verbose: bool = False) -> str:
     """Return the report of one run, without a final newline and without `closing_line`.
 
-    A long result omits its quiet lanes, unless it is `verbose` or a test's message, which has no `--verbose`.
+    A long result omits its quiet lanes and the minor parts of its wait. A test's message omits nothing, because a test
+    has no `--verbose`.
     """
     lines = _lines(result, verbose=verbose, is_long=False)
     if len(lines) > _LINES_MAX and result.replay and not verbose:
@@ -62,7 +62,7 @@ def _lines(result: RunResult, *, verbose: bool, is_long: bool) -> list[str]:
     sections = (
         list(_head_lines(result, verbose)),
         lane_lines(result, verbose=verbose, omits_quiet=is_long),
-        list(_body_lines(result, verbose)),
+        list(_body_lines(result, verbose=verbose, is_long=is_long)),
         [*_check_lines(result, verbose), *_note_lines(result)],
     )
     return [line for section in sections if section for line in ("", *section)][1:]
@@ -81,14 +81,14 @@ def _head_lines(result: RunResult, verbose: bool) -> Iterator[str]:
         yield from wrapped(sentence, 4) if index else wrapped(sentence)
 
 
-def _body_lines(result: RunResult, verbose: bool) -> Iterator[str]:
+def _body_lines(result: RunResult, *, verbose: bool, is_long: bool) -> Iterator[str]:
+    accounts = [account for account in result.accounts if account.harm] if verbose else result.accounts[:1]
+    for account in accounts:
+        yield from account_lines(account, verbose=verbose, is_brief=is_long)
     if verbose:
-        yield from timed_lines(result.moments)
+        yield from (*wrapped("All events"), *timed_lines(result.moments)) if result.moments else ()
         yield from _outage_lines(result)
-    elif not _history_tells_failover(result):
-        yield from timed_lines(story_events(result))
-    yield from _anomaly_lines(result, verbose)
-    yield from _history_lines(result, verbose)
+    yield from _anomaly_lines(result, accounts, verbose)
     for sentence in (*record_sentences(result, verbose=verbose), *result.obstacles):
         yield from wrapped(sentence)
 
@@ -146,7 +146,7 @@ def why_command(result: RunResult) -> str:
     return f"{result.replay.replace(' --on sim ', ' ')} --why" if is_repeatable and harm.has_harm(result) else ""
 
 
-def _anomaly_lines(result: RunResult, verbose: bool) -> Iterator[str]:
+def _anomaly_lines(result: RunResult, accounts: Sequence[Account], verbose: bool) -> Iterator[str]:
     """Losses come first. The summary has their number, so if they all have one reason, give only that."""
     anomalies = list(result.anomalies) if verbose else harm.shown_anomalies(result.anomalies)
     anomalies.sort(key=lambda anomaly: anomaly.name not in _MISSING)
@@ -155,23 +155,21 @@ def _anomaly_lines(result: RunResult, verbose: bool) -> Iterator[str]:
     if has_one_reason and not verbose:
         merged = replace(losses[0], sentence=f"Records lost: permitted, {losses[0].reason}")
         others = [anomaly for anomaly in anomalies if anomaly not in losses]
-        anomalies = [replace(merged, event="") if _is_in_story(merged, result) else merged, *others]
+        anomalies = [merged, *others]
     for anomaly in anomalies:
         yield from wrapped(anomaly.sentence)
-        if anomaly.event:
+        if anomaly.event and not is_proven_by(accounts, anomaly):
             yield from wrapped(f"{anomaly.label}: {anomaly.event}", 4, 6)
 
 
-def _is_in_story(loss: Anomaly, result: RunResult) -> bool:
-    """Whether the only fact behind a loss is an election that the record's story lists too."""
-    entries = result.history.entries if result.history and result.replay else ()
-    elections_s = [entry.at_s for entry in entries if entry.kind == "elected"]
-    return len(loss.proof) == 1 and any(abs(loss.proof[0].at_s - at_s) < 0.001 for at_s in elections_s)
+def is_proven_by(accounts: Sequence[Account], anomaly: Anomaly) -> bool:
+    """Whether some accounts state each fact of an anomaly's cause. A history has its own words for an election."""
+    links = [link for account in accounts for link in account.links]
 
+    def is_stated(fact: ProvenFact) -> bool:
+        return any(link.events == fact.events and link.kind in (fact.kind, "elected") for link in links)
 
-def _history_tells_failover(result: RunResult) -> bool:
-    """Whether the history of a lost record has the election, so that the story would repeat it."""
-    return bool(result.lost and result.history and any(entry.kind == "elected" for entry in result.history.entries))
+    return bool(anomaly.proof) and all(map(is_stated, anomaly.proof))
 
 
 def _outage_lines(result: RunResult) -> Iterator[str]:
@@ -316,31 +314,3 @@ def check_text(check: CheckResult, *, verbose: bool = False) -> CheckText:
     evidence = "; ".join([*total, *([check.evidence] if check.evidence_count else [])])
     details = [*(first or [check.detail]), evidence]
     return CheckText(line, outcome, list(filter(None, details)))
-
-
-def _steps_of_loss(entries: Sequence[StoryEntry]) -> list[StoryEntry]:
-    """Leave out the repairs, the entries that another one implies, and earlier faults, which have lanes."""
-    entries = list(dropwhile(lambda entry: entry.kind == "fault", entries))
-    kinds = {entry.kind for entry in entries}
-    omitted = {"healed", "overwritten"} if "truncated" in kinds else {"healed"}
-    if {"appended", "acknowledged"} <= kinds:
-        omitted |= {"sent", "appended"}
-    return [entry for entry in entries if entry.kind not in omitted]
-
-
-def _without_routine(entries: Sequence[StoryEntry]) -> list[StoryEntry]:
-    """Leave out replication, and the read at the end of the run."""
-    return [entry for entry in entries if entry.kind != "replicated" and entry.node != READER]
-
-
-def _history_lines(result: RunResult, verbose: bool) -> list[str]:
-    if result.history is None:
-        return wrapped(result.story)  # runs saved by earlier releases have only `story`
-    chosen: Sequence[StoryEntry] = result.history.entries
-    if result.replay and not verbose:  # a test's message has no --verbose
-        chosen = _steps_of_loss(chosen) if result.lost else _without_routine(chosen)
-    entries = [wrapped(f"{entry.at_s:7.3f}s  {entry.text}", 3, 13) for entry in chosen]
-    if not verbose and len(entries) > _STORY_SHOWN_MAX + 1:
-        half = _STORY_SHOWN_MAX // 2
-        entries[half:-half] = [[f"{'':13}… {len(entries) - 2 * half} more events"]]
-    return [*wrapped(f"History of {result.history.subject}:"), *(line for entry in entries for line in entry)]

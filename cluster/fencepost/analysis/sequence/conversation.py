@@ -2,18 +2,28 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import cached_property
 from itertools import takewhile
 from typing import Any, Protocol
 
 from fencepost.analysis.account.harm import Harm
+from fencepost.analysis.account.link import Account
+from fencepost.analysis.account.reason import Now, Reason
+from fencepost.analysis.account.run import Run
+from fencepost.analysis.account.wording import sentence
 from fencepost.analysis.sequence.sends import Sends
 from fencepost.base.fault_catalogue import BY_VERB, kind_of
 from fencepost.base.trace.events import NodeFaulted, NodeStarted, PhaseBegan, StepFired, Traced, TraceEvent
 from fencepost.base.trace.selection import select, select_since
 from fencepost.base.units import US_PER_SECOND
 from fencepost.protocol.capture.message import CapturedMessage
+
+
+def awaited(blocker: Callable[[Now], Reason | None], time_us: int) -> str:
+    """Return the sentence that an account has for a moment of a wait, or an empty string if that is unexplained."""
+    reason = blocker(Now(time_us, time_us))
+    return sentence(reason).removesuffix(".") if reason else ""
 
 
 class MessageSource(Protocol):
@@ -28,7 +38,7 @@ class MessageSource(Protocol):
 class Conversation:
     """`limitation` explains what is missing. Times are shown from `zero_us`, by default the start of the clients.
 
-    `harm` is the worst one in the run's result. A run that is still going has no result.
+    `accounts` are those of the run's result. A run that is still going has no result.
     """
 
     def __init__(
@@ -39,10 +49,10 @@ class Conversation:
         has_fields: bool = True,
         limitation: str = "",
         zero_us: int | None = None,
-        harm: Harm | None = None,
+        accounts: Sequence[Account] = (),
     ) -> None:
         self.trace = trace
-        self.harm = harm
+        self.accounts = accounts
         self.messages = messages
         self.has_fields = has_fields
         self.limitation = limitation
@@ -50,6 +60,16 @@ class Conversation:
             zero_us = next((began.time_us for began in select(trace, PhaseBegan) if began.event.phase == "faults"), 0)
         self.zero_us = zero_us
         self.nodes = {started.event.node_id: started.node for started in select(trace, NodeStarted)}
+
+    @property
+    def harm(self) -> Harm | None:
+        """The worst harm in the run's result."""
+        return self.accounts[0].harm if self.accounts else None
+
+    @cached_property
+    def run(self) -> Run:
+        """The trace, indexed for the account of any record."""
+        return Run(self.trace, self.zero_us)
 
     def name(self, node_id: int) -> str:
         """Return a node's name."""

@@ -520,6 +520,8 @@ Errors:
     text: The controller accepted a leader's change to the ISR, which completed a reassignment and replaced that leader.
 
 Fencepost:
+  Account:
+    text: The [lines of a result](output.md#the-account) that lead from the faults to its worst harm, and divide a wait into parts.
   Anomaly:
     text: >-
       A lost, duplicated, reordered or skipped record. It is *permitted* if Kafka may do the same with that
@@ -633,8 +635,6 @@ Fencepost:
     text: An HTTP API that `fencepost test` serves. Your service's requests to it count as outputs.
   Step:
     text: An entry in a scenario that says when to act, and usually names a fault.
-  Story:
-    text: The [lines of a result](output.md#the-story) that tell the faults, the cluster's reaction and the clients' recovery.
   Supervisor:
     text: The process that `fencepost up` leaves running to manage the nodes.
   Sweep:

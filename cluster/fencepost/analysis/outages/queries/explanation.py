@@ -389,11 +389,10 @@ class Explanation:
     def _membership_events(self, reader: Reader, waits: Sequence[Period]) -> Iterator[RelatedEvent]:
         """Yield the changes of a group's membership that happened during a stall, for its outage to list.
 
-        These are its rebalances, each member that was between its start and its first assignment, and the stalled
+        These are each member that was between its start and its first assignment, and the stalled
         partitions if no member owned them. `waits` are simultaneous stalls, the longest first.
         """
         period, group = waits[0], shown(reader.name)
-        yield from self._index.of_group(reader.name, period.began_us - OUTAGE_US, period.ended_us)
         for name, started_us in reader.members.items():
             # A member that never got a partition counts as joining for a second.
             assigned_us = reader.assigned_us.get(name, started_us + OUTAGE_US)
@@ -476,7 +475,6 @@ class Explanation:
                 event.times,
                 obstacle_indexes.get(event.obstacle),
                 round(event.lasted_us / US_PER_SECOND, 3),
-                event.is_failed_send,
             )
             for event in collapsed(related)
         )

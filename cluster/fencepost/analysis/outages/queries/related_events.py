@@ -1,4 +1,4 @@
-"""Indexes the events of a trace by the node, client or group that they are about."""
+"""Indexes the events of a trace by the node or client that they are about."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from bisect import bisect_left, bisect_right, insort
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from operator import attrgetter
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from fencepost.analysis.cluster.cluster_view import ClusterView
 from fencepost.analysis.cluster.event_text import is_routine_error, phrase
@@ -15,7 +15,7 @@ from fencepost.analysis.outages.queries.active_steps import StepPeriod
 from fencepost.analysis.outages.queries.obstacles import REASON_LENGTH_MAX, obstacle_of
 from fencepost.analysis.outages.thresholds import HANDOVER_US
 from fencepost.base.plain_text import shown
-from fencepost.base.trace import clients, events, groups, histories, restarts, waits
+from fencepost.base.trace import clients, events, histories, restarts, waits
 from fencepost.base.trace.event import Traced
 from fencepost.base.trace.faults import ClientFaulted
 from fencepost.base.trace.log_dirs import LogDirectoryChanged
@@ -23,7 +23,6 @@ from fencepost.base.trace.selection import select
 
 _NO_ERRORS = ("", "cancelled", events.ABORTED, *events.CLIENT_EXITS)
 _COORDINATOR_ERRORS = ("COORDINATOR_NOT_AVAILABLE", "NOT_COORDINATOR", "COORDINATOR_LOAD_IN_PROGRESS")
-_AT_REST = ("Stable", "Empty", "Dead")
 _WAITS = {
     waits.METADATA: "waits for metadata",
     waits.TRANSACTIONS: "waits to initialize transactions",
@@ -40,7 +39,6 @@ class RelatedEvent(NamedTuple):
     text: str
     source: object = None
     is_about_coordinator: bool = False
-    is_failed_send: bool = False
     obstacle: str = ""
     times: int = 1
     lasted_us: int = 0
@@ -63,14 +61,10 @@ class EventIndex:
         """By node or client: its faults, restarts and disk failures."""
         self._errors: defaultdict[str, list[RelatedEvent]] = defaultdict(list)
         """By client: the errors that it got, and the calls in which it was blocked."""
-        self._groups: defaultdict[str, list[RelatedEvent]] = defaultdict(list)
-        """By group: its rebalances, and the killed members that it stopped waiting for."""
         self._healthy_us: defaultdict[str, list[int]] = defaultdict(list)
         """By node or client: each time at which it started, resumed or, for a broker, became ready."""
         self._index_processes(trace)
         self._index_errors(trace)
-        self._index_rebalances(trace)
-        self._index_expiries(trace)
 
     def of_process(self, name: str, missing_us: int, until_us: int) -> list[RelatedEvent]:
         """Return what happened to a node or client that was missing at a time, since it last became healthy."""
@@ -81,10 +75,6 @@ class EventIndex:
     def of_client(self, name: str, since_us: int, until_us: int) -> list[RelatedEvent]:
         """Return the errors that a client got, and the calls in which it was blocked."""
         return _between(self._errors[name], since_us, until_us)
-
-    def of_group(self, name: str, since_us: int, until_us: int) -> list[RelatedEvent]:
-        """Return a group's rebalances, and the members that it stopped waiting for."""
-        return _between(self._groups[name], since_us, until_us)
 
     def _index_processes(self, trace: Sequence[Traced]) -> None:
         """Index the faults, restarts and disk failures of each process, and the times at which it became healthy.
@@ -171,41 +161,10 @@ class EventIndex:
             case events.RecordFailed() | events.RecordUnknown() | histories.SendEnded() if (
                 event.error not in _NO_ERRORS
             ):
-                return error._replace(text=f"gives up a send with {shown(event.error)}", is_failed_send=True)
+                text = f"gives up a send with {shown(event.error)}"
             case _:
                 return None
         return error._replace(text=text)
-
-    def _index_rebalances(self, trace: Sequence[Traced]) -> None:
-        """Index when each group began to rebalance, and when it lost its last member."""
-        latest: dict[str, groups.GroupStateChanged] = {}
-        for traced in select(trace, groups.GroupStateChanged):
-            event, before = traced.event, latest.get(traced.event.group)
-            latest[event.group] = event
-            if before is not None and before.members and not event.members:
-                text = "has no members left"
-            elif event.state not in _AT_REST and (before is None or before.state in _AT_REST):
-                text = "begins to rebalance"
-            else:
-                continue
-            self._groups[event.group].append(RelatedEvent(traced.time_us, "cluster", f"{shown(event.group)} {text}"))
-
-    def _index_expiries(self, trace: Sequence[Traced]) -> None:
-        """Index when each group dropped a member whose process had been killed, and which timeout had expired."""
-        killed_us: dict[str, int] = {}
-        for traced in select(trace, groups.MemberRemoved, ClientFaulted):
-            event: Any = traced.event
-            if isinstance(event, ClientFaulted):
-                if event.state == "killed":
-                    killed_us[event.client] = traced.time_us
-            elif event.reason != "left" and event.client in killed_us:
-                timeout = "session.timeout.ms" if event.reason == "session" else "max.poll.interval.ms"
-                text = f"{shown(event.group)} stops waiting for the killed process of {shown(event.client)}"
-                lasted_us = traced.time_us - killed_us.pop(event.client)
-                expiry = RelatedEvent(
-                    traced.time_us, "recovery", f"{text} ({timeout}={event.timeout_ms})", lasted_us=lasted_us
-                )
-                insort(self._groups[event.group], expiry, key=_time_of)
 
 
 def _with_subject(name: str, text: str) -> str:

@@ -5,24 +5,29 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from fencepost.analysis.outages.outage import OutageEvent
 from fencepost.analysis.report import harm
+from fencepost.analysis.report.account_text import AccountRow, account_rows
 from fencepost.analysis.report.html.lane_chart import LaneChart, lane_chart, overlaid_chart
 from fencepost.analysis.report.incident import IncidentStory
-from fencepost.analysis.report.narration import story_events
 from fencepost.analysis.report.result import RunResult
-from fencepost.analysis.report.terminal import checks_text, closing_line, headline, unchecked_loss, why_command
+from fencepost.analysis.report.terminal import (
+    checks_text,
+    closing_line,
+    headline,
+    is_proven_by,
+    unchecked_loss,
+    why_command,
+)
 from fencepost.analysis.report.variants import Comparison, compare, verdict_label
 from fencepost.analysis.verdicts import BY_NAME, FAIL, INCONCLUSIVE, VerdictWords, worst
 
 _STORIES_MAX = 4
-_ENTRIES_MAX = 20
 _SUGGESTED_LIMITS_S = (10, 5, 2, 1)
 TONES = {FAIL: "bad", INCONCLUSIVE: "warn"}
 
 
 class Overview(NamedTuple):
-    """One run. `stories` has a heading and its proven events for each anomaly, and `events` tell the run."""
+    """One run. `accounts` has the title and rows of each account, and `stories` the further proof of each anomaly."""
 
     sentences: Sequence[str]
     is_bad: bool
@@ -30,8 +35,8 @@ class Overview(NamedTuple):
     closing: str
     tone: str
     lanes: LaneChart
-    stories: Sequence[tuple[str, Sequence[OutageEvent]]]
-    events: Sequence[OutageEvent]
+    accounts: Sequence[tuple[str, Sequence[AccountRow]]]
+    stories: Sequence[tuple[str, Sequence[AccountRow]]]
     why_command: str
     suggested_check: str
     incident: IncidentStory | None
@@ -58,8 +63,8 @@ def overview(result: RunResult) -> Overview:
         closing=verdict.closing_line(reason),
         tone=_tone(verdict, is_bad=is_bad),
         lanes=lane_chart(result),
+        accounts=[(account.title, account_rows(account)) for account in result.accounts if account.links],
         stories=list(_stories(result))[:_STORIES_MAX],
-        events=story_events(result),
         why_command=why_command(result),
         suggested_check=_suggested_check(result),
         incident=result.incident,
@@ -79,14 +84,10 @@ def _tone(verdict: VerdictWords, *, is_bad: bool) -> str:
     return TONES.get(verdict, "" if is_bad else "good")
 
 
-def _stories(result: RunResult) -> Iterator[tuple[str, Sequence[OutageEvent]]]:
-    for index, anomaly in enumerate(harm.shown_anomalies(result.anomalies)):
-        if index == 0 and result.lost and result.history:
-            entries = result.history.entries[:_ENTRIES_MAX]
-            heading = f"{anomaly.sentence}. The history of {result.history.subject}"
-            yield heading, [OutageEvent(entry.at_s, entry.kind, entry.text) for entry in entries]
-        else:
-            yield anomaly.sentence, [OutageEvent(fact.at_s, "cluster", fact.text) for fact in anomaly.proof]
+def _stories(result: RunResult) -> Iterator[tuple[str, Sequence[AccountRow]]]:
+    for anomaly in harm.shown_anomalies(result.anomalies):
+        facts = () if is_proven_by(result.accounts, anomaly) else anomaly.proof
+        yield anomaly.sentence, [AccountRow(fact.at_s, "cluster", fact.text) for fact in facts]
 
 
 def _suggested_check(result: RunResult) -> str:

@@ -40,7 +40,6 @@ from fencepost.analysis.report.result import Anomaly, RunResult, ViolationLocati
 from fencepost.analysis.report.run_clock import RunClock
 from fencepost.analysis.report.time_axis import TimeAxis, load_lanes, overtime_from_s
 from fencepost.analysis.report.timeline import StepLane
-from fencepost.analysis.report.worst_harm import worst_harm
 from fencepost.analysis.sequence.conversation import Conversation
 from fencepost.analysis.sequence.stored_names import StoredNames
 from fencepost.base.fault_catalogue import kind_of
@@ -122,7 +121,7 @@ def summarize_run(
     partitions = ranked_partitions(scenario, result)
     replay = replay or replay_of(result, scenario, trace, messages)
     subjects = _subjects(result, bands)
-    conversation = Conversation(trace, StoredNames.of(messages, trace), has_fields=False, harm=worst_harm(result))
+    conversation = Conversation(trace, StoredNames.of(messages, trace), has_fields=False, accounts=result.accounts)
     diagrams = []
     for heading, about, location in subjects[:DIAGRAMS_MAX]:
         if not messages:

@@ -24,17 +24,14 @@ from fencepost.analysis.report.terminal import (
     unchecked_loss,
 )
 from fencepost.analysis.report.variants import ComparedRun
-from fencepost.analysis.report.worst_harm import worst_harm
 from fencepost.analysis.verdicts import FAIL, PASS
 from fencepost.base.json_objects import with_all_fields
 
 
 def run_summary(result: RunResult) -> dict[str, Any]:
     """Return the summary. Its `compared` is the input of `comparison_summary`."""
-    # The picture is of the headline's harm, unless a check failed that should have held.
     leading = leading_check(result)
-    deciding = tuple(check for check in result.checks if check is leading or not check.is_as_expected)
-    harm = worst_harm(replace(result, checks=deciding)) or worst_harm(result)
+    harm = result.accounts[0].harm if result.accounts else None
     checks = [
         {**check_text(check)._asdict(), "is_notable": check.is_notable, "is_as_expected": check.is_as_expected}
         for check in result.checks
@@ -53,7 +50,7 @@ def run_summary(result: RunResult) -> dict[str, Any]:
         "short_closing": _short_closing(result),
         "short_checks": _short_checks(result, leading),
         "checks": checks,
-        "harm": harm and _located(harm, result),
+        "harm": harm and _pictured(harm),
         "compared": stored_run(ComparedRun.of(result)),
     }
     return {name: with_all_fields(value) for name, value in summary.items()}
@@ -110,33 +107,9 @@ def _recovery_sentence(result: RunResult) -> str:
     return f"{recovered} recovered by itself: the last outage ended at {end}.{still_failing}"
 
 
-def _located(harm: Harm, result: RunResult) -> Harm:
-    """Add the period and the partition that the result knows for a harm."""
-    if harm.kind in ("write", "order", "read"):
-        times_s = _times_of_record(harm, result)
-        return replace(harm, start_s=min(times_s, default=0.0), end_s=max(times_s, default=0.0))
-    if harm.kind == "partition-state":
-        failed_s = harm.end_s + 0.001  # its time is rounded to milliseconds, and may precede the change
-        return replace(harm, start_s=failed_s, end_s=failed_s)
-    for delay in result.delays:
-        if harm.kind == "failed-send" and delay.name == harm.client and delay.errors:
-            errors = delay.errors[0]
-            harm = replace(harm, topics=delay.topics, start_s=errors.first_s, end_s=errors.last_s)
-    for outage in result.outages:
-        is_at_same_time = outage.start_s <= harm.end_s and harm.start_s <= outage.end_s
-        if outage.name in (harm.client, harm.group) and is_at_same_time and outage.partitions:
-            start_s = min(harm.start_s, outage.start_s) if harm.kind == "failed-send" else harm.start_s
-            return replace(harm, partition=outage.partitions[0], start_s=start_s)
-    return harm
-
-
-def _times_of_record(harm: Harm, result: RunResult) -> list[float]:
-    """Return the times of the facts about a harmed record, and of the checks that it violated."""
-    record = harm.partition, harm.offset
-    facts = [
-        fact for anomaly in result.anomalies if (anomaly.partition, anomaly.offset) == record for fact in anomaly.proof
-    ]
-    places = [
-        place for check in result.checks for place in check.sightings if (place.partition, place.offset) == record
-    ]
-    return [fact.at_s for fact in facts] or [place.at_s for place in places]
+def _pictured(harm: Harm) -> Harm:
+    """Return a harm with the period that its picture shows."""
+    if harm.kind != "partition-state":
+        return harm
+    failed_s = harm.end_s + 0.001  # its time is rounded to milliseconds, and may precede the change
+    return replace(harm, start_s=failed_s, end_s=failed_s)

@@ -48,11 +48,3 @@ def client_failures(conversation: Conversation, clients: Collection[str], start_
         for traced in events
         if (traced.event.client if isinstance(traced.event, LoginFailed) else traced.node) in clients
     ]
-
-
-def throttling(messages: Iterable[CapturedMessage], time_us: int) -> str:
-    """Describe the quota that a client is waiting out at a time, or return an empty string."""
-    for message in messages:
-        if 0 <= time_us - message.time_us < 1000 * message.field("throttle_time_ms", 0):
-            return f"{message.source} throttles {message.target}, which has exceeded its quota"
-    return ""

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
 from math import inf
 from typing import Any
 
+from fencepost.analysis.account.of_partition import Partition
 from fencepost.analysis.cluster.incarnations import with_incarnations
 from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.sequence.circumstances import Circumstances, latest
-from fencepost.analysis.sequence.conversation import Conversation
+from fencepost.analysis.sequence.conversation import Conversation, awaited
 from fencepost.analysis.sequence.episodes.episode import (
     Episode,
     Events,
@@ -25,6 +27,7 @@ from fencepost.analysis.sequence.episodes.episode import (
 )
 from fencepost.analysis.sequence.faults import faults_in_the_way
 from fencepost.analysis.sequence.query import Query, QueryError
+from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import (
     BatchAppended,
     BrokerStateChanged,
@@ -102,11 +105,11 @@ def failover_episode(conversation: Conversation, query: Query) -> Episode:
     title = f"{new.node} replaces {old_leader} as the leader of {partition}."
     for truncation in truncations:
         title += f" {truncation.node} truncates {count(truncation.event.from_offset - truncation.event.to_offset)}."
-    awaited = ""
+    missing = ""
     if diverged := _diverged_replicas(conversation, new, next_us):
         title += f" Records that {new.node} lacks remain on {listed(diverged)}."
         if next_us == inf:
-            awaited = f"{listed(diverged)} to rejoin, and truncate the records that {new.node} lacks"
+            missing = f"{listed(diverged)} to rejoin, and truncate the records that {new.node} lacks"
     is_complete = write is not None or next_us < inf
     return Episode.of(
         title,
@@ -114,8 +117,8 @@ def failover_episode(conversation: Conversation, query: Query) -> Episode:
         [*faults, *commit_events, *fencing, *events],
         partition=partition,
         is_complete=is_complete,
-        awaited=awaited,
-        waiting_for=circumstances.leader_problem,
+        awaited=missing,
+        waiting_for=partial(awaited, Partition(conversation.run, TopicPartition.parse(partition)).leader_wait),
         has_broadcasts=True,
     )
 

@@ -3,24 +3,23 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import Any
 
 from fencepost.analysis.account.harm import Harm
-from fencepost.analysis.cluster.wording import listed
+from fencepost.analysis.account.of_read import ReadWait
+from fencepost.analysis.account.records import Record
 from fencepost.analysis.outages.outage import duration_text
 from fencepost.analysis.sequence.circumstances import Circumstances, latest
-from fencepost.analysis.sequence.conversation import Conversation
-from fencepost.analysis.sequence.episodes.client_messages import client_failures, is_setback, throttling
+from fencepost.analysis.sequence.conversation import Conversation, awaited
+from fencepost.analysis.sequence.episodes.client_messages import client_failures, is_setback
 from fencepost.analysis.sequence.episodes.episode import Episode, Events, part_of, partition_of
 from fencepost.analysis.sequence.episodes.record import Write
 from fencepost.analysis.sequence.faults import faults_in_the_way
 from fencepost.analysis.sequence.followed_record import FollowedRecord
 from fencepost.analysis.sequence.sends import value_of
 from fencepost.base.trace.events import PhaseBegan, RecordConsumed, RecordSent, Traced
-from fencepost.base.trace.faults import ClientFaulted
 from fencepost.base.trace.groups import (
-    ConsumerAssigned,
-    GroupAssigned,
     GroupStateChanged,
     OffsetCommitted,
     OffsetRemoved,
@@ -86,8 +85,9 @@ class _Read:
         self._end_us = (self._ends or read_back or conversation.trace)[-1].time_us
         self._of_members = list(conversation.messages.between(self._start_us, self._end_us, parties=self._members))
         self._states = self._of_group(GroupStateChanged)
-        assignments = self._of_group(GroupAssigned, ConsumerAssigned)
-        self._assignments = [assignment for assignment in assignments if self._partition in assignment.event.partitions]
+        wait = replace(harm, start_s=conversation.seconds(self._start_us), end_s=conversation.seconds(self._end_us))
+        stored = Record(record.partition, record.producer, record.start_us, self._offset)
+        self._read_wait = ReadWait(conversation.run, stored, wait)
 
     def _of_group(self, *kinds: Any) -> Events:
         """Return the group's events of some kinds, except those about other partitions."""
@@ -194,49 +194,7 @@ class _Read:
             return ""
         if self._path.commit is None or time_us < self._path.commit.time_us:
             return self._write.waiting_for(time_us)
-        if self._is_blocked(time_us):
-            return "an open transaction holds back the last stable offset"
-        return (
-            self._member_problem(time_us)
-            or self._circumstances.leader_problem(time_us)
-            or throttling(self._of_members, time_us)
-            or self._position(time_us) + self._circumstances.overload(time_us)
-        )
-
-    def _member_problem(self, time_us: int) -> str:
-        absences = {name: self._circumstances.absence(name, time_us) for name in self._members}
-        if all(absences.values()):
-            return listed([f"{name} is {absence}" for name, absence in absences.items()])
-        if (state := latest(self._states, time_us)) is None:
-            return "no member has joined the group" if self._group else ""
-        if absence := self._circumstances.absence(state.node, time_us):
-            return f"the group's last coordinator, {state.node}, is {absence}"
-        if state.event.state != "Stable":
-            return self._rebalance(time_us) if state.event.members else "the group has no members"
-        assignment = latest(self._assignments, time_us)
-        if assignment and absences.get(owner := assignment.event.client):
-            return f"{owner} is {absences[owner]}, but still has {self._partition}"
-        return ""
-
-    def _rebalance(self, time_us: int) -> str:
-        settled = latest((state for state in self._states if state.event.state in ("Stable", "Empty")), time_us)
-        faults = self._conversation.events(settled.time_us if settled else time_us, time_us, ClientFaulted)
-        killed = [
-            fault.event.client
-            for fault in faults
-            if fault.event.state == "killed" and fault.event.client in self._members
-        ]
-        return "the group is rebalancing" + (f"; {killed[-1]} was killed without leaving it" if killed else "")
-
-    def _position(self, time_us: int) -> str:
-        if latest(self._processings, time_us):
-            commit = latest(self._of_group(OffsetCommitted), time_us)
-            return f"the group's last commit is offset {commit.event.offset}" if commit else "no offset is committed"
-        for message in self._of_members:
-            if message.fault and message.sent_us is not None and message.sent_us <= time_us < message.time_us:
-                kind = "response" if message.is_response else "request"
-                return f"the {message.api} {kind} has not reached {message.target}"
-        if last := latest(self._progress, time_us):
-            at_s = self._conversation.seconds(last.time_us)
-            return f"{last.node} has only reached offset {last.event.offset}, at {at_s:.1f} s"
-        return f"no record of {self._partition} has been processed"
+        if not latest(self._processings, time_us):
+            return awaited(self._read_wait, time_us)
+        commit = latest(self._of_group(OffsetCommitted), time_us)
+        return f"The group's last commit is offset {commit.event.offset}" if commit else "No offset is committed"

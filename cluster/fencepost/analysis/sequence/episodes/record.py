@@ -9,17 +9,17 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from fencepost.analysis.cluster.wording import listed, span
-from fencepost.analysis.logs.record_paths import RecordPath, record_paths
+from fencepost.analysis.account.of_partition import Partition
+from fencepost.analysis.account.of_send import SendWait
+from fencepost.analysis.cluster.wording import span
+from fencepost.analysis.logs.record_paths import RecordPath
 from fencepost.analysis.outages.thresholds import DEGRADED_LATENCY_US, OUTAGE_US
 from fencepost.analysis.sequence.circumstances import Circumstances, latest
-from fencepost.analysis.sequence.conversation import Conversation
+from fencepost.analysis.sequence.conversation import Conversation, awaited
 from fencepost.analysis.sequence.episodes.client_messages import (
     client_failures,
-    errors_for,
     is_setback,
     new_leaders,
-    throttling,
 )
 from fencepost.analysis.sequence.episodes.episode import (
     FAULT_EVENTS,
@@ -39,7 +39,6 @@ from fencepost.analysis.sequence.faults import faults_in_the_way
 from fencepost.analysis.sequence.followed_record import FollowedRecord, records_at
 from fencepost.analysis.sequence.query import Query, QueryError, parse_record
 from fencepost.analysis.sequence.sends import value_of
-from fencepost.base.trace.clients import ProduceAppended
 from fencepost.base.trace.events import (
     BatchAppended,
     LogTruncated,
@@ -51,7 +50,6 @@ from fencepost.base.trace.events import (
 )
 from fencepost.base.trace.selection import select
 from fencepost.base.trace.transactions import TransactionStateChanged
-from fencepost.base.trace.waits import ConnectionFailed
 from fencepost.protocol.capture.message import DELIVERED, GRPC, CapturedMessage
 
 _REPLICATION_APIS = ("Fetch", "AlterPartition", "FollowMetadata")
@@ -114,6 +112,8 @@ class Write:
         self._circumstances = circumstances
         self._partition = str(record.partition)
         self._outcome_us = _outcome_us(conversation, record)
+        self._states = Partition(conversation.run, record.partition)
+        self._send_wait = SendWait(self._states, record.producer, record.start_us, self._outcome_us)
         self._of_producer = self._producer_messages()
         self._attempts = with_responses(conversation, filter(self._carries_record, self._of_producer))
         self._failures: Events = []
@@ -226,71 +226,16 @@ class Write:
         if time_us < self.record.start_us:
             return ""
         if time_us > self._outcome_us:
-            return self._circumstances.leader_problem(time_us) or self._replication_wait(time_us)
-        if absence := self._circumstances.absence(self.record.producer, time_us):
-            return f"{self.record.producer} is {absence}"
-        return (
-            self._circumstances.leader_problem(time_us)
-            or self._replication_wait(time_us)
-            or throttling(self._of_producer, time_us)
-            or self._producer_wait(time_us)
-        )
+            return awaited(self._states.any_wait, time_us)
+        return awaited(self._send_wait, time_us) or self._undelivered(time_us)
 
-    def _replication_wait(self, time_us: int) -> str:
-        """Describe what a copy that is neither committed nor lost waits for, if there is one at a time."""
-        for copy in self.record.copies:
-            end = copy.commit or copy.loss
-            if copy.append.time_us <= time_us and (end is None or time_us < end.time_us):
-                return self._circumstances.replication_wait(copy, time_us)
-        return ""
-
-    def _producer_wait(self, time_us: int) -> str:
-        producer, send = self.record.producer, self.record.send
-        overload = self._circumstances.overload(time_us)
-        if send and send.error == "BufferExhaustedException":
-            return f"the call of send blocks, because the buffer of {producer} is full{overload}"
+    def _undelivered(self, time_us: int) -> str:
+        """Describe the record's latest request or response, if that has not arrived. Only the messages show this."""
         sent = [message for message in self._attempts if (message.sent_us or message.time_us) <= time_us]
         last = max(sent, key=lambda message: (message.sent_us or 0, message.time_us), default=None)
-        has_arrived = last is not None and last.outcome == DELIVERED and last.time_us <= time_us
-        if last and last.is_response and has_arrived:
-            if errors := errors_for(last, self._partition):
-                return f"{producer} waits to retry after {listed(errors)}"
-            if send and send.producer.transactional_id:
-                return "its transaction has not ended"
-        failure = latest(select(self._failures, ConnectionFailed), time_us)
-        if failure and (last is None or failure.time_us >= last.time_us):
-            return f"{producer} waits to reach the leader{overload}"
-        if last and not has_arrived:
-            return f"the {'response' if last.is_response else 'request'} has not reached {last.target}{overload}"
-        if queue := self._earlier_batch(time_us):
-            return queue
-        if last:
-            return f"{producer} waits for a response from {last.source if last.is_response else last.target}{overload}"
-        if send and time_us < send.queued_us:
-            return f"the call of send blocks in {producer}"
-        if self._attempts or (
-            self._conversation.has_fields and all(message.api != "Produce" for message in self._of_producer)
-        ):
-            return f"it waits in the buffer of {producer}{overload}"
-        return f"{producer} has no outcome yet"
-
-    def _earlier_batch(self, time_us: int) -> str:
-        """Describe an earlier batch of the producer that waits for followers. A connection is served in order."""
-        record, conversation = self.record, self._conversation
-        if record.copies and record.copies[0].append.time_us <= time_us:
+        if last is None or (last.outcome == DELIVERED and last.time_us <= time_us):
             return ""
-        appends = (traced.event for traced in conversation.events(0, time_us, ProduceAppended))
-        own = [
-            append for append in appends if append.client == record.producer and partition_of(append) == self._partition
-        ]
-        if not own or own[-1].acks >= 0:
-            return ""
-        for path in record_paths(conversation.trace, record.partition, own[-1].base_offset):
-            is_pending = path.produced == own[-1] and not latest(path.events("completed", "committed"), time_us)
-            if is_pending and (followers := self._circumstances.awaited_followers(path, time_us)):
-                overload = self._circumstances.overload(time_us)
-                return f"it queues behind offset {path.offset}, which waits for {listed(followers)}{overload}"
-        return ""
+        return f"The {'response' if last.is_response else 'request'} has not reached {last.target}"
 
 
 def _outcome_us(conversation: Conversation, record: FollowedRecord) -> int:

@@ -1,35 +1,37 @@
-"""The worst harm of a run's result: finds the record that suffered it, or the period of an outage."""
+"""The worst harm of a run's result: the record that its account follows, or the period of an outage."""
 
 from __future__ import annotations
 
-from collections import Counter
 from dataclasses import replace
-from math import inf
+from functools import partial
 
 from fencepost.analysis.account.harm import Harm
+from fencepost.analysis.account.link import UNEXPLAINED
+from fencepost.analysis.account.of_partition import Partition, quorum_wait
 from fencepost.analysis.clients.model import Send
-from fencepost.analysis.cluster.wording import listed
+from fencepost.analysis.outages.thresholds import DEGRADED_LATENCY_US
 from fencepost.analysis.sequence.circumstances import Circumstances
-from fencepost.analysis.sequence.conversation import Conversation
+from fencepost.analysis.sequence.conversation import Conversation, awaited
 from fencepost.analysis.sequence.episodes.client_messages import client_failures, is_setback
 from fencepost.analysis.sequence.episodes.election import elections, episode_of_election
 from fencepost.analysis.sequence.episodes.episode import Episode
 from fencepost.analysis.sequence.episodes.failover import failover_episode, failovers
 from fencepost.analysis.sequence.episodes.group import rebalance_episode, rebalances
-from fencepost.analysis.sequence.episodes.read import members_of, processed_by, read_episode
+from fencepost.analysis.sequence.episodes.read import members_of, read_episode
 from fencepost.analysis.sequence.episodes.record import Write, offset_episode, write_episode
 from fencepost.analysis.sequence.faults import faults_in_the_way
 from fencepost.analysis.sequence.followed_record import FollowedRecord, record_of, records_at
 from fencepost.analysis.sequence.query import Query, QueryError
 from fencepost.analysis.sequence.sends import value_of
 from fencepost.base.ids import TopicPartition
+from fencepost.base.units import US_PER_SECOND
 
 _ROUNDING_US = 1000
 """A result has its times in milliseconds."""
 
 
 def harm_episode(conversation: Conversation, _query: Query) -> Episode:
-    """Return the episode of the worst harm. Its title begins with the result's figure. Raises QueryError."""
+    """Return the episode of the worst harm. Its title begins with the figure and its reason. Raises QueryError."""
     if (harm := conversation.harm) is None:
         raise QueryError("No harm was measured. Choose a record, an election, or all messages.")
     record = _harmed_record(conversation, harm)
@@ -43,7 +45,15 @@ def harm_episode(conversation: Conversation, _query: Query) -> Episode:
         episode = read_episode(conversation, harm, record)
     else:
         episode = _write_episode(conversation, harm, record)
-    return replace(episode, title=f"{harm.summary} {episode.title}".rstrip())
+    return replace(episode, title=" ".join(filter(None, (harm.summary, _longest_part(conversation), episode.title))))
+
+
+def _longest_part(conversation: Conversation) -> str:
+    """Return the part of the account that explains most of its wait, or an empty string."""
+    explained = (part for part in conversation.accounts[0].parts if part.kind != UNEXPLAINED)
+    notable = (part for part in explained if (part.wait_s or 0) >= DEGRADED_LATENCY_US / US_PER_SECOND)
+    longest = max(notable, key=lambda part: part.wait_s or 0, default=None)
+    return "" if longest is None else longest.text
 
 
 def _history_episode(conversation: Conversation, harm: Harm) -> Episode:
@@ -91,42 +101,12 @@ def _overtaken_by(conversation: Conversation, send: Send) -> Send | None:
 
 
 def _harmed_record(conversation: Conversation, harm: Harm) -> FollowedRecord | None:
-    if (send := _harmed_send(conversation, harm)) is not None:
+    if (send := conversation.sends.by_value.get(harm.value)) is not None:
         return record_of(conversation, send)
     if harm.offset < 0:
         return None
     records = records_at(conversation, TopicPartition.parse(harm.partition), harm.offset)
     return records[-1 if harm.kind == "read" else 0] if records else None
-
-
-def _harmed_send(conversation: Conversation, harm: Harm) -> Send | None:
-    sends = conversation.sends
-    start_us, end_us = conversation.time_us(harm.start_s), conversation.time_us(harm.end_s)
-    match harm.kind:
-        case "failed-send":
-            errors = [send for send in sends.errors if send.producer.name == harm.client]
-            frequency = Counter(send.error for send in errors)
-            # The first send with the most frequent error. As in the headline, certain failures come first.
-            return min(
-                errors,
-                key=lambda send: (send.outcome != "failed", -frequency[send.error], send.called_us),
-                default=None,
-            )
-        case "send-wait":
-            own = (send for send in sends.by_value.values() if send.producer.name == harm.client)
-            waiting = [send for send in own if not send.outcome or send.ended_us >= end_us - _ROUNDING_US]
-        case "read-wait":
-            processed = processed_by(conversation, members_of(conversation, harm))
-            finished_us = {traced.event.value: traced.time_us for traced in reversed(processed)}
-            waiting = [
-                send
-                for value, send in sends.by_value.items()
-                if send.partition.topic in harm.topics and finished_us.get(value, inf) >= end_us - _ROUNDING_US
-            ]
-        case _:
-            return sends.by_value.get(harm.value)
-    begun = (send for send in waiting if send.called_us < end_us)
-    return min(begun, key=lambda send: abs(send.called_us - start_us) // _ROUNDING_US, default=None)
 
 
 def _outage_episode(conversation: Conversation, harm: Harm) -> Episode:
@@ -151,14 +131,8 @@ def _outage_episode(conversation: Conversation, harm: Harm) -> Episode:
     events = faults_in_the_way(conversation, start_us, end_us, parties, messages)
     events += circumstances.changes(start_us - _ROUNDING_US, end_us)
     events += client_failures(conversation, clients, start_us, end_us)
-
-    def waiting_for(time_us: int) -> str:
-        if isr := circumstances.isr(time_us):
-            return circumstances.leader_problem(time_us) or f"the ISR has {listed(isr)}"
-        return (
-            "no controller is active"
-            if circumstances.lacks_controller(time_us)
-            else circumstances.leader_problem(time_us)
-        )
-
-    return Episode.of("", messages, events, partition=harm.partition, waiting_for=waiting_for)
+    run = conversation.run
+    blocker = (
+        Partition(run, TopicPartition.parse(harm.partition)).any_wait if harm.partition else partial(quorum_wait, run)
+    )
+    return Episode.of("", messages, events, partition=harm.partition, waiting_for=partial(awaited, blocker))

@@ -15,7 +15,6 @@ from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.invariants.invariant import Invariant
 from fencepost.analysis.invariants.invariant_set import InvariantSet
 from fencepost.analysis.invariants.registry import INVARIANTS, white_box_of
-from fencepost.analysis.moments.clients import client_changes
 from fencepost.analysis.moments.near_miss import near_miss
 from fencepost.analysis.outages.outage import CLIENT_KINDS
 from fencepost.analysis.outages.queries.degradation import client_services
@@ -51,7 +50,7 @@ from fencepost.scenario.language.conditions.comparisons import Value
 from fencepost.scenario.language.conditions.expressions import Expression, Scope
 from fencepost.scenario.language.planning.plan import PlannedCheck, PlannedStep
 from fencepost.scenario.run.checks.built_in_checks import anomalies_of, check_contract, check_invariants, story_of
-from fencepost.scenario.run.checks.checked_figures import checked_values
+from fencepost.scenario.run.checks.checked_figures import checked_values, with_subjects
 from fencepost.scenario.run.checks.doubts import CAPACITY_LIFTED, CLIENTS_RECOVER, Found, Limits, RunFacts, settle
 from fencepost.scenario.run.checks.firings import for_firing, settle_firings
 from fencepost.scenario.run.checks.guarantees import cluster_setting
@@ -290,10 +289,10 @@ class Evaluation:
         invariants, observer, evidence, run = self.invariants, self.observer, self.invariants.evidence, found[-1].run
         start_us, end_us = observer.phases["faults"], observer.phases.get("heal", evidence.time_us)
         settled = settle_firings(found, self._steps)
-        stated_count = sum(not check.repeats for check in self.checks)
+        stated = [check for check in self.checks if not check.repeats]
         checks = (
-            *require_one_observable(settled[:stated_count]),
-            *settled[stated_count:],
+            *map(with_subjects, require_one_observable(settled[: len(stated)]), stated),
+            *settled[len(stated) :],
             *checks_of_steps(*self._missed_steps(evidence.since_us)),
             *run.limits.stalls.checks(end_us),
             *certain,
@@ -320,6 +319,7 @@ class Evaluation:
             leaderless_s=_seconds(observer.leader_gaps.total_us(end_us)),
             history=story_of(invariants, start_us),
             replay="",
+            virtual_s=_seconds(evidence.time_us - start_us),
             anomalies=anomalies_of(invariants.summaries, observer.trace),
             given_up=given_up(self.ledger.clients.failures, start_us),
             slowest_start_s=slowest_start_s(observer.trace),
@@ -343,12 +343,11 @@ class Evaluation:
 
     def _narrated(self, result: RunResult, start_us: int, end_us: int) -> RunResult:
         trace, view = self.observer.trace, self.observer.view
-        of_clients = client_changes(result.outages, result.delays, _seconds(end_us - start_us))
         run = Run(trace, start_us, self.invariants.evidence.setting, is_traced=self.sees_inside)
         return replace(
             result,
             accounts=accounts_of(result, run, end_us),
-            moments=moments_of(trace, view.names, of_clients, start_us, end_us),
+            moments=moments_of(trace, view.names, start_us, end_us),
             near_miss=near_miss(trace, view.brokers, start_us, end_us) if self.sees_inside else None,
         )
 

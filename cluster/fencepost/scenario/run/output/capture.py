@@ -13,7 +13,6 @@ from uuid import UUID
 from msgspec import msgpack
 from msgspec.structs import replace
 
-from fencepost.analysis.report.worst_harm import worst_harm
 from fencepost.analysis.sequence.conversation import Conversation
 from fencepost.protocol.capture.decoding import created_topics, kafka_fields, rpc_fields
 from fencepost.protocol.capture.message import CapturedMessage
@@ -99,4 +98,4 @@ def capture_with_hash(plan: Plan, seed: int, *, finds_harm: bool, is_hashing: bo
         trace, trace_hash = record_in_simulation(plan, seed, store.attach, is_hashing=is_hashing)
         return Conversation(trace, store), trace_hash
     run = run_in_simulation(plan, seed, "", on_simulation=store.attach, is_hashing=is_hashing)
-    return Conversation(run.trace, store, harm=worst_harm(run.result)), run.result.trace_hash or ""
+    return Conversation(run.trace, store, accounts=run.result.accounts), run.result.trace_hash or ""

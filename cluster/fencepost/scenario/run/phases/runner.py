@@ -40,7 +40,6 @@ from fencepost.scenario.language.planning.planner import step_planner
 from fencepost.scenario.language.planning.step_jitter import jitter_warnings, jittered, movable_steps
 from fencepost.scenario.language.planning.step_planner import StepPlanner
 from fencepost.scenario.run.checks.built_in_checks import check_recovery
-from fencepost.scenario.run.checks.checked_figures import with_subjects
 from fencepost.scenario.run.checks.doubts import Found, Limits
 from fencepost.scenario.run.checks.evaluation import SAMPLE_US, Evaluation
 from fencepost.scenario.run.checks.guarantees import setting_of
@@ -506,10 +505,8 @@ class _Runner:
             *unreached_starts(self._plan.clients, self._load_us()),
             *unreached_settings(self._plan.steps, moments),
         ]
-        stated = {check.id: check for check in self._evaluation.checks}
         result = replace(
             result,
-            checks=tuple(with_subjects(own, stated[own.id]) if own.id in stated else own for own in result.checks),
             load=load,
             steady_state=steady,
             run_remarks=(

@@ -132,8 +132,8 @@ const eventList = (session, events) =>
   h(
     "ol.events",
     {},
-    events.map(({ at_s: at, kind, text }) => {
-      const label = [h("time", {}, `${at.toFixed(1)} s`), h("span", {}, text)];
+    events.map(({ at_s: at, kind, text, wait }) => {
+      const label = [h("time", {}, `${at.toFixed(1)} s`), h("span", {}, text), wait && h("b.wait", {}, wait)];
       return h(
         "li",
         {},
@@ -142,18 +142,32 @@ const eventList = (session, events) =>
     }),
   );
 
+/** The account of the headline's harm, with the others folded. @param {Session} session @param {RunSummary} summary */
+function accountSection(session, { accounts = [] }) {
+  if (!accounts.length) return null;
+  const [[title, rows], ...others] = accounts;
+  return h(
+    "section",
+    { id: "account" },
+    h("h2", {}, title),
+    eventList(session, rows),
+    others.map(([heading, other]) => h("details", {}, h("summary", {}, heading), eventList(session, other))),
+  );
+}
+
 /** @param {Session} session @param {RunSummary} summary */
 export function runDetails(session, summary) {
   const { checks, stories, events, outcomes, counts, suggested_check: suggested } = summary;
   const byImportance = checks.toSorted((a, b) => Number(b.is_notable) - Number(a.is_notable));
   return [
     lanes(summary.lanes),
+    accountSection(session, summary),
     h(
       "section",
       {},
       h("h2", {}, "What was observed"),
       [...counts, ...outcomes, ...summary.obstacles.slice(FIRST_OBSTACLES)].map((line) => h("p", {}, line)),
-      eventList(session, events),
+      events && eventList(session, events),
       stories.map(([heading, story]) => [h("p.story", {}, heading), eventList(session, story)]),
     ),
     h(

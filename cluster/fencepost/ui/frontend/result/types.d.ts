@@ -22,7 +22,7 @@ type Harm = {
   start_s: number;
   end_s: number;
 };
-type ObservedEvent = { at_s: number; kind: string; text: string };
+type ObservedEvent = { at_s: number; kind: string; text: string; wait?: string };
 type CheckText = {
   statement: string;
   outcome: string;
@@ -83,7 +83,9 @@ type RunSummary = Findings & {
   checks: CheckText[];
   lanes: LaneChart;
   stories: [string, ObservedEvent[]][];
-  events: ObservedEvent[];
+  /** The headline's is first. A summary that an earlier release saved has `events` instead. */
+  accounts?: [string, ObservedEvent[]][];
+  events?: ObservedEvent[];
   suggested_check: string;
   harm: Harm | null;
   incident?: IncidentStory | null;

@@ -1,0 +1,167 @@
+"""Tests the account of a wait by experiment, in generated scenarios.
+
+    python -m tests.analysis.account.test_generated_accounts FIRST END
+
+The parts must add up to the wait that the clients reported, and their evidence must be in the trace. The scenario then
+runs twice more. Without the steps that the account names, the wait must shrink. With only those, it must remain.
+"""
+
+import logging
+import sys
+from math import inf
+from random import Random
+from typing import NamedTuple
+
+import pytest
+import yaml
+
+from fencepost.analysis.report.account_text import account_lines
+from fencepost.analysis.report.run_clock import RunClock
+from fencepost.base.trace.events import (
+    RecordAcknowledged,
+    RecordConsumed,
+    RecordFailed,
+    RecordSent,
+    RecordUnknown,
+    base_step,
+)
+from fencepost.base.trace.selection import select
+from fencepost.scenario import make_plan, run_in_simulation
+
+ROUNDING_S = 0.02
+SHRINKAGE = 0.1
+"""The least share by which a wait shrinks without its steps."""
+PHASE_S = {"fast": 1.5, "kafka": 3.5}
+"""Removing a step changes the phases of heartbeats and backoffs, and so a wait by up to this much."""
+NEIGHBORHOOD_S = 0.7
+"""Another run may put a record in another partition, so the records that are sent this soon after it count too."""
+
+LEADER, FOLLOWER = "leader(orders-0)", "one(followers(orders-0))"
+FAULTS = [
+    *({verb: node} for verb in ("kill", "stop", "pause", "isolate") for node in (LEADER, LEADER, FOLLOWER)),
+    *({verb: "majority(controllers)"} for verb in ("kill", "pause")),
+    {"kill": "active-controller"},
+    {"kill": "followers(orders-0)"},
+    *({verb: "w1"} for verb in ("kill", "stop", "pause", "isolate")),
+    {"isolate": "shop"},
+    {"drop": f"{LEADER} -> shop"},
+    {"slow": f"{LEADER} -> followers(orders-0)", "latency": "2s"},
+    {"slow": f"{LEADER} -> w1", "latency": "2s"},
+    {"quota": {"client": "w1", "consumer-byte-rate": "1KB/s"}},
+    {"quota": {"client": "shop", "producer-byte-rate": "1KB/s"}},
+]
+GROUP_FAULTS = [
+    *({verb: "coordinator(group:billing)"} for verb in ("kill", "pause")),
+    *({verb: "w2"} for verb in ("kill", "stop", "pause")),
+    {"reconfigure": {"client": "w1", "work": "4s"}},
+]
+
+
+def generated(seed):
+    """Odd seeds have a group of two. The steps begin after its start-up, and name roles instead of brokers."""
+    rng, has_group = Random(seed), seed % 2
+    topic = {"partitions": 2 if has_group else 1, "config": {"min.insync.replicas": rng.randint(1, 2)}}
+    cluster = {
+        "controllers": rng.choice([1, 3]),
+        "profile": rng.choice(["fast", "kafka"]),
+        "config": {"offsets.topic.num.partitions": 1},
+        "topics": {"orders": {**topic, "replication-factor": 3}},
+    }
+    config = {"auto.offset.reset": "earliest"}
+    if has_group:
+        config |= rng.choice([{"session.timeout.ms": rng.choice([6000, 12000])}, {"group.protocol": "consumer"}])
+    member = {"consume": "orders", "config": config} | ({"group": "billing"} if has_group else {})
+    clients = {"shop": {"produce": "orders", "rate": "4/s", "size": "1KB"}, "w1": member}
+    faults = rng.sample(FAULTS + 2 * GROUP_FAULTS * has_group, rng.randint(1, 3))
+    steps = []
+    for at_s, fault in zip(sorted(rng.sample(range(9, 24), len(faults))), faults, strict=True):
+        length = {} if "quota" in fault else {"for": f"{rng.choice([2, 5, 12, 20])}s"}
+        steps.append({"id": f"f{at_s}", "at": f"{at_s}s", **fault, **length, "optional": True})
+    clients |= {"w2": member} if has_group else {}
+    return {"lab": "v2", "name": "drawn", "duration": "30s", "cluster": cluster, "clients": clients, "steps": steps}
+
+
+def run_with(document, step_ids, seed):
+    steps = [step for step in document["steps"] if step["id"] in step_ids]
+    return run_in_simulation(make_plan({**document, "steps": steps}), seed, "", is_hashing=False)
+
+
+def reported_waits(run, harm):
+    """Return when each record was sent and how long it waited, by its value, as the clients reported that.
+
+    A record that no client finished has waited for ever.
+    """
+    clock, ends_s = RunClock.of(run.trace), {}
+    kinds = (RecordConsumed,) if harm.kind == "read-wait" else (RecordAcknowledged, RecordFailed, RecordUnknown)
+    for end in select(run.trace, *kinds):
+        if end.node in ("shop", "w1", "w2"):
+            ends_s.setdefault(end.event.value, clock.seconds(end.time_us))
+    sent_s = {send.event.value: clock.seconds(send.time_us) for send in select(run.trace, RecordSent)}
+    return {value: (at_s, ends_s.get(value, inf) - at_s) for value, at_s in sent_s.items()}
+
+
+def longest_wait_near(run, harm):
+    waits = reported_waits(run, harm).values()
+    return max((wait_s for at_s, wait_s in waits if abs(at_s - harm.start_s) <= NEIGHBORHOOD_S), default=0)
+
+
+def inconsistencies(run, account):
+    if abs((total_s := sum(part.wait_s for part in account.parts)) - account.wait_s) > ROUNDING_S:
+        yield f"sum: the parts add up to {total_s:.3f} s, and not to {account.wait_s} s"
+    _, reported_s = reported_waits(run, account.harm).get(account.harm.value, (0, 0))
+    if reported_s < inf and abs(reported_s - account.wait_s) > ROUNDING_S:
+        yield f"sum: the clients reported a wait of {reported_s:.3f} s, and not of {account.wait_s} s"
+    evidence = [event for link in account.links for event in link.events]
+    times_us = {event["t"] for event in evidence}
+    traced = [each.to_json() for each in run.trace if each.time_us in times_us]
+    yield from (f"evidence: the trace lacks {event}" for event in evidence if event not in traced)
+
+
+def refutations(document, seed, account):
+    all_steps, named = {step["id"] for step in document["steps"]}, set(map(base_step, account.steps))
+    if named:
+        without_s = longest_wait_near(run_with(document, all_steps - named, seed), account.harm)
+        if without_s > (1 - SHRINKAGE) * account.wait_s:
+            yield f"root: without {sorted(named)}, the wait is still {without_s:.1f} s"
+    if named != all_steps:
+        only_s = longest_wait_near(run_with(document, named, seed), account.harm)
+        if only_s < (1 - SHRINKAGE) * account.wait_s - PHASE_S[document["cluster"]["profile"]]:
+            yield f"omitted: without {sorted(all_steps - named)}, the wait is only {only_s:.1f} s"
+
+
+class Trial(NamedTuple):
+    account: object
+    problems: list[str]
+    text: str
+
+
+def trial(seed):
+    """Return the first account of a wait with its problems, or None if the run had no unusual wait."""
+    document = generated(seed)
+    run = run_with(document, {step["id"] for step in document["steps"]}, seed)
+    account = next((each for each in run.result.accounts if each.harm and each.harm.kind.endswith("-wait")), None)
+    if account is None:
+        return None
+    problems = [*inconsistencies(run, account), *refutations(document, seed, account)]
+    scenario = yaml.safe_dump(document, default_flow_style=None, sort_keys=False, width=200)
+    return Trial(account, problems, "\n".join([f"# seed {seed}", *problems, *account_lines(account), scenario]))
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("seed", range(6))
+def test_account_adds_up_and_names_the_steps_that_its_wait_needs(seed):
+    tried = trial(seed)
+    assert tried.problems == [], tried.text
+
+
+if __name__ == "__main__":
+    logging.disable()
+    trials = list(filter(None, map(trial, range(*map(int, sys.argv[1:])))))
+    failures = [tried.text for tried in trials if tried.problems]
+    waited_s, unexplained_s = (
+        sum(getattr(one.account, name) for one in trials) for name in ("wait_s", "unexplained_s")
+    )
+    print(*failures, sep="\n")
+    print(f"{len(trials)} runs had a wait, and {len(failures)} failed.")
+    print(f"{unexplained_s:.1f} of {waited_s:.1f} s are unexplained.")
+    sys.exit(bool(failures))
