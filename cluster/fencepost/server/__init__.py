@@ -16,6 +16,8 @@ in these ways, for speed and convenience:
   no controller.
 - Failover. A broker sends its next request to a new active controller as soon as it knows of one. In Kafka, each kind
   of request first has to fail at the old controller.
+- Silent connections. A node replaces one within about 4 s, once a new connection works. In Kafka, most kinds of
+  request first wait for a timeout of 30 s.
 - Fencing. If all brokers are fenced, each still lists itself to clients. Kafka lists none, which can stall librdkafka
   for minutes.
 - Shutdown. A stopping broker asks the controller every 50 ms whether it may exit. Stopping a broker that is still

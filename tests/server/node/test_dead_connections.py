@@ -57,6 +57,16 @@ def test_follower_waits_for_request_timeout_unless_connection_is_reset(ending: s
 
 
 @pytest.mark.thorough
+def test_safeguards_replace_the_silent_connection_of_a_follower() -> None:
+    async def story(lab: Lab) -> None:
+        assert await lab.wait("acked(p1) == 2")
+        await lab.do("blackhole", "nodes -> nodes", ending="silent")
+        assert await lab.wait("acked(p1) > 3", timeout="7s")
+
+    run(story, config={"fencepost.safeguards.enable": True}, controllers=1)
+
+
+@pytest.mark.thorough
 @pytest.mark.parametrize("link", ["b2 -> rest", "p1, b1 -> b2"])
 def test_blackhole_that_includes_a_client_spares_connections_between_nodes(link: str) -> None:
     async def story(lab: Lab) -> None:

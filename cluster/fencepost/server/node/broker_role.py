@@ -6,7 +6,7 @@ import asyncio
 import logging
 from collections.abc import Iterator
 
-from fencepost.base.config.configs import Configs
+from fencepost.base.config.configs import SAFEGUARDS, Configs
 from fencepost.base.trace.events import TraceEvent
 from fencepost.rpc.inspect_pb2 import Activity
 from fencepost.rpc.replication_pb2_grpc import add_ReplicationServicer_to_server
@@ -66,7 +66,9 @@ class BrokerRole:
             metadata_checkpoint=self.follower.checkpoint,
             capacity=self._capacity,
         )
-        self._peers = PeerClient(config.node_id, runtime, lambda: self.follower.image)
+        self._peers = PeerClient(
+            config.node_id, runtime, lambda: self.follower.image, has_safeguards=configs.flag(SAFEGUARDS)
+        )
         self._was_unfenced = False
         self._context = BrokerContext(
             node_id=config.node_id,

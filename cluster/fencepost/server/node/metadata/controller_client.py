@@ -1,7 +1,7 @@
 """Finds the active controller and sends requests to it, until a deadline (Kafka: `NodeToControllerChannelManager`).
 
 Each kind of request has a *channel*, with a connection of its own that its first request opens. A channel learns
-nothing from the others. It notices a silent connection, or a new controller, only when one of its own requests fails.
+nothing from the others. It notices a silent connection, or a new controller, only through one of its own requests.
 The retry goes to the controller that the metadata follower or a leader hint has named by then.
 """
 
@@ -84,7 +84,9 @@ class ControllerClient:
                     links[voter.node_id].move(voter.host, voter.rpc_port)
                 else:
                     recipient = Recipient(self._cluster_id, voter.node_id)
-                    links[voter.node_id] = PeerLink.of(self._runtime, recipient, voter.host, voter.rpc_port)
+                    links[voter.node_id] = PeerLink.of(
+                        self._runtime, recipient, voter.host, voter.rpc_port, has_safeguards=self._has_safeguards
+                    )
 
     @property
     def target(self) -> NodeId:
@@ -182,7 +184,7 @@ class ControllerClient:
             forwarded = _ForwardedRequest(lease, call)
             self._forwarded.append(forwarded)
             try:
-                return await call
+                return await lease.response(call)
             except self._runtime.rpc_error as error:
                 if is_timeout(error):
                     self._abandon_requests_on(lease)

@@ -6,13 +6,17 @@ its recipient, because that connection would otherwise stay open after the name 
 
 As in Kafka, each kind of request has its own link to a node. Several requests of one kind can be in flight, so each
 holds a lease, and a retired connection is closed when its last lease is released.
+
+Heartbeats, Raft and the metadata log time out within seconds, but other requests only after 30 s. With the safeguards,
+their links do not wait for that: a `SilenceWatch` retires a silent connection, and an idle one is not used again.
 """
 
 from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, Self
@@ -20,9 +24,13 @@ from typing import Any, Self
 from fencepost.base.addresses import (
     host_and_port,
 )
+from fencepost.rpc.raft_pb2 import ProbeRequest
+from fencepost.rpc.raft_pb2_grpc import RaftStub
 from fencepost.server.node import rpc_types
 from fencepost.server.node.peers.recipient import Recipient, is_wrong_recipient
+from fencepost.server.node.peers.silence import SilenceWatch
 from fencepost.server.node.runtime import Runtime
+from fencepost.server.node.waiting.idle_timeout import reraise_if_task_cancelled
 
 _logger = logging.getLogger(__name__)
 
@@ -33,17 +41,27 @@ _LOOKUP_INTERVAL_S = 1.0
 
 _WARNING_INTERVAL_S = 30.0
 
+_IDLE_S_MAX = 5.0
+"""An outage can pass unnoticed on an idle connection. It might then deliver a request, but hold back the response."""
+
 
 @dataclass(eq=False, slots=True)
 class _Connection:
     channel: rpc_types.Channel
     opened_s: float
     leases: int = 0
+    released_s: float = 0.0
+    watch: SilenceWatch | None = None
     stubs: dict[StubType, Any] = field(default_factory=dict)
 
     @property
     def state(self) -> str:
         return self.channel.get_state(try_to_connect=False).name
+
+    async def close(self) -> None:
+        if self.watch is not None:
+            self.watch.close()
+        await self.channel.close()
 
 
 class PeerLink:
@@ -62,6 +80,7 @@ class PeerLink:
         rpc_error: type[rpc_types.RpcError],
         caches_lookups: bool = True,
         recipient: Recipient | None = None,
+        has_safeguards: bool = False,
     ) -> None:
         self.rpc_error = rpc_error
         self.recipient = recipient
@@ -69,15 +88,21 @@ class PeerLink:
         self._open_channel = open_channel
         self._address = (host, port)
         self._caches_lookups = caches_lookups
+        self._has_safeguards = has_safeguards
         self._current: _Connection | None = None
         self._connections: list[_Connection] = []
 
     @classmethod
-    def of(cls, runtime: Runtime, peer: Recipient, host: str, port: int) -> Self:
+    def of(cls, runtime: Runtime, peer: Recipient, host: str, port: int, *, has_safeguards: bool = False) -> Self:
         """Return a link from the node that runs on `runtime`."""
-        open_channel = partial(runtime.channel, peer.node_id)
         return cls(
-            open_channel, host, port, rpc_error=runtime.rpc_error, caches_lookups=runtime.caches_lookups, recipient=peer
+            partial(runtime.channel, peer.node_id),
+            host,
+            port,
+            rpc_error=runtime.rpc_error,
+            caches_lookups=runtime.caches_lookups,
+            recipient=peer,
+            has_safeguards=has_safeguards,
         )
 
     @property
@@ -87,15 +112,42 @@ class PeerLink:
 
     def lease(self) -> Lease:
         """Return the connection for one request or stream, to be used in `async with`."""
-        if self._current is None or (self._caches_lookups and _is_due_for_lookup(self._current)):
-            self._current = _Connection(self._open_channel(*self._address), asyncio.get_running_loop().time())
+        if self._current is None or self._is_outdated(self._current):
+            self._current = self._connect()
             self._connections.append(self._current)
         return Lease(self, self._current)
 
+    def _is_outdated(self, connection: _Connection) -> bool:
+        if self._has_safeguards and _is_idle(connection):
+            return True
+        return self._caches_lookups and _is_due_for_lookup(connection)
+
+    def _connect(self) -> _Connection:
+        open_channel = partial(self._open_channel, *self._address)
+        connection = _Connection(open_channel(), asyncio.get_running_loop().time())
+        if self._has_safeguards:
+            on_silence = partial(self._on_silence, connection)
+            connection.watch = SilenceWatch(connection.channel, open_channel, self._responds, on_silence)
+        return connection
+
+    async def _responds(self, channel: rpc_types.Channel, timeout_s: float | None) -> bool:
+        """Make one round trip. A node that is no controller lacks the method, but that error is a response too."""
+        headers = () if self.recipient is None else (self.recipient.header,)
+        stub_type: StubType = RaftStub
+        try:
+            await stub_type(channel).Probe(ProbeRequest(), timeout=timeout_s, metadata=headers)
+        except self.rpc_error as error:
+            return not is_timeout(error) and error.code().name != "UNAVAILABLE"
+        return True
+
+    def _on_silence(self, connection: _Connection) -> None:
+        _logger.info("safeguard: replacing a silent connection to %s", self.recipient)
+        self.retire(connection)
+
     async def call(self, stub_type: StubType, method: str, request: Any, timeout_s: float, **options: Any) -> Any:
-        """Return the response to a unary request. Raises `rpc_error`."""
+        """Return the response to a unary request. Raises `rpc_error`, or what `Lease.response` raises."""
         async with self.lease() as lease:
-            return await getattr(lease.stub(stub_type), method)(request, timeout=timeout_s, **options)
+            return await lease.response(getattr(lease.stub(stub_type), method)(request, timeout=timeout_s, **options))
 
     def move(self, host: str, port: int) -> None:
         """Send later requests to this address."""
@@ -129,14 +181,18 @@ class PeerLink:
         for connection in unused:
             self._connections.remove(connection)
         for connection in unused:
-            await connection.channel.close()
+            await connection.close()
 
     async def close(self) -> None:
         """Close all connections, which cancels their requests."""
         connections, self._connections = self._connections, []
         self._current = None
         for connection in connections:
-            await connection.channel.close()
+            await connection.close()
+
+
+def _is_idle(connection: _Connection) -> bool:
+    return not connection.leases and asyncio.get_running_loop().time() - connection.released_s >= _IDLE_S_MAX
 
 
 def _is_due_for_lookup(connection: _Connection) -> bool:
@@ -170,6 +226,38 @@ class Lease:
                     setattr(stub, name, partial(method, metadata=metadata))
         return stubs[stub_type]
 
+    @contextmanager
+    def watching(self, call: Any) -> Iterator[None]:
+        """With the safeguards, cancel a call if the connection is silent. Report each response with `on_response`."""
+        watch = self._connection.watch
+        if watch is None:
+            yield
+            return
+        watch.add(call)
+        try:
+            yield
+        finally:
+            watch.remove(call)
+
+    def on_response(self) -> None:
+        """Record that the connection is not silent."""
+        if self._connection.watch is not None:
+            self._connection.watch.has_response = True
+
+    async def response(self, call: Any) -> Any:
+        """Return a unary call's response. Raises `rpc_error`, or TimeoutError if the connection is silent."""
+        try:
+            with self.watching(call):
+                response = await call
+        except asyncio.CancelledError as error:
+            reraise_if_task_cancelled(error)
+            watch = self._connection.watch
+            if watch is not None and watch.has_found_silence:
+                raise TimeoutError from None
+            raise
+        self.on_response()
+        return response
+
     def on_connected(self) -> None:
         """Record that a stream's connection is established, so that a later timeout retires it."""
         self._was_connected = True
@@ -200,6 +288,7 @@ class Lease:
 
     async def release(self) -> None:
         self._connection.leases -= 1
+        self._connection.released_s = asyncio.get_running_loop().time()
         await self._link.close_retired()
 
     async def __aenter__(self) -> Self:

@@ -27,7 +27,10 @@ _CHANNELS = {
 class PeerClient:
     """Sends requests to other brokers. Construct it on the event loop, and call `close` when done."""
 
-    def __init__(self, node_id: NodeId, runtime: Runtime, image: Callable[[], MetadataImage]) -> None:
+    def __init__(
+        self, node_id: NodeId, runtime: Runtime, image: Callable[[], MetadataImage], *, has_safeguards: bool = False
+    ) -> None:
+        self._has_safeguards = has_safeguards
         self._node_id = node_id
         self._runtime = runtime
         self._image = image
@@ -48,7 +51,7 @@ class PeerClient:
             return await getattr(local_service, method)(request, None)
         try:
             return await self._link(broker, _CHANNELS[method]).call(stub_type, method, request, timeout_ms / 1000)
-        except self._runtime.rpc_error as error:
+        except (self._runtime.rpc_error, TimeoutError) as error:
             raise KafkaError(ErrorCode.NETWORK_EXCEPTION, f"broker {broker} did not respond to {method}") from error
 
     async def close(self) -> None:
@@ -63,6 +66,8 @@ class PeerClient:
         host, port = registration.rpc.host, registration.rpc.port
         if (broker, channel) not in self._links:
             recipient = Recipient(self._image().cluster_id, broker)
-            self._links[broker, channel] = PeerLink.of(self._runtime, recipient, host, port)
+            self._links[broker, channel] = PeerLink.of(
+                self._runtime, recipient, host, port, has_safeguards=self._has_safeguards
+            )
         self._links[broker, channel].move(host, port)
         return self._links[broker, channel]

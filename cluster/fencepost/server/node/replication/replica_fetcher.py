@@ -13,7 +13,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from typing import NoReturn, TypeAlias
 
-from fencepost.base.config.configs import Configs
+from fencepost.base.config.configs import SAFEGUARDS, Configs
 from fencepost.base.errors import NO_ERROR, ErrorCode
 from fencepost.base.ids import NodeId
 from fencepost.base.ports import DiskError
@@ -74,6 +74,7 @@ class ReplicaFetcher:
         # A paused or partitioned leader keeps its connection open, so only a timeout detects it.
         self._request_timeout_ms = configs.integer("request.timeout.ms")
         self._socket_timeout_ms = configs.integer("replica.socket.timeout.ms")
+        self._has_safeguards = configs.flag(SAFEGUARDS)
         self._is_failing = False
         self._link: PeerLink | None = None
         self._woken = asyncio.Event()
@@ -117,7 +118,8 @@ class ReplicaFetcher:
         wakeup_task = asyncio.ensure_future(self._send_on_wakeup(call)) if self.state.is_eager else None
         idle_timeout = IdleTimeout(call, self._request_timeout_ms, lease.on_timeout)
         try:
-            await self._exchange(lease, call, idle_timeout)
+            with lease.watching(call):
+                await self._exchange(lease, call, idle_timeout)
         finally:
             idle_timeout.close()
             if wakeup_task is not None:
@@ -144,6 +146,7 @@ class ReplicaFetcher:
                         idle_timeout.reset()
                     await self._send(call)
                 response = await call.read()
+                lease.on_response()
             except self._runtime.rpc_error as error:
                 lease.on_error(error)
                 raise FetchFailed(f"{error.code().name}: {error.details()}") from error
@@ -201,7 +204,9 @@ class ReplicaFetcher:
         if endpoint is None:
             raise FetchFailed("it is not registered")
         if self._link is None:
-            self._link = PeerLink.of(self._runtime, self._recipient, endpoint.host, endpoint.port)
+            self._link = PeerLink.of(
+                self._runtime, self._recipient, endpoint.host, endpoint.port, has_safeguards=self._has_safeguards
+            )
         self._link.move(endpoint.host, endpoint.port)
         return self._link
 
