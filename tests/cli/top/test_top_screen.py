@@ -43,9 +43,9 @@ class Story:
         frames = self.frames.take(Traced(self.watch.now_us + 1, node, event) for event in happened)
         self.watch.add({"steps": [step.to_json() for step in frames]})
 
-    def metadata(self, partition, isr, leader=1):
+    def metadata(self, partition, isr, leader=1, topic="orders"):
         self._offset += 1
-        fields = {"topic": "orders", "partition": partition, "leader": leader, "leader_epoch": 0, "elr": ()}
+        fields = {"topic": topic, "partition": partition, "leader": leader, "leader_epoch": 0, "elr": ()}
         fields |= {"partition_epoch": self._offset, "replicas": (1, 2, 3), "isr": isr, "metadata_offset": self._offset}
         self.emit("c1", events.PartitionMetadataApplied(**fields))
 
@@ -66,6 +66,22 @@ def logs(*, hw, isr=("b1", "b2", "b3"), leader="b1", details=None, **replicas):
         keys |= {"end": given} if isinstance(given, int) else given or {}
         state |= {f"replica/orders-0/{node}/{key}": value for key, value in keys.items()}
     return [plain(line) for line in partition_lines(state, "orders-0", 80, lesson_details=details)[1:]]
+
+
+def test_cluster_is_not_called_healthy_while_an_internal_partition_is_under_replicated():
+    story, problem = Story(), "1 internal partition is under-replicated"
+    story.metadata(0, (1, 2), topic="__consumer_offsets")
+    assert problem in story.screen()
+
+    story.metadata(0, (1, 2, 3))
+    story.metadata(1, (1, 2, 3))
+    assert story.watch.state["topic/orders/headline"][0] == f"{problem}."
+    assert not story.watch.state.get("topic/orders/calm")
+    assert f"2 healthy; {problem}" in story.screen()
+
+    story.metadata(0, (1, 2, 3), topic="__consumer_offsets")
+    assert "internal" not in story.screen()
+    assert story.watch.state["topic/orders/calm"]
 
 
 def test_equal_offsets_share_a_column_and_the_bar_is_the_high_watermark():

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.views.headline.partition_text import with_subject
 from fencepost.analysis.views.headline.status import Condition
+from fencepost.analysis.views.headline.topic_text import internal_problem
 from fencepost.cli.top.clients import client_lines, client_names
 from fencepost.cli.top.lines import Line, Section, Span, Tone, allot, name_spans
 from fencepost.cli.top.replica_logs import State, node_trouble, partition_lines, partitions_in_order, topic_of
@@ -151,8 +152,11 @@ def _warnings(state: State) -> list[str]:
         warnings.append("No active controller can be reached, so leaders and ISRs may be outdated.")
     elif not is_in_headline and (controller is None or node_trouble(state, controller)):
         warnings.append("No controller is active. Leaders and ISRs cannot change; the last known are shown.")
-    if offline := (state.get("internal-health") or {}).get("offline"):
+    internal = state.get("internal-health") or {}
+    if offline := internal.get("offline"):
         warnings.append(f"{count(offline, 'internal partition')} offline: some groups or transactions cannot work.")
+    elif not is_in_headline and (problem := internal_problem(internal)):
+        warnings.append(f"{problem}.")
     brokers = _nodes(state, "broker")
     if _reaches_none(state, brokers):
         warnings.append("No broker can be reached, so clients cannot be seen.")
@@ -164,7 +168,9 @@ def _warnings(state: State) -> list[str]:
 def _summary(state: State, partitions: Sequence[str]) -> str:
     states = [_health(state, name) for name in partitions]
     parts = [f"{states.count(health):,} {label}" for health, label in _HEALTH.items() if health in states]
-    return f"{len(partitions):,} partitions: {', '.join(parts)}"
+    summary = f"{len(partitions):,} partitions: {', '.join(parts)}"
+    internal = internal_problem(state.get("internal-health") or {})
+    return f"{summary}; {internal}" if internal else summary
 
 
 def _health(state: State, partition: str) -> str:

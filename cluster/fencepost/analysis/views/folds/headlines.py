@@ -13,7 +13,7 @@ from fencepost.analysis.views.folds.frame import FrameBuilder
 from fencepost.analysis.views.headline.monitor import PartitionMonitor
 from fencepost.analysis.views.headline.partition_text import partition_headline
 from fencepost.analysis.views.headline.status import Condition, PartitionStatus
-from fencepost.analysis.views.headline.topic_text import Surroundings, earlier_loss, topic_headline
+from fencepost.analysis.views.headline.topic_text import Surroundings, earlier_loss, internal_problem, topic_headline
 from fencepost.base.ids import TopicPartition
 from fencepost.base.units import US_PER_SECOND
 
@@ -62,7 +62,8 @@ class HeadlineFold:
     def settle(self) -> None:
         """Update the headlines of the topics that the frame has affected."""
         frame = self._out.frame
-        if frame.marks or "connected" in frame.changes or self._monitor.quorum is not self._surroundings.quorum:
+        has_changes = bool(frame.marks) or "connected" in frame.changes or "internal-health" in frame.changes
+        if has_changes or self._monitor.quorum is not self._surroundings.quorum:
             if frame.changes.get("phase") == "faults":
                 self._faults_began_us = frame.time_us
             before, self._surroundings = self._surroundings, self._current_surroundings()
@@ -76,7 +77,8 @@ class HeadlineFold:
         statuses = [status for _, status in sorted(self._statuses[topic].items())]
         headline = topic_headline(topic, statuses, self._surroundings)
         records, orders = (earlier_loss(statuses, self.date, noun) for noun in ("record", "order"))
-        is_calm = self._surroundings.quorum.can_elect and all(now.condition == Condition.HEALTHY for now in statuses)
+        is_cluster_calm = self._surroundings.quorum.can_elect and not self._surroundings.internal_problem
+        is_calm = is_cluster_calm and all(now.condition == Condition.HEALTHY for now in statuses)
         self._out.put(f"topic/{topic}/headline", [headline.text, headline.detail, headline.tone, records])
         self._out.put(f"topic/{topic}/plain-headline", [headline.plain, headline.plain_detail, headline.tone, orders])
         self._out.put(f"topic/{topic}/calm", is_calm or None)
@@ -84,7 +86,8 @@ class HeadlineFold:
     def _current_surroundings(self) -> Surroundings:
         connected = self._out.state.get("connected") or ()
         abandoned = [(row["group"], row["partitions"]) for row in connected if row["problem"] == "disconnected"]
-        return Surroundings(self._monitor.quorum, list(self._troubled()), abandoned)
+        internal = internal_problem(self._out.state.get("internal-health") or {})
+        return Surroundings(self._monitor.quorum, list(self._troubled()), abandoned, internal)
 
     def _troubled(self) -> Iterator[tuple[str, str]]:
         cluster = self._out.cluster

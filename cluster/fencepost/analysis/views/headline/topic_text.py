@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from fencepost.analysis.cluster.wording import count, listed
@@ -11,6 +11,7 @@ from fencepost.analysis.views.headline.partition_text import Headline, count_is,
 from fencepost.analysis.views.headline.status import Condition, PartitionStatus
 
 _NAMES_MAX = 3
+_UNDER_REPLICATED = ("under-min-isr", "at-min-isr", "under-replicated")
 
 
 @dataclass(frozen=True, slots=True)
@@ -22,6 +23,8 @@ class Surroundings:
     """Nodes and clients, each with a state such as `down`."""
     abandoned: Sequence[tuple[str, Sequence[str]]] = ()
     """The group and the partitions of each member that has disconnected without leaving."""
+    internal_problem: str = ""
+    """The result of the function of that name."""
 
 
 def topic_headline(topic: str, partitions: Sequence[PartitionStatus], around: Surroundings) -> Headline:
@@ -36,6 +39,8 @@ def topic_headline(topic: str, partitions: Sequence[PartitionStatus], around: Su
     if worst.condition != Condition.HEALTHY:
         return _with_the_rest(worst, partitions, around.quorum)
     healthy = partition_headline(worst)
+    if around.internal_problem:
+        return _with_internal_problem(topic, worst, around)
     if around.troubled:
         trouble = _trouble(around.troubled)
         text = f"{trouble}, but every partition of {topic} has a leader."
@@ -43,6 +48,14 @@ def topic_headline(topic: str, partitions: Sequence[PartitionStatus], around: Su
     if len(partitions) == 1:
         return healthy
     return replace(healthy, text=f"Every partition of {topic} has a leader, and all replicas are in sync.")
+
+
+def internal_problem(health: Mapping[str, int]) -> str:
+    """Return a clause about the internal partitions, given the number in each state. It is empty if all are healthy."""
+    if offline := health.get("offline"):
+        return f"{count_is(offline, 'internal partition')} offline"
+    under_replicated = sum(health.get(state, 0) for state in _UNDER_REPLICATED)
+    return f"{count_is(under_replicated, 'internal partition')} under-replicated" if under_replicated else ""
 
 
 def earlier_loss(partitions: Sequence[PartitionStatus], date: Callable[[int], str], noun: str = "record") -> str:
@@ -70,6 +83,16 @@ def _with_the_rest(worst: PartitionStatus, partitions: Sequence[PartitionStatus]
     if others := sum(status.condition != Condition.HEALTHY for status in partitions) - 1:
         sentences.append(f"Also affected: {count(others, 'more partition')}.")
     return replace(headline, detail=" ".join(sentences))
+
+
+def _with_internal_problem(topic: str, partition: PartitionStatus, around: Surroundings) -> Headline:
+    trouble = _trouble(around.troubled) if around.troubled else ""
+    return Headline(
+        text=f"{trouble}, and {around.internal_problem}." if trouble else f"{around.internal_problem}.",
+        detail=f"They store the state of groups and transactions. All replicas of {topic} are in sync.",
+        plain=f"{trouble or around.internal_problem}, but {partition.leader} still accepts orders.",
+        plain_detail=partition_headline(partition).plain_detail,
+    )
 
 
 def _no_controller(quorum: QuorumStatus, partition: PartitionStatus) -> Headline:
