@@ -28,6 +28,7 @@ class FaultMethods(Generic[_R]):
 
 OPTION_TYPES = {
     "count": "int",
+    "flag": "bool",
     "words": "_Names",
     "share": "str | float",
     "size": "str | int",

@@ -33,6 +33,7 @@ OPTION_TYPES = {
     "duration": "Duration",
     "offset": "Duration",
     "count": "int",
+    "flag": "boolean",
     "words": "String...",
     "share": "double",
     "partitions": "String...",

@@ -34,6 +34,7 @@ OptionKind = Literal[
     "damage",
     "size",
     "version",
+    "flag",
 ]
 
 
@@ -183,6 +184,7 @@ OPTIONS: Mapping[str, Option] = {
         Option(
             "rejoin", "duration", "wait up to this long for each broker to be back in sync, or else stop restarting"
         ),
+        Option("drain", "flag", "first move the broker's replicas, including internal ones, to the other brokers"),
         Option("version", "version", "start a broker or controller as this Kafka release, such as 4.4"),
     )
 }
@@ -495,8 +497,8 @@ CATALOGUE: tuple[FaultKind, ...] = (
     ),
     _operator_step("add-broker", "operation", "nodes", "add a new broker to the cluster", "", example="add-broker: b4"),
     FaultKind(
-        "remove-broker", "operation", "nodes", "shut a broker down gracefully and permanently", "",
-        example="remove-broker: b3", limits="reassign its replicas first, or their partitions stay under-replicated",
+        "remove-broker", "operation", "nodes", "shut a broker down gracefully and permanently", "", ("drain",),
+        example="remove-broker: b3", limits="without drain, its partitions stay under-replicated",
         takes_down=True, ends_process="gracefully", loses_responses=False,
     ),
     _operator_step(

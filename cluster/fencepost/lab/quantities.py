@@ -47,6 +47,15 @@ def parse_rate_per_second(text: object) -> float:
     return rate
 
 
+def parse_flag(value: object) -> bool:
+    """Read `true` or `false`."""
+    if isinstance(value, str) and value.lower() in ("true", "false"):
+        return value.lower() == "true"
+    if not isinstance(value, bool):
+        raise ValueError(f"write true or false, not {value!r}")
+    return value
+
+
 def parse_share(text: object) -> float:
     """Read `20%` as 0.2. Raises ValueError when it is not a percentage up to 100."""
     match = _SHARE.fullmatch(str(text).strip())

@@ -154,6 +154,8 @@ def _option(kind: FaultKind, option: Option) -> tuple[Any, Any]:
     text = f"{option.text[0].upper()}{option.text[1:]}."
     if is_list(option):
         return Annotated[list[str] | None, typer.Option(flag_of(option), help=f"{text} Repeatable.")], None
+    if option.kind == "flag":
+        return Annotated[bool | None, typer.Option(f"--{option.name}", help=text)], None
     if option.kind == "count":
         return Annotated[int | None, typer.Option(f"--{option.name}", min=1, help=text)], None
     default = _DEFAULT_RATE.get(kind.verb) if option.name == "rate" else None

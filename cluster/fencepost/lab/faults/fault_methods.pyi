@@ -787,6 +787,7 @@ class FaultMethods(Generic[_R]):
         self,
         targets: _Names | None = None,
         *,
+        drain: bool | None = None,
         as_: str | None = None,
         selector: _Names | None = None,
         id: str | None = None,
@@ -794,7 +795,7 @@ class FaultMethods(Generic[_R]):
         optional: bool | None = None,
         client_ids: _Names | None = None,
     ) -> _R:
-        """Shut a broker down gracefully and permanently."""
+        """Shut a broker down gracefully and permanently. Options: drain."""
     def produce(
         self,
         targets: Mapping[str, Any] | None = None,

@@ -14,6 +14,7 @@ from fencepost.lab.quantities import (
     parse_bandwidth,
     parse_drift,
     parse_duration_us,
+    parse_flag,
     parse_offset_us,
     parse_share,
     parse_size_bytes,
@@ -107,4 +108,5 @@ _PARSERS: Mapping[str, Callable[[object], Any]] = {
     "word": _word,
     "partitions": parse_partitions,
     "version": parse_version,
+    "flag": parse_flag,
 }

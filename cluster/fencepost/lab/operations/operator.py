@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Collection, Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Iterator, Mapping
+from contextlib import asynccontextmanager, contextmanager
 from datetime import timedelta
 from functools import partial
 from uuid import UUID
@@ -24,6 +24,7 @@ from fencepost.lab.faults.injector import FaultInjector
 from fencepost.lab.faults.resolved_fault import ResolvedFault
 from fencepost.lab.operations import acls, models, voters
 from fencepost.lab.operations.direct_config import alter_configs_via
+from fencepost.lab.operations.draining import drain
 from fencepost.lab.operations.produce import StepProducer
 from fencepost.lab.operations.routing import RESPONSE_S, FaultAwareRouter
 from fencepost.lab.operations.segment_size import TopicConfigs, replacing_small_size, send_topic_configs
@@ -97,6 +98,31 @@ class Operator:
                 self._target.emit(LAB, StepEnded(step, f"{REFUSED}{rejected.reason}{detail}"))
                 raise
             self._track_lockout(operation)
+
+    @asynccontextmanager
+    async def decommissioning(self, step: str, brokers: Collection[str]) -> AsyncIterator[None]:
+        """Drain brokers, let the caller stop them, and unregister them. Raises Rejected, after tracing that.
+
+        The controller would otherwise give new partitions replicas on them. Removals take turns, so that none moves
+        replicas to a broker that another has drained.
+        """
+        node_ids = self._target.node_ids
+        leaving = [int(node_ids[name]) for name in brokers]
+
+        def is_usable(node_id: int) -> bool:
+            return all(self._faults.is_responsive(name) for name in node_ids if node_ids[name] == node_id)
+
+        async with self._turns.setdefault(drain, asyncio.Lock()):
+            try:
+                with self._router() as router:
+                    await drain(router, leaving, is_usable)
+                    yield
+                    for node_id in leaving:
+                        unknown = (ErrorCode.BROKER_ID_NOT_REGISTERED,)
+                        await router.request(ApiKey.UNREGISTER_BROKER, {"broker_id": node_id}, tolerated=unknown)
+            except Rejected as rejected:
+                self._target.emit(LAB, StepEnded(step, f"{REFUSED}{rejected.reason}"))
+                raise
 
     def _track_lockout(self, operation: models.Operation) -> None:
         match operation:

@@ -238,10 +238,7 @@ class ManualFaults:
         with self._recorded(request, order) as manual:
             earlier_stops = len(self._target.failed_stops)
             self._set_end(manual.fault_id, manual.until_ms)
-            try:
-                await self._table.inject(manual.fault)
-            finally:
-                self._target.record_removed(self._table.removed_brokers)
+            await (self._drain_and_remove(manual.fault) if order.setting("drain") else self._inject(manual.fault))
             manual.warnings = (*self._target.failed_stops[earlier_stops:], *self._unreached(order))
             manual.warnings += self._older_controllers() if request.written.get("version") else ()
             if can_lose_quorum(order):
@@ -256,6 +253,21 @@ class ManualFaults:
         if request.for_ms and manual.fault in self._table.active:
             self._heal_after(manual.fault_id, request.for_ms / 1000)
         return manual
+
+    async def _inject(self, fault: FaultRecord) -> None:
+        try:
+            await self._table.inject(fault)
+        finally:
+            self._target.record_removed(self._table.removed_brokers)
+
+    async def _drain_and_remove(self, fault: FaultRecord) -> None:
+        from fencepost.lab.client.router import Rejected
+
+        try:
+            async with self._operator.decommissioning(fault.fault_id, fault.targets):
+                await self._inject(fault)
+        except Rejected as rejected:
+            raise rejected.as_error(fault.verb) from None
 
     def _require_survivors(self, leaving: Collection[str], cluster: Observation) -> None:
         """Raise LabError (usage) if the cluster could never start again without these nodes."""

@@ -8,6 +8,7 @@ from pydantic import BaseModel, BeforeValidator, Field
 
 from fencepost.lab.quantities import (
     parse_duration_us,
+    parse_flag,
     parse_offset_us,
     parse_rate_per_second,
     parse_share,
@@ -53,14 +54,6 @@ def with_parsed_booleans(written: Any, parsed: Any) -> Any:
     return written
 
 
-def _flag(value: object) -> bool:
-    if isinstance(value, str) and value.lower() in ("true", "false"):
-        return value.lower() == "true"
-    if not isinstance(value, bool):
-        raise ValueError(f"write true or false, not {value!r}")
-    return value
-
-
 def _command(given: object) -> object:
     if isinstance(given, str):
         raise ValueError("write the command as a list, such as [python, billing.py]; for a shell, [sh, -c, '...']")
@@ -68,7 +61,7 @@ def _command(given: object) -> object:
 
 
 Command = Annotated[list[ConfigText], Field(min_length=1), BeforeValidator(_command)]
-Flag = Annotated[bool, BeforeValidator(_flag)]
+Flag = Annotated[bool, BeforeValidator(parse_flag)]
 DurationUs = Annotated[int, BeforeValidator(parse_duration_us, json_schema_input_type=str)]
 OffsetUs = Annotated[int, BeforeValidator(parse_offset_us, json_schema_input_type=str)]
 SizeBytes = Annotated[int, BeforeValidator(parse_size_bytes, json_schema_input_type=str)]

@@ -22,6 +22,7 @@ ACTIONS = (*BY_VERB, "heal", "reconfigure")
 
 _WRITTEN_AS: Mapping[str, Any] = {
     "count": int,
+    "flag": bool,
     "words": str | list[str],
     "share": str | float,
     "version": str | float,

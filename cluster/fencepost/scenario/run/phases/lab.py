@@ -17,8 +17,8 @@ from __future__ import annotations
 
 import asyncio
 from collections import Counter
-from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Coroutine, Sequence
-from contextlib import asynccontextmanager, suppress
+from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Coroutine, Iterator, Sequence
+from contextlib import asynccontextmanager, contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from random import Random
 from typing import Any
@@ -476,8 +476,14 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         if isinstance(operation, Produce):
             await self._operator.produce(step, operation, self._partition_count(operation.topic) or 1)
             return
-        try:
+        with self._reporting_outcome(step, fault_id):
             await self._operator.perform(step, operation, self._partition_count)
+
+    @contextmanager
+    def _reporting_outcome(self, step: str, fault_id: str) -> Iterator[None]:
+        """Record that the cluster rejected an operator's requests, or that the run ended first."""
+        try:
+            yield
         except Rejected as rejected:  # the trace has it, and the verdict accounts for it
             self._rejections[step] = rejected
         except asyncio.CancelledError:
@@ -522,6 +528,11 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
             spared=order.spared,
             blocks_link=order.blocks_link,
         )
+        if order.setting("drain"):
+            with self._reporting_outcome(step.id, fault_id):
+                async with self._operator.decommissioning(fault_id, order.names):
+                    await self.faults.break_(fault_id, order)
+            return targets
         fault = await self.faults.break_(fault_id, order, step.lasts_us)
         self.idle_steps.record(step, fault)
         if fault.hits is not None:

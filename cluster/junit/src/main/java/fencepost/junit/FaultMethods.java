@@ -800,6 +800,8 @@ public abstract class FaultMethods {
     }
 
     public static final class RemoveBrokerOptions extends Options<RemoveBrokerOptions> {
+        /** First move the broker's replicas, including internal ones, to the other brokers. */
+        public RemoveBrokerOptions drain(boolean value) { return put(own, "drain", value); }
     }
 
     /** Send records from a temporary producer. */
