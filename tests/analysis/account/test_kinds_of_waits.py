@@ -174,3 +174,13 @@ def test_send_that_is_rejected_for_good_is_not_said_to_back_off():
     ).result
     kinds = [link.kind for link in result.accounts[0].links]
     assert "gave-up" in kinds and "retry" not in kinds
+
+
+@pytest.mark.thorough
+def test_member_is_not_said_to_outlast_its_session_if_removals_are_not_traced():
+    run = simulated(members("session.timeout.ms: 7000"), "{id: root, at: 12s, kill: w2}", "{partitions: 4}")
+    zero_us = next(traced.time_us for traced in run.trace if traced.event == PhaseBegan("faults"))
+    older = [traced for traced in run.trace if traced.event.kind not in ("MemberRemoved", "RebalanceAwaited")]
+    account = account_of_wait(Run(older, zero_us), run.result.accounts[0].harm)
+    assert 0 < sum(part.wait_s for part in account.parts if part.subject == "w2") <= 7
+    assert account.unexplained_s > 0

@@ -170,10 +170,8 @@ def steps_of(reasons: Iterable[Reason]) -> tuple[str, ...]:
 
 
 def _active(run: Run, now: Now, matches: Callable[[StepFired], bool]) -> list[Reason]:
-    lasting = (step for step in run.steps if (kind := kind_of(step.event.action)).is_lasting and kind.spares_processes)
-    return [
-        step_event(run, step) for step in lasting if matches(step.event) and now.is_within(step.fired_us, step.ended_us)
-    ]
+    matching = (step for step in run.lasting_faults if matches(step.event))
+    return [step_event(run, step) for step in matching if now.is_within(step.fired_us, step.ended_us)]
 
 
 def _is_between(run: Run, fault: StepFired, one: str, other: str) -> bool:

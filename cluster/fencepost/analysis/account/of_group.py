@@ -40,13 +40,13 @@ def ownerships(run: Run, group: str) -> dict[str, list[Ownership]]:
     """Return the owners of each partition of a group over time. An eager member gives up all when it rejoins."""
     changes: dict[str, list[Ownership]] = {}
     owned: dict[str, tuple[str, ...]] = {}
-    for traced in run.of(*_ASSIGNMENTS, groups.MemberRemoved, groups.JoinRequested, group=group):
+    for traced in run.of(*_ASSIGNMENTS, groups.MemberRemoved, groups.ConsumerGone, groups.JoinRequested, group=group):
         event = traced.event
         member = event.revoked_by if isinstance(event, groups.JoinRequested) else event.member
         kept = event.partitions if isinstance(event, _ASSIGNMENTS) else ()
         for name in owned.get(member, ()):
             if name not in kept and changes[name][-1].member == member:
-                changes[name].append(Ownership(traced.time_us, member, event.client, True, traced))
+                changes[name].append(Ownership(traced.time_us, member, changes[name][-1].client, True, traced))
         for name in kept:
             changes.setdefault(name, []).append(Ownership(traced.time_us, member, event.client, False, traced))
         owned[member] = kept
@@ -157,7 +157,7 @@ class GroupWait:
             return []  # the instances of a user's client can share a client ID
         return [Reason("new-member", owner.client, (self._group,), evidence=(latest,))]
 
-    def _member_wait(self, now: Now, member: str, client: str, gone: list[Reason]) -> Reason:
+    def _member_wait(self, now: Now, member: str, client: str, gone: list[Reason]) -> Reason | None:
         """Return the timer that ends a silent member's membership, unless the member returns first."""
         run, owned = self._run, self._owned_by(member, gone[0].time_us)
         if stuck := coordinator_wait(run, now, OFFSETS_TOPIC, self._group):
@@ -167,6 +167,8 @@ class GroupWait:
         has_returned = removal and returns and returns.time_us < removal.time_us
         if has_returned or (removal and removal.event.reason == "left"):
             removal = None
+        if removal is None and not self._is_certain_member(now, client, gone[0].time_us):
+            return None
         state = now.last(self._states)
         is_rebalancing = state is not None and state.event.state in ("PreparingRebalance", "CompletingRebalance")
         kind = "member-away"
@@ -185,6 +187,14 @@ class GroupWait:
             kind, configs = "member-kept", (session,)
         evidence = (removal,) if removal and configs else gone[0].evidence
         return Reason(kind, client, (self._group,), owned, configs, evidence=evidence).because(gone)
+
+    def _is_certain_member(self, now: Now, client: str, silent_us: int) -> bool:
+        """Apache Kafka and earlier releases trace no removal, so there only a session that still runs is certain."""
+        joins = self._run.of(groups.JoinRequested, client=client)
+        if self._awaited or not joins:
+            return self._run.is_traced
+        heard_us = silent_us - self._run.client_us(client, "heartbeat.interval.ms")
+        return now.is_before(heard_us + 1000 * joins[-1].event.session_timeout_ms)
 
     def _session_config(self, removal: Traced[groups.MemberRemoved]) -> Config:
         run, event = self._run, removal.event

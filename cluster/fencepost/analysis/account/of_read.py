@@ -124,6 +124,8 @@ class ReadWait:
     def _owner_wait(self, now: Now, members: GroupWait) -> Reason | None:
         if (owner := members.owner(now)) is None:
             return self._partition.leader_wait(now)
+        if faults.absence(self._run, now, owner.client):
+            return None  # the trace does not show whether it is still a member
         reason = self._reader_wait(now, owner.client)
         return reason.because(members.held_up_rebalance(now, owner)) if reason and reason.kind == "busy" else reason
 

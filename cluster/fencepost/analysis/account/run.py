@@ -15,6 +15,7 @@ from fencepost.analysis.cluster.handlers import dispatch
 from fencepost.analysis.cluster.setting import Setting, TopicSetting
 from fencepost.analysis.cluster.steps import StepExecution, Steps
 from fencepost.analysis.logs.config_timeline import ConfigTimeline
+from fencepost.base.fault_catalogue import kind_of
 from fencepost.base.ids import TopicPartition
 from fencepost.base.key_hash import key_hash
 from fencepost.base.trace import events
@@ -38,6 +39,7 @@ class Run:
         self.trace, self.zero_us, self.setting, self.is_traced = trace, zero_us, setting or Setting(), is_traced
         self._indexes: dict[object, defaultdict[object, Events]] = {}
         self._states: dict[TopicPartition, Events] = {}
+        self._client_configs: dict[str, dict[str, Config]] = {}
         starts = self.all(events.NodeStarted)
         self.names: dict[int, str] = {**self.setting.names} | {start.event.node_id: start.node for start in starts}
         controllers = {start.node for start in starts if "controller" in start.event.roles}
@@ -78,6 +80,13 @@ class Run:
         missed = steps.misses()
         return [step for name, step in steps.executions.items() if events.base_step(name) not in missed]
 
+    @cached_property
+    def lasting_faults(self) -> list[StepExecution]:
+        """Those that last for a time, and leave the processes running."""
+        return [
+            step for step in self.steps if (kind := kind_of(step.event.action)).is_lasting and kind.spares_processes
+        ]
+
     def states(self, partition: TopicPartition) -> Events:
         """Return each state of a partition, when the first node applied it."""
         if partition not in self._states:
@@ -109,8 +118,11 @@ class Run:
 
     def client_configs(self, client: str, *names: str) -> tuple[Config, ...]:
         """Return those of some configs whose values are known."""
-        known = configs_by_name(self.workload(client, self.zero_us).configs)
-        return tuple(Config(name, known[name], client) for name in names if name in known)
+        if client not in self._client_configs:
+            stated = configs_by_name(self.workload(client, self.zero_us).configs)
+            self._client_configs[client] = {name: Config(name, value, client) for name, value in stated.items()}
+        known = self._client_configs[client]
+        return tuple(known[name] for name in names if name in known)
 
     def client_us(self, client: str, name: str) -> int:
         """Return a client's config of milliseconds in microseconds, or 0 if it is not known."""
