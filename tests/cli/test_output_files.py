@@ -1,17 +1,27 @@
 """Every command and option that writes leaves the user's files alone, and can write again where it wrote before."""
 
 import json
+import re
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
+import typer
 from tests.cli.in_process import run_in_process
 
 import fencepost
+from fencepost.cli import _module
+from fencepost.cli.command_list import SECTIONS
+from fencepost.course.assignments.catalogue import ASSIGNMENTS
 from fencepost.course.progress import save_answer
 from fencepost.lab import LabError, numbered_cluster
 from fencepost.lab.output_files import MANIFEST, free_path, require_own, safe_name, write_own, write_page, writing
 from fencepost.lab.targets.local.data_directory import DataDirectory, remove_data
+from fencepost.scenario import Failure, Trial, read_document
+from fencepost.scenario.explore import search
+from fencepost.testing.pytest_plugin import _write_report
 from fencepost.tools.schemas.registry_store import SchemaStore
+from fencepost.ui.course import site
 
 SCENARIO = """\
 # My own scenario
@@ -54,6 +64,31 @@ COMMANDS = [
     ("schema-registry --port 0 --file schemas.json", "schemas.json"),
 ]
 
+OTHER_WRITERS = {"assignment FILE", "up --data-dir", "node --data-dir", "node --security-dir"}
+"""The first two have tests of their own. A node's directories are its storage, and not output."""
+
+READERS = {
+    "attach": "--security-dir",
+    "check": "FILE",
+    "configs": "--add-config-file",
+    "console-producer": "--reader-config",
+    "consumer-groups": "--from-file",
+    "explore": "FILE",
+    "export": "FILES",
+    "grade": "DIRECTORY FILES",
+    "import": "FILES",
+    "leader-election": "--path-to-json-file",
+    "producer-perf-test": "--payload-file",
+    "reassign-partitions": "--reassignment-json-file --topics-to-move-json-file",
+    "replay": "PATH",
+    "run": "FILE",
+    "test": "--config --config-file --compose --sample --schema --output-schema --suite --recheck",
+    "trace": "SOURCE",
+    "up": "--from --users",
+    "validate": "FILES",
+    "*": "--command-config --producer-config --consumer-config --formatter-config --key-schema --value-schema --kafka",
+}
+
 
 @pytest.fixture
 def project(tmp_path, monkeypatch):
@@ -86,6 +121,89 @@ def test_command_is_rejected_before_it_replaces_a_file(project, command, in_the_
     assert done.returncode == 2, done.stderr
     assert in_the_way in done.stderr
     assert contents(project) == before
+
+
+@pytest.mark.thorough
+def test_every_path_on_the_command_line_is_tested_or_only_read():
+    tested = set()
+    for command, _ in COMMANDS:
+        name, *words = command.split()
+        tested |= {f"{name} {word}" for word in (*words, "FILE", "DIRECTORY")}
+    untested = [
+        f"{name} {parameter}"
+        for name, parameter in path_parameters()
+        if parameter not in f"{READERS.get(name, '')} {READERS['*']}".split()
+        and f"{name} {parameter}" not in tested | OTHER_WRITERS
+    ]
+    assert untested == [], "Add each to COMMANDS if it writes, and otherwise to READERS."
+
+
+def path_parameters():
+    app = typer.Typer()
+    for section in SECTIONS.values():
+        for name, command in section.items():
+            _module(command.folder, name).register(app)
+    for name, command in typer.main.get_group(app).commands.items():
+        for parameter in command.params:
+            if re.search("FILE|DIR", parameter.metavar or "") or "Path" in repr(parameter.type_descriptor.annotation):
+                yield name, parameter.opts[-1] if parameter.param_type_name == "option" else parameter.name.upper()
+
+
+@pytest.mark.thorough
+def test_assignment_creates_its_file_but_never_changes_it(project):
+    name = ASSIGNMENTS[0].name
+    assert run(project, f"assignment {name}").returncode == 0
+    (project / f"{name}.py").write_text("# my own work\n")
+    before = contents(project)
+    assert run(project, f"assignment {name}").returncode != 0
+    assert contents(project) == before
+
+
+@pytest.mark.thorough
+def test_explore_keeps_an_edited_reproducer(project, monkeypatch):
+    monkeypatch.chdir(project)
+    monkeypatch.setattr(search, "SHRINKING_TRIES_MAX", 0)
+    document = read_document(SCENARIO) | {"duration": "5s"}
+    trial = Trial(1, "different", Failure(checks=("no-lost-acks",)), "", 1.0, 1.0, None)
+    monkeypatch.setattr(search, "try_document", lambda *_: trial)
+    pool = SimpleNamespace(jobs=1, first_alike=lambda *_: None)
+    exploration = search.Exploration(document, pool, lambda seed: f"fencepost explore mine.yaml --seed {seed}")
+    first = exploration.shrink(trial, trial.failure).path
+    assert exploration.shrink(trial, trial.failure).path == first
+    first.write_text(edited := first.read_text() + "# my own work\n")
+    assert exploration.shrink(trial, trial.failure).path != first
+    assert first.read_text() == edited
+
+
+@pytest.mark.thorough
+def test_playground_does_not_replace_a_library_of_the_users(project, monkeypatch):
+    monkeypatch.setattr(site, "engine_files", lambda *_: ({"engine/a.zip": b"", "vendor/pyodide/pyodide.js": b""}, {}))
+    (project / "out/vendor/pyodide").mkdir(parents=True)
+    (project / "out/vendor/pyodide/pyodide.js").write_text("my own work\n")
+    before = contents(project)
+    done = run(project, "export out --only isr-of-one --playground")
+    assert done.returncode == 2 and "pyodide.js" in done.stderr
+    assert contents(project) == before
+
+
+def test_pytest_plugin_replaces_only_its_own_report(project):
+    config = SimpleNamespace(getoption=lambda _: "reports", invocation_params=SimpleNamespace(dir=project))
+    item = SimpleNamespace(config=config, name="test_a", nodeid="test_shop.py::test_a")
+    for _ in range(2):
+        _write_report(item, lambda path: write_page(path, "<title>a · Fencepost</title>"))
+    (report,) = project.glob("reports/*")
+    report.write_text("<h1>Mine</h1>")
+    with pytest.raises(LabError, match=report.name):
+        _write_report(item, lambda path: write_page(path, ""))
+    assert report.read_text() == "<h1>Mine</h1>"
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    "command", ["run mine.yaml --no-report --records own.json", "grade class --output class/own.md"]
+)
+def test_named_output_is_replaced_whatever_its_suffix(project, command):
+    assert [run(project, command).returncode for _ in range(2)] == [0, 0]
 
 
 @pytest.mark.thorough

@@ -15,6 +15,8 @@ _AUTHORED_SUFFIXES = (".yaml", ".yml", ".json", ".properties", ".py", ".java", "
 _PAGE = "<title>[^<]* · Fencepost</title>"
 _PROGRESS_FILE = r'"format":\s*"fencepost-progress"'
 _READY_FILE = r"\A\d+\n\Z"
+_TABLE = r'\Aclient,topic,partition,offset,|\A\ufeff"file","student",'
+"""The header of `run --records` or of `grade --output`."""
 
 
 class _Signature(NamedTuple):
@@ -78,7 +80,7 @@ def holds_work(path: Path) -> bool:
     head = _head(path)
     if re.search(_PROGRESS_FILE, head):
         return True
-    is_generated = not head or re.search(f"{_PAGE}|{_READY_FILE}", head) is not None
+    is_generated = not head or re.search(f"{_PAGE}|{_READY_FILE}|{_TABLE}", head) is not None
     return path.suffix.lower() in _AUTHORED_SUFFIXES and not is_generated
 
 

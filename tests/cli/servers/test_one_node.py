@@ -132,6 +132,7 @@ def test_nodes_that_share_a_security_dir_use_sasl_and_tls(tmp_path: Path) -> Non
         ("--names", "b1=1"),
         ("--roles", "king"),
         ("--profile", "slow"),
+        ("--config", "no.such.config=1"),
     ],
 )
 def test_invalid_setting_is_a_usage_error(wrong: tuple[str, str]) -> None:
@@ -166,3 +167,22 @@ def test_compose_file_uses_only_supported_settings() -> None:
         network, host = parse_listeners(settings["FENCEPOST_LISTENERS"], advertised)
         assert (host.port, host.advertised_port) == (int(inside), int(outside))
         assert network.advertised_host == "", "other containers should reach a broker by its service name"
+
+
+@pytest.mark.parametrize(
+    ("words", "is_served"),
+    [
+        ("--listeners SASL_PLAINTEXT://:9092", False),
+        ("--listeners SSL://:9092 --config ssl.client.auth=required", False),
+        ("--listeners SSL://:9092 --config ssl.client.auth=none", True),
+        ("--listeners PLAINTEXT://:9092 --config ssl.client.auth=required", True),
+        ("--listeners SASL_PLAINTEXT://:9092 --security sasl --security-dir keys", True),
+    ],
+)
+def test_listener_with_a_login_needs_a_protected_rpc_port(words, is_served, tmp_path, monkeypatch) -> None:
+    served = []
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("fencepost.runtime.live.processes.process.prepare_for_nodes", lambda: None)
+    monkeypatch.setattr("fencepost.cli.servers.node.serve", lambda spec, _users: served.append(spec))
+    code = command_line(f"node --node-id 1 --cluster-id x --voters 101@h:1 --host h {words}".split())
+    assert (code, len(served)) == ((0, 1) if is_served else (2, 0))

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from fencepost.course.submissions import Submission
     from fencepost.scenario import Document
 
-_TABLE_START = "file,student,".encode("utf-8-sig")
+_TABLE_START = '"file","student",'.encode("utf-8-sig")
 
 
 def register(app: typer.Typer) -> None:

@@ -23,6 +23,7 @@ from fencepost.base.addresses import (
 from fencepost.base.config.configs import SAFEGUARDS
 from fencepost.base.config.presets import preset_configs
 from fencepost.base.config.quorum import CONTROLLER_PORT
+from fencepost.base.errors import KafkaError
 from fencepost.base.limits import PORT_MAX
 from fencepost.base.security.listeners import PLAINTEXT, Listener
 from fencepost.base.security.scram import SCRAM_BY_NAME
@@ -31,7 +32,7 @@ from fencepost.cli.servers.container_health import READY_VARIABLE, report_health
 from fencepost.cli.servers.hosts import is_loopback
 from fencepost.cli.servers.service_links import CommandWithoutServiceLinks
 from fencepost.cli.show import say
-from fencepost.lab.errors import COULD_NOT_START, USAGE, LabError
+from fencepost.lab.errors import COULD_NOT_START, USAGE, LabError, sentence
 from fencepost.lab.private_files import in_turn
 from fencepost.lab.security.credentials import ClientAccess, prepare_access, security_protocol
 from fencepost.lab.spec import TopicSpec
@@ -147,6 +148,7 @@ def node(
         _require_no_login(broker_listeners, given)
     advertised = [host, advertised_host, *(listener.advertised_host for listener in broker_listeners)]
     access = _access(protocol, security_dir, given, name or f"n{node_id}", [host for host in advertised if host])
+    properties = {SAFEGUARDS: "true", **access.broker_configs, **_checked_presets(given), **given}
     node_config = NodeConfig(
         cluster_id=cluster_id,
         node_id=NodeId(node_id),
@@ -161,7 +163,7 @@ def node(
         kafka_port=(broker_listeners[0].port if broker_listeners else port) if "broker" in wanted else 0,
         rack=rack,
         profile=profile,
-        properties={SAFEGUARDS: "true", **access.broker_configs, **preset_configs(given), **given},
+        properties=properties,
         advertised_host=advertised_host,
         listeners=broker_listeners,
         protocol=protocol,
@@ -184,6 +186,13 @@ def node(
         )
     prepare_for_nodes()  # must precede the gRPC imports
     serve(spec, dict.fromkeys(SCRAM_BY_NAME, access.users) if node_config.is_controller else {})
+
+
+def _checked_presets(given: Mapping[str, str]) -> Mapping[str, str]:
+    try:
+        return preset_configs(given)
+    except KafkaError as error:
+        raise LabError(sentence(error.message), "Use Kafka's own names and values.", USAGE) from None
 
 
 def _require_no_login(listeners: Sequence[Listener], configs: Mapping[str, str]) -> None:
