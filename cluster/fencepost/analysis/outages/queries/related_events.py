@@ -127,15 +127,12 @@ class EventIndex:
         outcomes = events.RecordFailed, events.RecordUnknown, histories.SendEnded
         failures = clients.RequestFailed, clients.LoginFailed, waits.ConnectionFailed
         for traced in select(trace, *failures, *reported, *outcomes):
-            if (error := self._client_error(traced)) is not None:
-                name = getattr(traced.event, "client", traced.node)
-                self._errors[name].append(error._replace(text=_with_subject(name, error.text), source=traced.event))
+            name = getattr(traced.event, "client", traced.node)
+            if (error := self._client_error(traced, shown(name))) is not None:
+                self._errors[name].append(error._replace(source=traced.event))
 
-    def _client_error(self, traced: Traced) -> RelatedEvent | None:
-        """Return a client's error as an event for its outages, or None if it is routine or no error.
-
-        The text lacks the client's name, which the caller puts in front.
-        """
+    def _client_error(self, traced: Traced, client: str) -> RelatedEvent | None:
+        """Return a client's error as an event for its outages, or None if it is routine or no error."""
         error = RelatedEvent(traced.time_us, "client", "", obstacle=obstacle_of(traced))
         match event := traced.event:
             case clients.RequestFailed(error="SASL_AUTHENTICATION_FAILED", injected=False):
@@ -143,15 +140,16 @@ class EventIndex:
             case clients.RequestFailed() if not is_routine_error(event):
                 is_group_timeout = bool(event.group) and event.error == "REQUEST_TIMED_OUT"
                 is_about_coordinator = not event.injected and (event.error in _COORDINATOR_ERRORS or is_group_timeout)
-                text = f"gets {event.error} from {event.api}"
+                text = f"{client} gets {event.error} from {event.api}"
                 return error._replace(text=text, is_about_coordinator=is_about_coordinator)
             case clients.LoginFailed():
                 text = f"cannot log in: {shown(event.reason or event.error)}"
             case waits.ConnectionFailed():
                 broker = self._state.name(event.broker) if event.broker >= 0 else "a bootstrap server"
-                text = f"'s connection to {broker} fails: {shown(event.reason)}"
+                return error._replace(text=f"{client}'s connection to {broker} fails: {shown(event.reason)}")
             case waits.WorkloadBlocked():
-                return error._replace(text=_WAITS[event.what], is_about_coordinator=event.what != waits.METADATA)
+                text = f"{client} {_WAITS[event.what]}"
+                return error._replace(text=text, is_about_coordinator=event.what != waits.METADATA)
             case waits.WorkloadFailed():
                 text = shown(event.problem)
             case histories.CallFailed():
@@ -164,12 +162,7 @@ class EventIndex:
                 text = f"gives up a send with {shown(event.error)}"
             case _:
                 return None
-        return error._replace(text=text)
-
-
-def _with_subject(name: str, text: str) -> str:
-    """Put a client's name before a text, without a space if the text is a possessive."""
-    return shown(name) + (text if text.startswith("'s ") else f" {text}")
+        return error._replace(text=f"{client} {text}")
 
 
 def _between(related: Sequence[RelatedEvent], since_us: int, until_us: int) -> list[RelatedEvent]:
