@@ -38,6 +38,20 @@ def test_removed_broker_stays_down_after_a_restart_and_a_stopped_one_returns(she
     assert states_after_restart(shell) == ["running"] * 3
 
 
+def test_drained_broker_is_not_missed(shell):
+    succeed(shell, *UP, "-n3", "-c1", "--topic=orders:3:2")
+    succeed(shell, "break", "remove-broker", "b1", "--drain")
+    assert len(shell.run_json("ps")["bootstrap"].split(",")) == 2
+    assert "all replicas are in sync" in succeed(shell, "top", "--once").stdout
+
+    assert "has 2 replicas, but the cluster has 1 other" in shell.run("break", "remove-broker", "b2", "--drain").stderr
+    assert states_after_restart(shell) == ["removed", "running", "running"]
+    assert "all replicas are in sync" in succeed(shell, "top", "--once").stdout
+
+    succeed(shell, "down")
+    assert "big needs b1, which was removed" in shell.run(*UP, "--topic=big:1:3").stderr
+
+
 def test_removal_must_leave_a_majority_of_the_controllers(shell):
     succeed(shell, *UP, "-n3", "--combined")
     succeed(shell, "break", "remove-broker", "b1")

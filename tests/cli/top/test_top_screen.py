@@ -84,6 +84,17 @@ def test_cluster_is_not_called_healthy_while_an_internal_partition_is_under_repl
     assert story.watch.state["topic/orders/calm"]
 
 
+def test_stopped_broker_leaves_the_headline_once_it_is_unregistered():
+    story = Story()
+    story.metadata(0, (1, 2, 3))
+    story.emit("b4", events.NodeStarted(4, ("broker",), ""))
+    story.emit("c1", events.BrokerStateChanged(4, 1, "fenced", 10))
+    story.emit("lab", events.NodeFaulted("b4", "stopped"))
+    assert "b4 is stopped" in story.watch.state["topic/orders/headline"][0]
+    story.emit("c1", events.BrokerStateChanged(4, 1, "unregistered", 11))
+    assert "b4" not in story.watch.state["topic/orders/headline"][0]
+
+
 def test_equal_offsets_share_a_column_and_the_bar_is_the_high_watermark():
     assert logs(hw=141, isr=("b1", "b2"), b1=143, b2=141, b3=114) == [
         "  b1  leader     … 135 136 137 138 139 140│141 142",

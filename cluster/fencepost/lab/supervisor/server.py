@@ -302,13 +302,15 @@ class Supervisor:
         target = self.target
         later = [broker.name for broker in target.spec.brokers if broker.joins_later]
         added = [target.broker_addresses[name] for name in later if self.faults.is_member(name)]
+        removed = [address for name, address in target.broker_addresses.items() if not self.faults.is_member(name)]
+        bootstrap = [address for address in (*target.bootstrap.split(","), *added) if address not in removed]
         controllers = [
             host_and_port(target.addresses[name].host, port) for name, port in target.spec.controller_ports.items()
         ]
         return {
             "name": self.name,
             "supervisor_pid": os.getpid(),
-            "bootstrap": ",".join([target.bootstrap, *added]),
+            "bootstrap": ",".join(bootstrap),
             **({"bootstrap_controllers": ",".join(controllers)} if controllers else {}),
             **({"routes": target.client_routes} if isinstance(target, RoutesClients) else {}),
             "cluster_id": target.cluster_id,

@@ -87,7 +87,7 @@ class Node(BaseModel):
     name: str
     id: int
     roles: list[str]
-    state: str = Field(description="running, paused, unreachable, killed, stopped or crashed")
+    state: str = Field(description="running, paused, unreachable, killed, stopped, removed or crashed")
 
 
 class ClusterStatus(BaseModel):

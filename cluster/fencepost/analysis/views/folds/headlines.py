@@ -93,6 +93,8 @@ class HeadlineFold:
         cluster = self._out.cluster
         for name in sorted(self._out.state.get("nodes", ())):
             process = cluster.node(name).state
+            if self._is_decommissioned(name):
+                continue
             if process not in _RUNNING:
                 yield name, _TROUBLES.get(process, process)
             elif name in self._monitor.quorum.cut_off:
@@ -102,6 +104,13 @@ class HeadlineFold:
                 for name in fault.targets:
                     if name not in cluster.nodes and self._out.state.get(f"client/{name}/state") not in _RUNNING:
                         yield name, _CLIENT_TROUBLES[fault.action]
+
+    def _is_decommissioned(self, name: str) -> bool:
+        """Whether a broker is stopped and no longer registered, so that the cluster does not miss it."""
+        node, registrations = self._out.cluster.node(name), self._out.cluster.broker_states
+        if node.state != "stopped" or "controller" in node.roles or not registrations:
+            return False
+        return node.node_id not in registrations or registrations[node.node_id].state == "unregistered"
 
     def _time_in_run(self, time_us: int) -> str:
         return f"{(time_us - self._faults_began_us) / US_PER_SECOND:.1f} s"

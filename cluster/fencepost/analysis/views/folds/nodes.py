@@ -204,8 +204,8 @@ class NodeFold:
         self._describe_entry(event.metadata_offset, f"{name} is {event.state}")
         self._out.put(f"node/{name}/fenced", event.state not in ("unfenced", "shutting-down"))
         self._out.topology_changed()
-        if event.state == "fenced":
-            self._out.mark("fenced", f"{name} fenced")
+        if event.state in ("fenced", "unregistered"):
+            self._out.mark("fenced", f"{name} {event.state}")
 
     def _on_metadata(self, traced: Traced, event: events.PartitionMetadataApplied) -> None:
         if len(self._entries.get(event.metadata_offset, ())) < _CHANGES_PER_ENTRY_MAX:
