@@ -161,7 +161,7 @@ def test_unpermitted_loss_violates_contract_alongside_permitted_loss() -> None:
     assert "NOT PERMITTED" in check.detail
     lost = [anomaly for anomaly in anomalies_of(summaries, ()) if anomaly.name == "unseen"]
     assert [(anomaly.permitted, anomaly.count) for anomaly in lost] == [(False, 1), (True, 1)]
-    assert story_of(checker, 0).text.startswith("story of orders-0@0 (b)"), "the bug is reported first"
+    assert story_of(checker, 0).subject == "orders-0@0 (b)", "the bug is reported first"
 
 
 def test_contract_is_unknown_without_read_back() -> None:

@@ -249,10 +249,11 @@ def unseen_send_outcome(found: Found) -> Doubt | None:
 
 def unseen_latency(found: Found) -> Doubt | None:
     """Only brokers saw a producer, and a fault may have kept its sends waiting long enough to break a limit."""
-    check, condition, scope = found.check, found.condition, found.scope
-    if check is None or condition is None or scope.outages is None or not found.holds:
+    check, condition = found.check, found.condition
+    if check is None or condition is None or not found.holds:
         return None
-    if check.kind not in ("always", "never", "finally"):
+    scope = found.scope
+    if scope.outages is None or check.kind not in ("always", "never", "finally"):
         return None
     for side in condition.sensitivities:
         measured_ms = side.read(scope) if side.term.measure == "latency" else None
