@@ -47,6 +47,17 @@ def test_dead_letter_that_names_an_input_of_another_partition_is_undecided(check
     assert verdict(check(DEAD_LETTERS, lambda _: outputs, healed_us=2, partitions=2)) == "undecided"
 
 
+@pytest.mark.parametrize("name", [name for name, (expected, _) in CORRECT.items() if expected == "undecided"])
+def test_location_does_not_matter_if_the_guarantee_allows_a_loss(check, name):
+    assert check(f"{DEAD_LETTERS}guarantee: at-most-once", lambda _: CORRECT[name][1], healed_us=2).status == "pass"
+
+
+def test_notice_about_an_input_that_has_a_dead_letter_leaves_no_doubt(check):
+    letters = [output({"id": number}, topic="dead") for number in DROPPED]
+    result = check(DEAD_LETTERS, lambda _: [*BROKEN["notice with only the ID"][1], *letters], healed_us=2)
+    assert verdict(result) in ("pass", "warn")
+
+
 def copy_with_error(number, value):
     return output(value, topic="dead", exception=f"Listener failed for batch [{number}, {number + 1}]")
 

@@ -257,6 +257,19 @@ def test_kill_that_closes_no_connection_missed_the_service(events, has_survived)
     assert activity_of(events).has_survived_kill({OF_SETUP.port}) == has_survived
 
 
+@pytest.mark.parametrize(
+    ("events", "has_survived"),
+    [
+        ([OF_SETUP, KILL], True),
+        ([CONNECTED, ProgramStarted("service-1"), KILL], True),
+        ([OF_SETUP, CONNECTED, KILL, CLOSED], False),
+        ([KILL], False),
+    ],
+)
+def test_kill_misses_a_consumer_that_the_setup_command_started(events, has_survived):
+    assert activity_of(events).has_survived_kill({OF_SETUP.port}, is_consumer=True) == has_survived
+
+
 def test_input_that_the_feed_repeated_may_have_an_output_for_each_attempt():
     tracker = submitted(tracker_of([0, 0, 1, 2]), [1, 2])
     tracker.inputs[0].submissions = 2

@@ -209,10 +209,11 @@ class Activity(ABC):
         names = self.target_names()
         return any(event.state == "killed" and event.client in names for event in self.events(ClientFaulted))
 
-    def has_survived_kill(self, other_ports: Collection[int] = ()) -> bool:
+    def has_survived_kill(self, other_ports: Collection[int] = (), *, is_consumer: bool = False) -> bool:
         """Whether all the connections that the program had at the first SIGKILL are still open.
 
-        Those from `other_ports`, or from before the program's start, belong to another process.
+        Those from `other_ports`, or from before the program's start, belong to another process. If a consumer has no
+        others, that process is the one that consumes.
         """
         names = self.target_names()
         kills_us = [
@@ -227,12 +228,15 @@ class Activity(ABC):
         }
         started_us = min((started.time_us for started in self.select(ProgramStarted)), default=0)
         earlier = {
-            (opened.node, opened.event.connection)
+            (opened.node, opened.event.connection): opened
             for opened in self.select(ClientConnected)
-            if started_us <= opened.time_us < kills_us[0] and opened.event.port not in other_ports
+            if opened.time_us < kills_us[0]
         }
         open_at_kill = {key for key in earlier if closed_us.get(key, kills_us[0]) >= kills_us[0]}
-        return bool(open_at_kill) and open_at_kill.isdisjoint(closed_us)
+        since_start = (key for key in open_at_kill if earlier[key].time_us >= started_us)
+        own = {key for key in since_start if earlier[key].event.port not in other_ports}
+        expected_to_close = own or (open_at_kill if is_consumer else set())
+        return bool(expected_to_close) and expected_to_close.isdisjoint(closed_us)
 
     def target_names(self) -> set[str]:
         """Return the names by which faults address the program and its instances."""

@@ -273,7 +273,10 @@ class Verifier:
 
     def _why_kill_proves_nothing(self) -> str:
         is_container = self._deployment.program.compose is not None  # the signal reaches all of its processes
-        if is_container or not self._activity.has_survived_kill(self._deployment.setup_ports()):
+        is_consumer = bool(self._verify.input)
+        if is_container or not self._activity.has_survived_kill(
+            self._deployment.setup_ports(), is_consumer=is_consumer
+        ):
             return ""
         return (
             "SIGKILL closed none of the service's connections, so it did not reach the process that uses Kafka. "

@@ -2,10 +2,12 @@
 
 Some correct services write the same records as one that drops an input and mentions it. There are two such results:
 
-    assumed     Nothing in the recording shows a mention: no ID is left over or repeated. The run passes with a warning
-                that states the assumption. An example is `{"approved": 1}` beside `{"rejected": 2}`.
-    uncertain   The recording also has a sign of a mention, so the run has no verdict until the user states the
-                location. An example is `{"order": 2}` beside `{"skipped": 1, "next": 2}`.
+    assumed     Nothing in the recording shows a mention: no ID is left over or repeated.
+                An example is `{"approved": 1}` beside `{"rejected": 2}`.
+    uncertain   The recording also has a sign of a mention.
+                An example is `{"order": 2}` beside `{"skipped": 1, "next": 2}`.
+
+Either leaves the run without a verdict until the user states the location, unless the guarantee allows a loss.
 
 One sign is the order of the inputs. A record that names a later input was written after the service had moved on, so it
 may be a notice about a gap. A record that names only earlier inputs is about the last one.
@@ -42,6 +44,8 @@ def location_warnings(assessment: Assessment) -> Iterator[ServiceFinding]:
     For example, `{"skipped": 1, "next": 2}` names input 1 without being its output. Each route, from an input topic to
     a destination, is checked if it leads to dead letters or to outputs that the contract counts.
     """
+    if assessment.verify.guarantee == "at-most-once":
+        return
     tracker = assessment.tracker
     counted_topics = {topic for entry in tracker.inputs for topic in tracker.due(entry)}
     for route in assessment.matcher.locations:
@@ -150,7 +154,10 @@ class _RouteCheck:
             entry: max(1, min(usual_count, self._due(entry))) - count for entry, count in located_counts.items()
         }
         relying_on_other_fields = [
-            entry for entry, shortage in shortages.items() if shortage > 0 and matched_otherwise[entry]
+            entry
+            for entry, shortage in shortages.items()
+            if shortage > 0 and matched_otherwise[entry]
+            if not self._tracker.dead_letters(entry)  # it is accounted for, even if the record is a mere notice
         ]
         if not relying_on_other_fields:
             return None
