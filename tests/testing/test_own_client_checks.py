@@ -154,13 +154,13 @@ class TestOnProcesses:
         cluster.fault("elect", {"preferred": partition})
         cluster.wait(f"leader({partition}) == b3")
 
-    def test_optional_fault_may_miss_and_unchecked_fault_warns(self, fencepost_faults: Cluster) -> None:
+    def test_optional_fault_may_miss_and_unchecked_fault_is_inconclusive(self, fencepost_faults: Cluster) -> None:
         cluster = fencepost_faults
         cluster.lose_reply("brokers", apis=["EndTxn"], optional=True)
         assert cluster.check("brokers.size == 3")["warnings"]
         cluster.disk_error("b1", files=["*.none"])
-        with pytest.warns(FaultMissed, match="hit no disk operation on b1"):
-            cluster.warn_of_misses()
+        with pytest.raises(FaultMissed, match="hit no disk operation on b1"):
+            cluster.raise_if_missed()
 
     def test_a_rejected_step_does_not_affect_the_next_test(self, fencepost_cluster: Cluster, fencepost_topic) -> None:
         with pytest.raises(LabError):

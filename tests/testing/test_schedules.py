@@ -315,8 +315,10 @@ def test_stale_cache_fails_and_the_printed_schedule_repeats_that():
     stale_cache_test({}, bug="", faults=faults)(fencepost_seed=2)
 
 
-def test_application_need_not_run_twice_unless_the_test_says_so(capsys):
-    assert "failed when a second instance" in warnings_of(stale_cache_test({}))
+def test_failure_with_a_second_instance_is_inconclusive_until_the_test_says_whether_one_can_run(capsys):
+    with pytest.raises(Inconclusive, match=r"failed when a second instance.*wrong count"):
+        stale_cache_test({})()
+    assert "instance" not in warnings_of(stale_cache_test({}, bug=""))
     assert "instance" not in warnings_of(stale_cache_test({"scale_out": False}))
     assert "cannot run: second-instance (sim.client has scale_out=False)" in capsys.readouterr().err
 
@@ -423,12 +425,28 @@ async def expects_consecutive_offsets(_sim, _bug, _table):
                 await consumer.commit(after(order))
 
 
-def test_gaps_in_offsets_warn_and_fail_if_the_test_asks_for_them():
-    with pytest.raises(CheckFailed):
-        scheduled_test(expects_consecutive_offsets, **only("input-gaps"))()
-    test = scheduled_test(expects_consecutive_offsets)
+def seed_with_gaps(test):
     test(fencepost_seed=1)
-    seed = test.fencepost_setup.tallies[""].seeds[1]["coverage"]["seeds"]["input-gaps"]
+    return test.fencepost_setup.tallies[""].seeds[1]["coverage"]["seeds"]["input-gaps"]
+
+
+def test_goal_that_gaps_in_offsets_break_is_a_failure():
+    test = scheduled_test(expects_consecutive_offsets)
+    seed = seed_with_gaps(test)
+    with pytest.raises(CheckFailed):
+        test(fencepost_seed=seed)
+
+
+def test_own_assertion_about_offsets_does_not_fail_a_correct_application():
+    @simulated(1, {"orders": 1, "invoices": 1}, config=CONFIG, faults="random")
+    async def test(sim):
+        await sim.feed("orders", [(f"order-{number}", "tea") for number in range(40)])
+        service = asyncio.create_task(sim.client("billing", retrying(1000), args=[sim, "", {}], restart=True))
+        await sim.verify(group="billing", input="orders", output="invoices")
+        service.cancel()
+        assert sim.is_true("hw(orders-0) == 40")
+
+    seed = seed_with_gaps(test)
     with pytest.warns(PartialPass, match="offsets had gaps"):
         test(fencepost_seed=seed)
 

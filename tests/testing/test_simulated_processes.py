@@ -5,6 +5,7 @@ import os
 import sys
 import uuid
 import warnings
+from contextlib import nullcontext
 from importlib import import_module
 from textwrap import dedent
 
@@ -12,7 +13,7 @@ import pytest
 from aiokafka import AIOKafkaProducer
 from tests.testing.test_random_faults import SMALL
 
-from fencepost import CheckFailed, PartialPass, simulated
+from fencepost import CheckFailed, Inconclusive, PartialPass, simulated
 from fencepost.testing.processes.module_state import ModuleState
 
 
@@ -242,7 +243,7 @@ BUFFERING = """
 
 
 @pytest.mark.thorough
-def test_records_in_a_global_are_lost_by_name_and_warn_in_a_function(write):
+def test_records_in_a_global_are_lost_by_name_and_inconclusive_in_a_function(write):
     def verify(main, **options):
         async def test(sim):
             async with AIOKafkaProducer() as shop:
@@ -256,10 +257,43 @@ def test_records_in_a_global_are_lost_by_name_and_warn_in_a_function(write):
     write(store__worker=BUFFERING)
     with pytest.raises(CheckFailed, match="1 record lost"):
         verify("store.worker:main")
-    with pytest.warns(PartialPass, match=r"store\.worker\.BUFFER.*shop\.worker:main"):
+    with pytest.raises(Inconclusive, match=r"store\.worker\.BUFFER.*shop\.worker:main"):
         verify(import_module("store.worker").main)
     with warnings.catch_warnings(action="error", category=PartialPass):
         verify(import_module("store.worker").main, args=[False])
+
+
+@pytest.mark.thorough
+@pytest.mark.filterwarnings("ignore::fencepost.PartialPass")
+@pytest.mark.parametrize("commits_early", [False, True])
+def test_fake_database_in_a_global_passes_unless_a_commit_precedes_the_work(write, commits_early):
+    worker = """
+        from aiokafka import AIOKafkaConsumer
+
+        ROWS = []
+
+        async def main(processed, commits_early):
+            options = {"group_id": "billing", "auto_offset_reset": "earliest", "enable_auto_commit": False}
+            async with AIOKafkaConsumer("orders", **options) as orders:
+                while True:
+                    for row in ROWS:
+                        processed(row)
+                    ROWS.append(await orders.getone())
+                    if not commits_early:
+                        processed(ROWS[-1])
+                    await orders.commit()
+    """
+
+    async def test(sim):
+        async with AIOKafkaProducer() as shop:
+            for _ in range(2):
+                await shop.send_and_wait("orders", b"tea")
+        start(sim, main=import_module("store.worker").main, args=[sim.processed, commits_early])
+        await sim.verify(group="billing", input="orders", timeout="30s")
+
+    write(store__worker=worker)
+    with pytest.raises(Inconclusive, match=r"store\.worker\.ROWS") if commits_early else nullcontext():
+        run(test, faults=[{"kill": "worker", "for": "1s", "on": "commit 1 of worker"}])
 
 
 @pytest.mark.thorough

@@ -178,7 +178,7 @@ class Cluster(FaultVerbs[Fault]):
     def __exit__(self, failure: object, *_: object) -> None:
         try:
             if failure is None:
-                self.warn_of_misses()
+                self.raise_if_missed()
                 self.warn_of_short_faults()
                 self.await_undecided_counts()
                 self.warn_of_failovers()
@@ -356,12 +356,12 @@ class Cluster(FaultVerbs[Fault]):
             if remark["limits_the_pass"] and remark["kind"] != "finding" and is_new:
                 self._warn(remark["text"], stacklevel=4)
 
-    def warn_of_misses(self) -> None:
-        """Warn about faults since the last check that had no effect. Called at the end of a test or `with` block."""
+    def raise_if_missed(self) -> None:
+        """Raise FaultMissed if a fault since the last check had no effect. Called when a test or `with` block ends."""
+        __tracebackhide__ = True
         ids, self._unchecked = self._unchecked, []
-        if ids and self.bootstrap:
-            for text in send_command(self.name, "misses", ids=ids):
-                warnings.warn(f"{text}. Pass optional=True if that is intended.", FaultMissed, stacklevel=3)
+        if ids and self.bootstrap and (misses := send_command(self.name, "misses", ids=ids)):
+            raise FaultMissed(f"{'; '.join(misses)}. Pass optional=True if that is intended.")
 
     def warn_of_short_faults(self) -> None:
         """Warn about faults that have not lasted for their `for_`. Called at the end of a test or `with` block."""

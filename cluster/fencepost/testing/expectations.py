@@ -74,7 +74,7 @@ class UnplannedFailover(UserWarning):
     __module__ = "fencepost"
 
 
-class FaultMissed(UserWarning):
+class FaultMissed(Inconclusive, UserWarning):  # also a warning category, because pytest rejects a filter for any other
     """A fault on real brokers had no effect, and no check has reported that."""
 
     __module__ = "fencepost"

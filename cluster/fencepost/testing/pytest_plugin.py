@@ -135,11 +135,11 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
 
 @pytest.hookimpl(trylast=True)  # runs after the test, and only if that passed
 def pytest_runtest_call(item: pytest.Item) -> None:
-    """Fail a test after a crash or an unawaited call, and warn about what did not happen as it stated."""
+    """Fail a test after a crash, an unawaited call or a fault that missed, and warn about unplanned events."""
     for cluster in _open_clusters:
         if error := cluster.unawaited.take_error():
             raise error
-        cluster.warn_of_misses()
+        cluster.raise_if_missed()
         cluster.warn_of_short_faults()
         cluster.await_undecided_counts()
         if "fencepost_cluster" in getattr(item, "fixturenames", ()):

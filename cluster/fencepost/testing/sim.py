@@ -186,7 +186,8 @@ class Sim(FaultVerbs[PendingFault[Broken]]):
         if self._wind_down is not None:
             await self._in_lab(partial(self._wind_down, goal, timeout))
         stated = read_goal(goal, sorted({key.topic for key in self._lab.partitions}))
-        result = await self._in_lab(lambda: simulated_result(self._lab, self.seed, stated, timeout))
+        exits = self._supervisor.exits_with_state
+        result = await self._in_lab(lambda: simulated_result(self._lab, self.seed, stated, timeout, exits))
         self.goal_with_repeated_input = stated if result.has_repeated_input else None
         self.verified_groups.add(stated.group)
         passed = require_pass(result.to_json(), result.text)

@@ -98,7 +98,7 @@ def _conclude(tally: FaultTally, seeds: Sequence[int], new_run: NewRun, choice: 
     for seed in seeds:
         has_gap = tally.lack_of_hits() is not None or tally.lacks_failed_send or tally.lacks_commit_under_load
         if seed not in tally.seeds and has_gap:
-            run, _, _ = execute_seed(new_run, seed, choice)  # that seed's own test reports a failure
+            run = execute_seed(new_run, seed, choice).run  # that seed's own test reports a failure
             assert run.faults is not None
             tally.add(seed, run.faults)
     error = tally.lack_of_hits()
@@ -120,7 +120,7 @@ def _run_seed(setup: Setup, test: Test, document: Document, seed: int, choice: F
     """Raise the failure of one seed. The last seed is also inconclusive if the faults hit nothing on any."""
     __tracebackhide__ = True
     new_run = functools.partial(SimulatedRun, test, document)
-    run, error, warnings = execute_seed(new_run, seed, choice)
+    run, error, doubt, warnings = execute_seed(new_run, seed, choice)
     if run.has_only_missed_violations and "timer-phases" not in document:
         # As in a scenario, an expected violation may need an exact race. A test states it only while it runs.
         _run_seed(setup, test, document | {"timer-phases": "fixed"}, seed, choice)
@@ -134,7 +134,7 @@ def _run_seed(setup: Setup, test: Test, document: Document, seed: int, choice: F
             run, error = shrunk_failure(run, error, functools.partial(new_run, seed), choice)
         else:
             warn_of_limits(player, has_checks=run.has_checks)
-            error = spared_application(player, choice)
+            error = doubt or spared_application(player, choice)
         if error is None and seed == setup.numbers()[-1]:
             error = _conclude(tally, setup.numbers(), new_run, choice)
     run.write_requested_reports()

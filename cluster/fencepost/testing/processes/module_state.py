@@ -2,7 +2,7 @@
 
 Such a process shares its modules with the test, so a kill does not clear them. The variables of the application's own
 modules are compared between the process's first record and its end. One that changed may have carried records to the
-next process. It may also be a fake database, so this is only a warning.
+next process. It may also be a fake database, so a goal is undecided only if its result depends on that.
 """
 
 from __future__ import annotations

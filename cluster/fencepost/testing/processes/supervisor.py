@@ -59,8 +59,10 @@ class ClientSupervisor:
         self._test_module = test_module
         self._services: dict[str, Service] = {}
         self._added_instances: list[asyncio.Task[None]] = []
-        self._left_in_modules: dict[str, list[str]] = {}
-        """By machine: the variables that an ended process had changed."""
+        self._left_in_modules: dict[str, str] = {}
+        """By machine: the warning about the variables that an ended process had changed."""
+        self.exits_with_state: dict[int, str] = {}
+        """By the time of each exit that left variables in modules: their names, and the remedy."""
         self.namespaces = Namespaces()
         self.fatal_errors: list[BaseException] = []
         self.unhandled_crashes: list[tuple[str, BaseException]] = []
@@ -191,17 +193,18 @@ class ClientSupervisor:
         if state is not None:
             self.namespaces.switch()
             if changed := state.changed_variables():
-                self._left_in_modules[service.name] = changed
+                variables = ", ".join(changed[:_VARIABLES_SHOWN_MAX])
+                text = (
+                    f"Module state outlived a process of {service.name}: {variables}. A real process loses it. Start "
+                    f'it by name, as in sim.client("{service.name}", "shop.worker:main"), and pass state that should '
+                    "survive with args=[...]"
+                )
+                self._left_in_modules[service.name] = self.exits_with_state[self._lab.target.now_us()] = text
 
     def _warn_of_module_state(self, machine: str) -> None:
         """Warn about what an ended process left in modules, now that another one can use it."""
-        if machine in self._left_in_modules and machine not in self.warnings:
-            variables = ", ".join(self._left_in_modules[machine][:_VARIABLES_SHOWN_MAX])
-            self.warnings[machine] = (
-                f"Module state outlived a process of {machine}, and may have carried records that a real process would "
-                f'have lost: {variables}. Start it by name, as in sim.client("{machine}", "shop.worker:main"), and '
-                "pass state that should survive with args=[...]."
-            )
+        if machine in self._left_in_modules:
+            self.warnings.setdefault(machine, f"{self._left_in_modules[machine]}.")
 
     def crash_notes(self) -> list[str]:
         """Describe the last crash of each machine that was restarted, because it may explain a failure."""

@@ -13,16 +13,17 @@
     The test timed out in a long wait.   Its own time limit is shorter than the minute that a schedule lets pass.
     The test timed out on old metadata.  aiokafka asks a former leader for its first offset, for up to five minutes.
     The test timed out without a broker. It may wait for that broker, or for less time than the application is allowed.
+    Gaps in offsets broke the test.      Its own code may rely on offsets. A failure of `verify` stands.
     A second instance caused a failure.  The program may not be meant to run twice, and the test does not say.
-    Gaps in offsets caused a failure.    The real input may have none, and the test may assert on offsets.
 
-The next run plays no schedule. Only in the last five cases may the discarded run have harmed records.
+The next run plays no schedule. In the last case, the seed is inconclusive even if that run passes.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Collection
 from dataclasses import replace
+from typing import NamedTuple
 
 from aiokafka.errors import KafkaConnectionError, KafkaError
 
@@ -72,11 +73,18 @@ _BROKEN_PRODUCER = (
 )
 
 
-def execute_seed(
-    new_run: NewRun, seed: int, choice: FaultChoice | None
-) -> tuple[SimulatedRun, BaseException | None, list[str]]:
-    """Run one seed, and return the run that counts, its failure, and the warnings that a pass needs."""
-    warnings = []
+class SeedOutcome(NamedTuple):
+    """The run that counts, and its failure. Without a failure, `doubt` and `warnings` apply."""
+
+    run: SimulatedRun
+    error: BaseException | None
+    doubt: Inconclusive | None
+    warnings: list[str]
+
+
+def execute_seed(new_run: NewRun, seed: int, choice: FaultChoice | None) -> SeedOutcome:
+    """Run one seed until it passes, or has a failure that stands."""
+    warnings, doubt = [], None
     while True:
         run = new_run(seed, choice)
         error = run.execute()
@@ -84,12 +92,9 @@ def execute_seed(
             break
         assert run.faults is not None
         playback = run.faults.playback
-        if playback is not None and playback.is_unstated_scale_out:
+        if playback is not None and playback.is_unstated_scale_out and playback.shared_identity:
             reason = f"the instances share one {playback.shared_identity}"
-            if not playback.shared_identity:
-                reason = "it failed, and sim.client has no scale_out=True"
-                warnings.append(_SECOND_INSTANCE.format(_headline(error)))
-        elif playback is not None and playback.schedule.name == INPUT_GAPS:
+        elif playback is not None and playback.schedule.name == INPUT_GAPS and not _is_failed_goal(error):
             reason = "see the warning about gaps"
             warnings.append(_GAPS.format(_headline(error)))
         elif feeders := run.feeders_of_repeated_input():
@@ -114,15 +119,22 @@ def execute_seed(
         elif (draw_warning := _draw_warning(run, error)) and choice.draw + 1 < _DRAWS_MAX:
             choice, reason = replace(choice, draw=choice.draw + 1), "see its warning"
             warnings.append(draw_warning)
+        elif playback is not None and playback.is_unstated_scale_out:
+            reason = "it failed, and sim.client has no scale_out=True"
+            doubt = Inconclusive(_SECOND_INSTANCE.format(_headline(error)))
         else:
             break
         if playback is not None:
             choice = replace(choice, schedule="", abandoned=((playback.schedule.name, reason),))
-    return run, error, [*warnings, *run.warnings]
+    return SeedOutcome(run, error, doubt, [*warnings, *run.warnings])
 
 
 def _headline(error: BaseException) -> str:
     return f"{type(error).__name__}: {error}".partition("\n")[0]
+
+
+def _is_failed_goal(error: BaseException) -> bool:
+    return isinstance(error, CheckFailed) and "findings" in error.result
 
 
 def _is_error_of_tests_client(run: SimulatedRun, error: BaseException) -> bool:
