@@ -533,7 +533,7 @@ clients:
 expect: [{{id: clean, finally: aborted-never-read}}]
 """
     result = simulate(text, "duration=7s")[1].result
-    assert result.checks[0].detail.startswith("Group g processed aborted records, but was not checked")
+    assert result.checks[0].detail.startswith("Group g processed aborted records, as read_uncommitted allows")
     assert result.checks[0].evidence_count == result.acked, "the probe is no record of the run"
 
 

@@ -18,10 +18,11 @@ class Partition:
             self.records.add(offset + 1, 1, offset * SECOND)
         self.streams = FetchStreams([FetchStream(connection, 0, 0, 1) for connection in earlier], SECOND)
         self.streams.assign("member-1")
+        self.committed = None
 
     def fetch(self, connection, at_s, first=None):
         offsets = range(at_s if first is None else first, at_s + 1)
-        return self.streams.fetched(connection, offsets, self.records, at_s * SECOND)
+        return self.streams.fetched(connection, offsets, self.records, at_s * SECOND, self.committed)
 
     def unseen_s(self, at_s):
         return max(self.streams.rivals_waits_us(self.records, at_s * SECOND), default=0) / SECOND
@@ -40,6 +41,7 @@ def test_connection_that_read_before_the_assignment_counts_only_after_a_jump():
 
 def test_connection_that_begins_elsewhere_stops_counting_once_the_group_reads_on():
     partition, member, tool = Partition(), connection(), connection(3)
+    partition.committed = 1
     fetches = (member, 1), (member, 2), (member, 3), (tool, 3, 0), (member, 4), (tool, 4)
     counted = [partition.fetch(*fetch) for fetch in fetches]
     assert (counted[-2:], partition.unseen_s(5)) == ([True, False], 0)
@@ -81,3 +83,29 @@ def test_outsider_that_finds_the_new_leader_first_hides_no_wait():
     for fetch in (cache, 1), (member, 1), *((moved, at_s) for at_s in range(2, 9)):
         partition.fetch(*fetch)
     assert partition.unseen_s(8) == 6
+
+
+@pytest.mark.parametrize("committed", [None, 0])
+@pytest.mark.parametrize("tool_exits", [False, True])
+def test_reader_that_starts_before_the_first_fetch_of_a_member_hides_no_wait(committed, tool_exits):
+    partition, tool, member = Partition(), connection(1), connection(8)
+    partition.committed = committed
+    for at_s in range(1, 8):
+        partition.fetch(tool, at_s)
+    tool.closed_us = 7 * SECOND if tool_exits else None
+    partition.fetch(member, 8, first=0)
+    if not tool_exits:
+        partition.fetch(tool, 8)
+    assert partition.fetch(member, 9)
+    assert partition.unseen_s(9) == 7
+
+
+def test_rival_that_has_exited_stops_counting_once_the_group_commits_past_it():
+    partition, member, tool = Partition(), connection(), connection()
+    partition.fetch(member, 1)
+    partition.fetch(tool, 1)
+    tool.closed_us = 2 * SECOND
+    for at_s in range(2, 9):
+        partition.committed = at_s
+        partition.fetch(member, at_s)
+    assert partition.unseen_s(8) == 0

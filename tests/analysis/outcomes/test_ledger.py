@@ -545,7 +545,7 @@ def test_group_view_shows_the_skips_and_repeats_of_the_result(steps, skipped, re
 def test_pass_without_reports_claims_only_delivery():
     result = evaluate("worked-at-least-once", [*join(-1), lookup(-2, 0), *stored(0, 4), fetch(0, 4), committed(4)])
     assert (result.checks[0].outcome, result.groups[0].processed) == ("holds", 0)
-    assert "Only delivery was checked" in terminal_text(result)
+    assert "Group billing fetched every record that it moved past" in terminal_text(result)
 
 
 def test_reader_with_the_same_client_id_is_not_evidence_for_a_group():
@@ -972,3 +972,19 @@ def test_reset_is_where_the_consumer_fetches_although_it_looked_up_the_end_first
     steps = [*STARTED, deleted, OUT_OF_RANGE, lookup(-1, 10), lookup(-2, 6), fetch(6, 10), *processed(6, 7, 8, 9)]
     (skip,) = (one for one in evaluate("worked-at-least-once", steps).anomalies if one.name == "group-skip")
     assert "resumed orders-0 at offset 6 " in skip.event
+
+
+@pytest.mark.parametrize(
+    "reader",
+    [
+        [fetch(4, 10, 2)],
+        [fetch(0, 10, 2)],
+        [lookup(-2, 0, 2), fetch(0, 10, 2)],
+        [lookup(-1, 4, 2), fetch(4, 10, 2)],
+    ],
+    ids=["from the group's position", "from offset 0", "from the earliest offset", "from the latest offset"],
+)
+def test_reader_with_the_same_client_id_does_not_make_skipped_records_look_delivered(reader):
+    steps = [*join(-1), lookup(-2, 0), *stored(0, 4), fetch(0, 4), committed(4), *stored(4, 10), *reader]
+    result = evaluate("worked-at-least-once", [*steps, *stored(10, 12), fetch(10, 12), committed(12)])
+    assert result.checks[0].outcome != "holds"

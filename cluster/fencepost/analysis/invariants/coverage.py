@@ -88,8 +88,8 @@ def idle_groups(evidence: Evidence) -> Iterator[str]:
         yield from _rejected_clients(evidence, consumers, lambda error: error.error in _GROUP_ERRORS)
 
 
-def unreported(evidence: Evidence) -> str:
-    """Say that only delivery was checked, if a checked group does not report what it processes.
+def of_fetches(fact: str, evidence: Evidence) -> str:
+    """State what holds for the fetches of a checked group that does not report what it processes.
 
     Brokers see only fetches. A built-in consumer always reports its processing, but a user's group may not.
     """
@@ -99,7 +99,7 @@ def unreported(evidence: Evidence) -> str:
         if not (part.records.is_reported or part.is_built_in)
     )
     group = next(groups, None)
-    return "" if group is None else f"Only delivery was checked. To check processing, {how_to_report(group)}"
+    return "" if group is None else f"Group {shown(group)} {fact}. To check processing, {how_to_report(group)}"
 
 
 def without_order(evidence: Evidence) -> Iterator[str]:
@@ -124,7 +124,7 @@ def unreported_order(evidence: Evidence) -> str:
         group = part.records.group
         # A built-in consumer always reports what it processes. A user's group does so only if it was set up to.
         if not (part.records.is_reported or part.is_built_in):
-            return f"Only the order in the log was checked. To check processing, {how_to_report(group)}"
+            return f"The log has each key's records in order. To check processing, {how_to_report(group)}"
     return _failure_without_resend(evidence)
 
 
@@ -136,22 +136,19 @@ def unordered_processing(evidence: Evidence) -> str:
     """
     for order in processing_orders(evidence):
         if evidence.scope.includes(order.key.topic) and not order.follows_log:
-            fact = f"Group {shown(order.group)} processed {order.key} in another order"
-            return f"Only the order in the log was checked. {fact}: check per-key-order too"
+            fact = f"group {shown(order.group)} processed {order.key} in another order"
+            return f"The log is in order, but {fact}. To check processing, add per-key-order"
     return _failure_without_resend(evidence)
 
 
 def _failure_without_resend(evidence: Evidence) -> str:
     """Say so if a send failed, and no send with the same key and value followed.
 
-    A resend with another value looks like a new record, so its order cannot be checked.
+    A resend with another value is a new record, whose place in the order is that of its own send.
     """
     for send in evidence.sent.abandoned:
         if evidence.scope.includes(send.partition.topic, (send.producer.client_id, send.producer.host)):
-            return (
-                f"A send to {shown(send.partition.topic)} failed, and none with the same key and value followed. "
-                "If the application changes a record before it resends it, the order of that record was not checked"
-            )
+            return f"A send to {shown(send.partition.topic)} failed, and none with the same key and value followed"
     return ""
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import partial
 from typing import Any
 
 from msgspec import Struct
@@ -207,7 +208,11 @@ KEYED = Subject(
 )
 KEYED_IN_ORDER = replace(KEYED, gaps=coverage.without_order, extent=coverage.unreported_order)
 STORED_IN_ORDER = replace(STORED, extent=coverage.unordered_processing)
-DELIVERED = Subject("consumer group record", _consumed, gaps=coverage.idle_groups, extent=coverage.unreported)
+_DELIVERED = Subject("consumer group record", _consumed, gaps=coverage.idle_groups)
+DELIVERED_AT_LEAST_ONCE = replace(
+    _DELIVERED, extent=partial(coverage.of_fetches, "fetched every record that it moved past")
+)
+DELIVERED_AT_MOST_ONCE = replace(_DELIVERED, extent=partial(coverage.of_fetches, "fetched no record twice"))
 FETCHED = Subject("fetched record", _fetched_by_consumers)
 COMMITTED_READS = Subject("read_committed record", _committed_reads)
 TRANSACTIONAL = Subject("transactional record", _transactional)

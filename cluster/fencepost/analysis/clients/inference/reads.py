@@ -6,8 +6,8 @@ group's previous connection ended, and if they come from a member's host. All ot
 and are no evidence for any.
 
 That can still take another reader on the same host for a member. It shows when both connections fetch in turns,
-or when the first one looks up an offset after the second has taken over. The cursor then `is_shared`, and whatever
-depends on its fetches is unknown.
+or when the first one looks up an offset or jumps ahead after the second has taken over. The cursor then `is_shared`,
+and whatever depends on its fetches is unknown.
 
 A *lookup* is an OffsetFetch or ListOffsets request. A *reset* is the ListOffsets request with which a consumer finds a
 position when it has no valid offset. The *mark* is the start of the current test, or of a run's faults.
@@ -254,6 +254,8 @@ class LedgerReads(GroupCursors):
             # It read on, so an OffsetFetch response that its previous fetch ignored will not be followed any more.
             stream.ignored_lookup = None
         else:
+            if stream is not None and first > stream.position:  # unlike a late request, it is still in use
+                self._mark_if_two_readers(stream, connection)
             stream = self._stream_after_jump(connection, log, first, time_us)
         stream.position, stream.fetched_us = end, time_us
         cursor = stream.cursor

@@ -25,7 +25,7 @@ from fencepost.base.trace.events import RecordConsumed
 from fencepost.base.trace.selection import select
 from fencepost.base.trace.transactions import TransactionResolved
 
-_EXEMPT = "processed aborted records, but was not checked: a built-in client is checked only with read_committed"
+_EXEMPT = "processed aborted records, as read_uncommitted allows"
 
 
 def _reported_reads(evidence: Evidence) -> Observations:
@@ -70,8 +70,8 @@ def _reports_processing(part: Consumption) -> bool:
     return part.records.is_reported or isinstance(part.records, ShareGroupRecords)
 
 
-def _unchecked(evidence: Evidence) -> str:
-    """Return a sentence about the first reader in scope whose processing was not checked, or an empty string."""
+def _extent(evidence: Evidence) -> str:
+    """State what holds for the first reader in scope that is exempt or reports no processing, if there is one."""
     for part in consumption_in_scope(evidence):
         if part.is_built_in and part.records.aborted and not part.is_filtered_by_broker:
             return f"Group {shown(part.records.group)} {_EXEMPT}"
@@ -82,7 +82,7 @@ def _unchecked(evidence: Evidence) -> str:
         if is_exempt and not evidence.scope.group and evidence.scope.includes(topic, (finding.process,)):
             return f"Consumer {shown(finding.process)} {_EXEMPT}"
     group = next((part.records.group for part in _user_groups(evidence) if not _reports_processing(part)), None)
-    return "" if group is None else f"Group {shown(group)} was not checked. To check it, {how_to_report(group)}"
+    return "" if group is None else f"Group {shown(group)} fetched no aborted record with read_uncommitted"
 
 
 def _unfiltered_fetches(evidence: Evidence) -> Iterator[InconclusiveReason]:
@@ -115,7 +115,7 @@ class AbortedNeverRead(ClientInvariant):
     """No read_committed consumer receives an aborted record, even if the abort came later."""
 
     name = "aborted-never-read"
-    subject = Subject("read_committed record", _reported_reads, extent=_unchecked)
+    subject = Subject("read_committed record", _reported_reads, extent=_extent)
     scopes = ("topic", "client", "group")
     anomalies = ("aborted-read", "share-aborted-read")
 

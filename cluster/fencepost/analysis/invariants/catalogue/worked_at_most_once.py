@@ -16,7 +16,7 @@ from fencepost.analysis.clients.inconclusive import InconclusiveReason
 from fencepost.analysis.invariants.catalogue.copied_exactly_once import original_name
 from fencepost.analysis.invariants.client_invariant import ClientInvariant
 from fencepost.analysis.invariants.invariant import Violation
-from fencepost.analysis.invariants.subjects import DELIVERED
+from fencepost.analysis.invariants.subjects import DELIVERED_AT_MOST_ONCE
 from fencepost.analysis.outcomes.accounting.processing import repeats_of_aborted, repeats_of_lost
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.base.ids import TopicPartition
@@ -30,7 +30,7 @@ class WorkedAtMostOnce(ClientInvariant):
     """No record is processed twice, by one member or by two."""
 
     name = "worked-at-most-once"
-    subject = DELIVERED
+    subject = DELIVERED_AT_MOST_ONCE
     scopes = ("topic", "client", "group")
     anomalies = ("group-repeat", "share-repeat")
 

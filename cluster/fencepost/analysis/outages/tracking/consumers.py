@@ -451,8 +451,9 @@ class ConsumerOutages:
         streams[connection] = FetchStream(connection, began_us, fetch.offsets[0], fetch.offsets[-1] + 1)
         for group in self._groups_by_assignment.get((client, key), ()):
             by_fetch = self._readers_of_group(group)["fetched"]
+            committed = self._committed_offsets(group).get(key)
             if not by_fetch.fetch_streams[client, key].fetched(
-                connection, fetch.offsets, by_fetch.records(key), now_us
+                connection, fetch.offsets, by_fetch.records(key), now_us, committed
             ):
                 continue
             self._start_at(group, key, fetch.offsets[0])

@@ -2,7 +2,8 @@
 
 A Fetch request names no group, so only its connection shows who sent it. A connection is an *outsider* if it was
 reading before the group got the partition, or if it began elsewhere in the log while the group's connection read on.
-Its fetches are no progress.
+Its fetches are no progress. But one that begins where the group would, at its committed offset if it has one, may be a
+member that was slower to start than another reader.
 
 Any other connection may be the group's. If two such *rivals* read side by side, the fetches of both count as progress,
 and the slower one shows how much longer than measured the group may have waited.
@@ -29,7 +30,7 @@ class FetchStream(Struct, eq=False):
     end: int
     longest_wait_us: int = 0
     joined_elsewhere: bool = False
-    """Whether it began beside another reader, and not at that reader's position."""
+    """Whether it began beside another reader, and neither at that reader's position nor at the group's start."""
 
     def is_continued_by(self, connection: ObservedConnection, offset: int) -> bool:
         """Whether a new connection may be this reader's, after a reconnection or a change of leader."""
@@ -63,6 +64,7 @@ class FetchStreams:
         self._replaced: dict[ObservedConnection, FetchStream] = {}
         """The streams that another connection seemed to continue. One that fetches again is a rival after all."""
         self._owners: list[str] = []
+        self._assigned_us = now_us
         self.readers = 0
         """The most readers that were seen at one time, including outsiders."""
 
@@ -74,9 +76,14 @@ class FetchStreams:
                 self._former_owners.add(self._streams.popitem()[0])
 
     def fetched(
-        self, connection: ObservedConnection, offsets: Sequence[int], records: ReadyRecords, now_us: int
+        self,
+        connection: ObservedConnection,
+        offsets: Sequence[int],
+        records: ReadyRecords,
+        now_us: int,
+        committed: int | None = None,
     ) -> bool:
-        """Follow a fetch, and return whether it may be the group's."""
+        """Follow a fetch, and return whether it may be the group's. `committed` is the group's offset."""
         first, end = offsets[0], offsets[-1] + 1
         if self._outsiders.pop(connection, None) == first:  # after a jump, it may be following an assignment
             self._outsiders[connection] = end
@@ -84,13 +91,20 @@ class FetchStreams:
         if connection in self._former_owners:
             self._former_owners.remove(connection)
             return True
-        stream = self._streams.get(connection) or self._replaced.get(connection) or self._add(connection, first, now_us)
+        has_changed_hands = len(self._owners) > 1  # a new owner begins elsewhere too, while a former one may read on
+        stream = self._streams.get(connection) or self._replaced.get(connection)
+        if stream is None:
+            may_be_first_fetch = committed in (None, first) and not has_changed_hands
+            stream = self._add(connection, first, now_us, may_be_first_fetch=may_be_first_fetch)
+            if may_be_first_fetch and (ready_us := records.since_us(first)) is not None:
+                stream.longest_wait_us = max(stream.longest_wait_us, now_us - max(ready_us, self._assigned_us))
         self._streams[connection] = stream
         stream.longest_wait_us = max(stream.longest_wait_us, stream.wait_us(records, first, now_us))
         stream.first, stream.end = first, end
-        has_changed_hands = len(self._owners) > 1  # a new owner begins elsewhere too, while a former one may read on
         if len(self._streams) > 1 and not (stream.joined_elsewhere or has_changed_hands):
             self._exclude_latecomers()
+        if committed is not None:
+            self._retire_closed(committed)
         self.readers = max(self.readers, len(self._streams) + len(self._outsiders))
         return True
 
@@ -103,7 +117,9 @@ class FetchStreams:
                 if not has_reconnected:
                     yield stream.wait_us(records, stream.end, now_us)
 
-    def _add(self, connection: ObservedConnection, offset: int, now_us: int) -> FetchStream:
+    def _add(
+        self, connection: ObservedConnection, offset: int, now_us: int, *, may_be_first_fetch: bool
+    ) -> FetchStream:
         """Continue a reader's stream on its new connection, or begin the stream of another reader."""
         # An outsider reconnects too, and its new connection cannot be told from the group's.
         at_offset = (one for one, end in self._outsiders.items() if end == offset)
@@ -115,11 +131,18 @@ class FetchStreams:
         stream = next((known for known in those_gone_first if known.is_continued_by(connection, offset)), None)
         if stream is None:
             is_elsewhere = all(not known.first <= offset <= known.end for known in self._streams.values())
-            return FetchStream(
-                connection, now_us, offset, offset, joined_elsewhere=bool(self._streams) and is_elsewhere
-            )
+            joined_elsewhere = bool(self._streams) and is_elsewhere and not may_be_first_fetch
+            return FetchStream(connection, now_us, offset, offset, joined_elsewhere=joined_elsewhere)
+        if may_be_first_fetch and offset < stream.first:  # a reader that reconnects does not go back that far
+            self.readers = max(self.readers, 2)
         self._replaced[stream.connection] = self._streams.pop(stream.connection)
         return replace(stream, connection=connection)
+
+    def _retire_closed(self, committed: int) -> None:
+        """No record waits for a closed connection that the group has committed past."""
+        for connection, stream in self._streams.items():
+            if connection.closed_us is not None and stream.end < committed:
+                self._replaced[connection] = stream
 
     def _exclude_latecomers(self) -> None:
         """The established connection has read on, so those that began elsewhere have not replaced it."""
