@@ -69,6 +69,20 @@ expect: [{always: delay(shop) < 1s, within: 2s, of: hiccup}]
     assert (result.verdict, result.checks[0].detail) == ("as-expected", "for each of 2 firings of hiccup")
 
 
+@pytest.mark.parametrize(
+    ("count", "every", "outcome"),
+    [(100, "1s", "holds"), (7, "1s", "violated"), (100, "{period: 1s, count: 4}", "unknown")],
+)
+def test_last_firing_may_be_too_late_for_its_condition(count, every, outcome):
+    result = result_of(f"""
+duration: 4s
+clients: {{shop: {{produce: orders, rate: 5/s, count: {count}}}}}
+steps: [{{id: hiccup, at: 1s, every: {every}, pause: b3, for: 400ms}}]
+expect: [{{sometimes: lag(orders-0) > 0, between: [hiccup, hiccup.end]}}]
+""")
+    assert outcomes(result, 1) == [outcome]
+
+
 def test_each_firing_needs_a_recovery_of_its_own():
     text = """
 duration: 17s

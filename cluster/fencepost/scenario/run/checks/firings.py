@@ -6,7 +6,7 @@ and doubted like any other check. The worst of their results is the result of th
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 
 from fencepost.analysis.report import CheckResult
@@ -16,6 +16,7 @@ from fencepost.scenario.run.checks.doubts import Found, settle
 from fencepost.scenario.run.checks.watches import MomentTimes, scope_of
 
 _WORST_FIRST = ("violated", "unknown", "holds")
+_CUT_SHORT = "the run ended before its scope did. Raise `duration`"
 
 
 def for_firing(
@@ -57,12 +58,17 @@ def _may_occur(moment: StepTime, steps: Sequence[PlannedStep]) -> bool:
 def settle_firings(found: Sequence[Found], steps: Sequence[PlannedStep]) -> list[CheckResult]:
     """Return one result for each check that is not a copy, in order. A copy must follow its check."""
     endless = {step.id for step in steps if step.every is not None and step.every.count is None}
+    timed = {step.id for step in steps if step.lasts_us is not None}
     by_check: dict[str, list[Found]] = {}
     for own in found:
         if own.check is None or not own.check.repeats:
             by_check[own.result.id] = [own]
-        elif own.is_decided or not (own.check.moments[0].step in endless and _outlasts_run(own)):
-            by_check[own.check.repeats].append(own)
+            continue
+        firing = own
+        if _lacked_time(own, timed):
+            firing = replace(own, result=replace(own.result, outcome="unknown", detail=_CUT_SHORT, observed=""))
+        if firing.is_decided or not (own.check.moments[0].step in endless and _outlasts_run(own)):
+            by_check[own.check.repeats].append(firing)
     return [_worst(firings) for firings in by_check.values()]
 
 
@@ -71,6 +77,20 @@ def _outlasts_run(found: Found) -> bool:
     assert found.check is not None
     start_us, end_us = scope_of(found.check, found.evaluator.moments)
     return start_us is None or end_us is None or end_us >= found.evaluator.faults_end_us
+
+
+def _lacked_time(found: Found, timed_steps: Collection[str]) -> bool:
+    """Whether a condition was awaited in vain in a `between` that the end of the load cut short."""
+    check = found.check
+    assert check is not None
+    is_unmet = check.kind in ("eventually", "sometimes") and found.result.outcome == "violated"
+    if not is_unmet or check.between is None or not _outlasts_run(found):
+        return False
+    start_us, _ = scope_of(check, found.evaluator.moments)
+    end = check.between[1]
+    has_stated_length = end is not None and (end.plus_us > 0 or end.step in timed_steps)
+    began_without_load = start_us is not None and start_us >= found.evaluator.faults_end_us
+    return has_stated_length or began_without_load
 
 
 def _worst(firings: Sequence[Found]) -> CheckResult:
