@@ -163,6 +163,11 @@ def test_faults_never_block_the_loop_and_start_helpers_only_for_files(engine, ad
             await faults.heal(verb)
             return sum("volumes_from" in container.options for container in engine.created[before:])
 
+        async def disconnect(fault_id):
+            fault = await faults.break_(fault_id, ResolvedFault("disconnect", ("n7",)))
+            await faults.heal(fault_id)
+            return fault
+
         try:
             await target.start()
             await target._provisioner().wait_for_brokers()
@@ -176,6 +181,10 @@ def test_faults_never_block_the_loop_and_start_helpers_only_for_files(engine, ad
             assert await helpers_for("bit-rot", {**notes, "count": 5}) == 2
             assert (data / "notes").read_text() == "intact"
             assert [await helpers_for(verb) for verb in ("pause", "disconnect", "kill")] == [0, 0, 0]
+            assert not (await disconnect("running")).has_missed
+            await faults.break_("down", ResolvedFault("pause", ("n7",)))
+            assert (await disconnect("paused")).has_missed
+            await faults.heal("down")
             assert [await helpers_for(verb) for verb in ("power-off", "torn-write")] == [1, 1]
             assert await helpers_for("damage", {**notes, "way": "empty"}) == 1
             assert (data / "notes").read_text() == ""

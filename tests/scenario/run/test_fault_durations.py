@@ -10,6 +10,7 @@ from fencepost.analysis.report.comparison import comparison_text
 from fencepost.analysis.report.variants import verdict_label
 from fencepost.runtime.worker import Worker
 from fencepost.scenario import make_plan, read_document, run_in_simulation
+from fencepost.scenario.run.backends.launch import run_in
 
 pytestmark = pytest.mark.thorough
 
@@ -122,3 +123,43 @@ def test_tables_never_have_a_bare_pass_beside_a_loss(checks, label, tmp_path):
 def test_fault_that_ends_in_overtime_gets_no_warning():
     result = result_of(scenario("kill: b1, for: 30s"), "overtime=true")
     assert (result.fault_durations, result.healing_s > 31) == ((), True)
+
+
+ABSENT_MEMBER = """
+lab: v2
+name: absent-member
+duration: 3s
+cluster:
+  brokers: 1
+  controllers: 1
+  config:
+    group.initial.rebalance.delay.ms: 0
+    offsets.retention.check.interval.ms: 5000
+    offsets.retention.minutes: 1
+    offsets.topic.num.partitions: 1
+  topics: {orders: {records: 5}}
+clients: {billing: {consume: orders, group: g, commit: after, config: {auto.offset.reset: earliest}}}
+steps: [{id: away, at: 2s, stop: billing, for: 1s}]
+expect: [{always: worked-at-most-once}]
+"""
+
+
+@pytest.mark.parametrize(("lasts", "verdict"), [("30s", "as-expected"), ("80s", "different"), ("1h", "inconclusive")])
+def test_fault_lasts_as_stated_although_nothing_waits(lasts, verdict):
+    """The group's offsets expire after a minute."""
+    assert result_of(read_document(ABSENT_MEMBER), f"away/for={lasts}").verdict == verdict
+
+
+@pytest.mark.live
+def test_fault_on_real_processes_outlasts_the_duration():
+    overrides = "overtime=true", "duration=1200ms", "cluster/combined=true"
+    result = run_in("local", make_plan(scenario("pause: b2, for: 2s"), None, overrides), 1, "").result
+    assert "down" not in [duration.step for duration in result.fault_durations if duration.is_cut_short]
+    assert result.verdict == "as-expected"
+
+
+def test_latency_of_a_run_without_an_acknowledgement_is_empty():
+    document = scenario("kill: b1") | {"clients": {"shop": {"produce": "orders", "starts": "2s", "count": 1}}}
+    document["clients"]["shop"]["config"] = {"max.block.ms": 500, "delivery.timeout.ms": 600, "request.timeout.ms": 500}
+    (row,) = fencepost.sweep(document, {}, seeds=1, jobs=1)
+    assert (row["acked"], row["p50_ms"], row["p99_ms"]) == (0, None, None)

@@ -210,7 +210,8 @@ def test_command_prints_and_saves_its_findings(tmp_path):
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    ("option", "message"), [("--on=local", "needs the simulator"), ("--save-variants=small.yaml", "small.yaml exists")]
+    ("option", "message"),
+    [("--on=local", "needs the simulator"), ("--save-variants=small.yaml", "small.yaml already exists")],
 )
 def test_misuse_is_rejected_before_any_run(tmp_path, option, message):
     (tmp_path / "small.yaml").write_text(ONE_OF_TWO)

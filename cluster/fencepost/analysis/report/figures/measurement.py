@@ -108,7 +108,8 @@ def figures_of(result: RunResult, trace: Sequence[Traced] | None = None) -> Figu
     steady = result.steady_state
     if trace is not None:
         times = RecordTimes(trace)
-        values[Figure("p50")], values[Figure("p99")] = latencies_ms(times)
+        # Without an acknowledged record, only probes would be measured.
+        values[Figure("p50")], values[Figure("p99")] = latencies_ms(times) if result.acked else (None, None)
         if steady is None and result.load is not None:
             steady = steady_state(result.load, trace, times)
     notes: tuple[str, ...] = ()

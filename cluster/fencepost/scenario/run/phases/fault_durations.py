@@ -20,6 +20,7 @@ from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.faults.actions import FaultAction
 from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.language.planning.plan import PlannedStep
+from fencepost.scenario.run.checks.observer import Observer
 
 _LATE_US = 2_000_000
 """A fault may end this much late, or half of its duration if that is more, because processes take time to stop."""
@@ -141,20 +142,25 @@ class FaultDurations:
 
 
 def active_timed_faults(
-    steps: Sequence[PlannedStep], moments: Steps, at_us: int
+    steps: Sequence[PlannedStep], observer: Observer, at_us: int
 ) -> Iterator[tuple[StepExecution, int]]:
-    """Yield each fault with a `for` that was active at a time, and when it was due to end.
+    """Yield each fault with a `for` that was active at a time, and how much longer it was due to last.
 
-    The last firing of a step that repeats for good is left out, because every run ends during some firing.
+    The last firing of a step that repeats for good is left out, because every run ends during some firing. So is a
+    fault that has lasted as stated, even if only in skipped time.
     """
+    observer.catch_up()
+    moments, skips = observer.moments, observer.view.skips
     for step in steps:
         if step.lasts_us is None or not isinstance(step.action, FaultAction):
             continue
         is_endless = step.every is not None and step.every.count is None
         for firing in range(1 if is_endless else moments.times_fired(step.id)):
             fault = moments.execution(step.id, firing)
-            if fault is not None and (fault.ended_us is None or fault.ended_us > at_us):
-                yield fault, fault.fired_us + step.lasts_us
+            if fault is None or (fault.ended_us is not None and fault.ended_us < at_us):
+                continue
+            if skips.elapsed_us(fault.fired_us, at_us) < shortest_as_stated_us(step.lasts_us):
+                yield fault, fault.fired_us + step.lasts_us - at_us
 
 
 def unreached_settings(steps: Sequence[PlannedStep], moments: Steps) -> Iterator[tuple[str, str]]:

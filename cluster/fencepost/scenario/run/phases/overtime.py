@@ -1,9 +1,8 @@
 """Lets the open waits of a run end: at `duration` the load stops, and the faults stay.
 
 That lasts until nothing waits, or the longest timeout of what waits has passed. What still waits then has not
-recovered, and every other wait is exact. A real cluster waits only briefly, but lets each fault with a `for` last as
-stated. A record that a producer sends after the
-duration is a probe: its wait is measured, but it is in no count.
+recovered, and every other wait is exact. A real cluster waits only briefly. Each fault with a `for` lasts as stated. A
+record that a producer sends after the duration is a probe: its wait is measured, but it is in no count.
 """
 
 from __future__ import annotations
@@ -35,7 +34,7 @@ from fencepost.scenario.workloads.clients import Workloads
 
 SIMULATED_S_MAX = 900.0
 """A timeout may be set to weeks, as Kafka Streams does for delivery.timeout.ms."""
-REAL_FAULTS_S_MAX = 900.0
+FAULTS_S_MAX = 900.0
 REAL_WAITS_S_MAX = 5.0
 
 _POLL_S = 0.5
@@ -48,6 +47,13 @@ _REACTION_S = 10
 def may_have_overtime(plan: Plan) -> bool:
     """Whether a run's faults may stay beyond its duration. Users' own code decides for itself when it is done."""
     return plan.script is None and not plan.programs and plan.scenario.overtime is not False
+
+
+def awaits_faults(plan: Plan) -> bool:
+    """Whether a fault with a `for` outlasts a run's duration. A lesson or an import ends with its story."""
+    if plan.scenario.overtime is not None:
+        return plan.scenario.overtime
+    return plan.scenario.lesson is None and plan.scenario.imported is None
 
 
 def _awaits_real_waits(plan: Plan) -> bool:
@@ -71,11 +77,13 @@ class OvertimePhase:
         self._is_simulated = target.kind == "sim"
 
     def is_needed(self) -> bool:
-        """Whether something waits, or a check is open. This changes nothing, so any other run heals at once."""
+        """Whether a fault has yet to end, something waits, or a check is open. Any other run heals at once."""
         checks, waits = self._checks(), self._unfinished_waits()
         is_waiting = any(wait.is_of_application for wait in waits)
+        if self._timed_faults():
+            return True
         if not self._is_simulated:
-            return (is_waiting and _awaits_real_waits(self._plan)) or bool(self._timed_faults())
+            return is_waiting and _awaits_real_waits(self._plan)
         pending = pending_records(self._evaluation.outages, self._target.now_us())
         is_waiting |= any(record.follows_late_record for record in pending)
         return (is_waiting and self._measures_waits) or bool(checks.without_load(waits) or self._loaded(checks, waits))
@@ -92,29 +100,28 @@ class OvertimePhase:
             loaded &= self._checks().needing_load()
         self._workloads.stop_load()
         self._target.emit(LAB, LoadStopped())
-        if not self._is_simulated:
-            await self.let_faults_end()
-            until_us = self._target.now_us() + round(REAL_WAITS_S_MAX * US_PER_SECOND)
-        elif checks.of_waits:
+        if self._is_simulated and checks.of_waits:
             await self._try_last_fault()
+        await self.let_faults_end()
+        if not self._is_simulated:
+            until_us = self._target.now_us() + round(REAL_WAITS_S_MAX * US_PER_SECOND)
         self._evaluation.end.has_outlasted_timeouts = await self._let_waits_end(until_us)
 
     async def let_faults_end(self) -> None:
-        """On a real cluster, wait for the faults that are active and have a `for`."""
-        faults = [] if self._is_simulated else self._timed_faults()
-        await self._evaluation.observer.until_true(
-            lambda: all(fault.ended_us is not None for fault in faults),
-            [StepEnded.kind],
-            round((REAL_FAULTS_S_MAX + _REACTION_S) * US_PER_SECOND),
-        )
+        """Wait for the faults that are active and have a `for`."""
+        if faults := self._timed_faults():
+            await self._evaluation.observer.until_true(
+                lambda: all(fault.ended_us is not None for fault in faults),
+                [StepEnded.kind],
+                round((FAULTS_S_MAX + _REACTION_S) * US_PER_SECOND),
+            )
 
     def _timed_faults(self) -> list[StepExecution]:
-        """Return the active faults that are due to end soon enough. A lesson ends with its story."""
-        if self._plan.scenario.lesson is not None and not self._plan.scenario.overtime:
+        """Return the active faults that are due to end soon enough."""
+        if not awaits_faults(self._plan):
             return []
-        until_us = self._target.now_us() + REAL_FAULTS_S_MAX * US_PER_SECOND
-        active = active_timed_faults(self._plan.steps, self._evaluation.observer.moments, self._target.now_us())
-        return [fault for fault, due_us in active if due_us <= until_us]
+        active = active_timed_faults(self._plan.steps, self._evaluation.observer, self._target.now_us())
+        return [fault for fault, left_us in active if left_us <= FAULTS_S_MAX * US_PER_SECOND]
 
     def _checks(self) -> OpenChecks:
         return OpenChecks(self._evaluation, self._target.now_us())

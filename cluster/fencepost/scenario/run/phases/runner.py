@@ -58,7 +58,7 @@ from fencepost.scenario.run.phases.idle_steps import idle_quotas
 from fencepost.scenario.run.phases.incident_chart import ChartRecorder
 from fencepost.scenario.run.phases.incidents import with_incident
 from fencepost.scenario.run.phases.lab import Lab
-from fencepost.scenario.run.phases.overtime import REAL_FAULTS_S_MAX, OvertimePhase, may_have_overtime
+from fencepost.scenario.run.phases.overtime import FAULTS_S_MAX, OvertimePhase, awaits_faults, may_have_overtime
 from fencepost.scenario.run.phases.read_back import RECOVERY_US_MAX, ReadBack
 from fencepost.scenario.run.phases.rolling_restarts import rejoin_warnings
 from fencepost.scenario.run.phases.schedule import Schedule
@@ -349,14 +349,11 @@ class _Runner:
         return evaluation.found(evidence, further, self._explain_stall, replace(limits, stalls=stalls))
 
     def _checks_of_durations(self) -> Iterator[CheckResult]:
-        """Yield an unknown check for a fault on real processes that was too long to wait for."""
-        if self._target.kind == "sim" or self._plan.scenario.overtime is False:
+        """Yield an unknown check for a fault that was too long to wait for."""
+        if not awaits_faults(self._plan):
             return
-        heal_us = self._observer.phases["heal"]
-        active = active_timed_faults(self._plan.steps, self._observer.moments, heal_us)
-        if steps := [
-            fault.event.step for fault, due_us in active if due_us > heal_us + REAL_FAULTS_S_MAX * US_PER_SECOND
-        ]:
+        left_us = active_timed_faults(self._plan.steps, self._observer, self._observer.phases["heal"])
+        if steps := [fault.event.step for fault, own_us in left_us if own_us > FAULTS_S_MAX * US_PER_SECOND]:
             detail = f"the run ended long before {', '.join(steps)} did. Raise `duration`, or leave out `for`"
             yield CheckResult("durations", "finally", "every fault lasted as stated", "unknown", "holds", detail)
 
