@@ -20,7 +20,7 @@ from fencepost.base.trace.programs import TRACE_RECORDS
 from fencepost.lab.quantities import SEEDS_MAX
 from fencepost.runtime.collector import collection_postponed
 from fencepost.scenario import Document
-from fencepost.testing.expectations import PartialPass, warn
+from fencepost.testing.expectations import Inconclusive, PartialPass, warn
 from fencepost.testing.random_faults.argument import FaultChoice, FaultsArgument, read_faults
 from fencepost.testing.random_faults.hits import (
     FaultTally,
@@ -116,15 +116,19 @@ def _conclude(tally: FaultTally, seeds: Sequence[int], new_run: NewRun, choice: 
     return error
 
 
-def _run_seed(setup: Setup, test: Test, document: Document, seed: int, choice: FaultChoice | None) -> None:
-    """Raise the failure of one seed. The last seed is also inconclusive if the faults hit nothing on any."""
+def _run_seed(
+    setup: Setup, test: Test, document: Document, seed: int, choice: FaultChoice | None
+) -> Inconclusive | None:
+    """Raise the failure of one seed. The last seed is also inconclusive if the faults hit nothing on any.
+
+    A doubt about a discarded run is returned, so that it does not hide the failure of a later seed.
+    """
     __tracebackhide__ = True
     new_run = functools.partial(SimulatedRun, test, document)
     run, error, doubt, warnings = execute_seed(new_run, seed, choice)
     if run.has_only_missed_violations and "timer-phases" not in document:
         # As in a scenario, an expected violation may need an exact race. A test states it only while it runs.
-        _run_seed(setup, test, document | {"timer-phases": "fixed"}, seed, choice)
-        return
+        return _run_seed(setup, test, document | {"timer-phases": "fixed"}, seed, choice)
     for text in warnings if error is None else ():
         warn(text, PartialPass, stacklevel=1)
     if choice is not None and (player := run.faults) is not None:
@@ -134,13 +138,14 @@ def _run_seed(setup: Setup, test: Test, document: Document, seed: int, choice: F
             run, error = shrunk_failure(run, error, functools.partial(new_run, seed), choice)
         else:
             warn_of_limits(player, has_checks=run.has_checks)
-            error = doubt or spared_application(player, choice)
+            error = spared_application(player, choice)
         if error is None and seed == setup.numbers()[-1]:
             error = _conclude(tally, setup.numbers(), new_run, choice)
     run.write_requested_reports()
     if error is not None:
         setup.failed_run = run
         raise error
+    return doubt
 
 
 def simulated(
@@ -212,9 +217,12 @@ def simulated(
             call.__module__ = test.__module__
             if fencepost_seed is None:
                 setup.tallies.pop(setup.case, None)
+            doubt = None
             for seed in setup.numbers() if fencepost_seed is None else (fencepost_seed,):
                 with collection_postponed():
-                    _run_seed(setup, call, document, seed, choice)
+                    doubt = _run_seed(setup, call, document, seed, choice) or doubt
+            if doubt is not None:
+                raise doubt
             if fencepost_seed is None and choice is not None and choice.listed is None:  # pytest has its own summary
                 sys.stderr.write(f"{test.__name__}: {summary_text(setup.tallies[setup.case].seeds.values())}\n")
 
