@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from fencepost.tools.schemas.avro_format import AvroSchema
+from fencepost.lab.schemas.avro_format import AvroSchema
 
 TEXT = st.text(max_size=5)
 PLAIN: dict[str, st.SearchStrategy[Any]] = {

@@ -11,7 +11,7 @@ from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, Proto
 from confluent_kafka.serialization import MessageField, SerializationContext
 from google.protobuf.message_factory import GetMessageClass
 
-from fencepost.tools.schemas.protobuf_format import ProtobufSchema
+from fencepost.lab.schemas.protobuf_format import ProtobufSchema
 from fencepost.tools.schemas.registered_schemas import RegisteredSchemas, schema_id_in
 from fencepost.tools.schemas.registry_server import serve_registry
 from fencepost.tools.schemas.registry_store import SchemaStore

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from fencepost.tools.schemas.protobuf_format import ProtobufFile
+from fencepost.lab.schemas.protobuf_format import ProtobufFile
 from fencepost.tools.schemas.registry_store import Reference, RegistryError, SchemaStore, StoredSchema
 
 STRING, INTEGER, NULL = {"type": "string"}, {"type": "integer"}, {"type": "null"}

@@ -22,7 +22,7 @@ from google.protobuf.message_factory import GetMessageClass
 
 from dead_port import DEAD_ADDRESS
 from fencepost.lab import LabError
-from fencepost.tools.schemas.protobuf_format import ProtobufSchema
+from fencepost.lab.schemas.protobuf_format import ProtobufSchema
 from fencepost.tools.schemas.registry_client import SchemaRegistry
 from fencepost.tools.schemas.registry_server import serve_registry
 from fencepost.tools.schemas.registry_store import SchemaStore

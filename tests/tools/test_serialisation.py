@@ -8,10 +8,11 @@ from pathlib import Path
 import pytest
 
 from fencepost.lab import LabError
+from fencepost.lab.schemas.formats import load_schema
+from fencepost.lab.schemas.protobuf_format import read_indexes, write_indexes
 from fencepost.tools.schemas import serialization as serialisation
-from fencepost.tools.schemas.protobuf_format import read_indexes, write_indexes
 from fencepost.tools.schemas.registry_client import SchemaRegistry
-from fencepost.tools.schemas.serialization import Serialization, load_schema, make_decoder, make_encoder
+from fencepost.tools.schemas.serialization import Serialization, make_decoder, make_encoder
 
 AVRO = """{"type": "record", "name": "Order", "fields": [
     {"name": "id", "type": "int"}, {"name": "note", "type": ["null", "string"], "default": null}]}"""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -33,6 +34,7 @@ def validate(files: Annotated[list[Path], typer.Argument(metavar="FILE...", help
             plans = make_all_plans(load(file))
             check_lesson(plans[0])
             _check_sweep(plans[0])
+            _check_files(plans)
             _review(file, plans[0])
         except ScenarioError as error:
             code = USAGE
@@ -41,6 +43,24 @@ def validate(files: Annotated[list[Path], typer.Argument(metavar="FILE...", help
             variants = "1 variant" if len(plans) == 2 else f"{len(plans) - 1} variants"
             typer.echo(f"{file}: sound, with {variants}")
     raise typer.Exit(code)
+
+
+def _check_files(plans: Sequence[Plan]) -> None:
+    """Raise ScenarioError with the first mistake in each topic's schemas or records."""
+    from fencepost.scenario import ScenarioError
+
+    problems: dict[str, None] = {}
+    for plan in plans:
+        for name, topic in plan.scenario.cluster.topics.items():
+            if topic.files:
+                from fencepost.scenario.workloads.topic_files import TopicFiles
+
+                try:
+                    TopicFiles(name, topic, plan.cluster).checked_count()
+                except LabError as error:
+                    problems[f"cluster/topics/{name}: {error.cause} {error.remedy}"] = None
+    if problems:
+        raise ScenarioError(list(problems))
 
 
 def _check_sweep(plan: Plan) -> None:

@@ -91,6 +91,7 @@ def console_consumer(
     deserializers = {"key.deserializer": key_deserializer, "value.deserializer": value_deserializer}
     keys = Serialization(key_format, key_schema, key_message, schema_registry)
     values = Serialization(value_format, value_schema, value_message, schema_registry)
+    keys, values = serialisation_options.with_cluster_registry(keys, values, properties["bootstrap.servers"])
     prints = make_printer(formatter, formatter_config, formatter_property, deserializers, (keys, values))
     _print_records(properties, selection, prints, (max_messages, timeout_ms), skips_errors=skip_message_on_error)
 

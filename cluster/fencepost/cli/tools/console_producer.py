@@ -132,6 +132,7 @@ def console_producer(
     reader = _reader(line_reader, reader_config, reader_property)
     keys = Serialization(key_format, key_schema, key_message, schema_registry)
     values = Serialization(value_format, value_schema, value_message, schema_registry)
+    keys, values = serialisation_options.with_cluster_registry(keys, values, chosen["bootstrap.servers"])
     encoders = make_encoder(keys, f"{name}-key"), make_encoder(values, f"{name}-value")
     with Interrupts() as interrupts:
         _send_lines(_sender(name, chosen, interrupts, sync), chosen["bootstrap.servers"], reader, *encoders)

@@ -80,6 +80,7 @@ def console_share_consumer(
     deserializers = {"key.deserializer": key_deserializer, "value.deserializer": value_deserializer}
     keys = Serialization(key_format, key_schema, key_message, schema_registry)
     values = Serialization(value_format, value_schema, value_message, schema_registry)
+    keys, values = serialisation_options.with_cluster_registry(keys, values, properties["bootstrap.servers"])
     prints = make_printer(formatter, formatter_config, formatter_property, deserializers, (keys, values))
     acknowledge_type = "RELEASE" if release else "REJECT" if reject else "ACCEPT"
     _print_shared(properties, name, acknowledge_type, (max_messages, timeout_ms), prints)

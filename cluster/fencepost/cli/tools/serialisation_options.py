@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated
 
 import typer
+
+if TYPE_CHECKING:
+    from fencepost.tools.schemas.serialization import Serialization
 
 _FORMATS = "string, json, avro or protobuf."
 
@@ -27,7 +31,21 @@ RegistryOption = Annotated[
     str | None,
     typer.Option(
         "--schema-registry",
-        help="Schema registry URL. Records then carry a schema ID, in Confluent's wire format.",
+        help="The registry whose schema IDs the records carry, or '' for none. Default: the running cluster's.",
         metavar="URL",
     ),
 ]
+
+
+def with_cluster_registry(
+    keys: Serialization, values: Serialization, servers: str
+) -> tuple[Serialization, Serialization]:
+    """Use the registry that belongs to the brokers, unless --schema-registry is given."""
+    from fencepost.tools.client.local_cluster import registry_of
+
+    if values.registry is not None or keys.format == values.format == "string":
+        return keys, values
+    url = registry_of(servers)
+    return replace(keys, registry=url, is_registry_optional=True), replace(
+        values, registry=url, is_registry_optional=True
+    )

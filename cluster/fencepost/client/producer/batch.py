@@ -46,16 +46,21 @@ class PendingRecord(Struct, frozen=True):
 
     def size_upper_bound(self) -> int:
         """Return the most that a batch with only this record can take, before compression."""
-        fields = [self.key, self.value]
-        for name, value in self.headers:
-            fields += name.encode(), value
-        size_bytes = HEADER.size + _RECORD_OVERHEAD_BYTES_MAX + 1
-        for content in fields:
-            size_bytes += 1  # the first byte of its length
-            if content:
-                length = len(content)
-                size_bytes += length.bit_length() // 7 + length
-        return size_bytes
+        return record_size_upper_bound(self.key, self.value, self.headers)
+
+
+def record_size_upper_bound(key: bytes | None, value: bytes | None, headers: RecordHeaders) -> int:
+    """Return the most that a batch with only one record can take, before compression."""
+    fields = [key, value]
+    for name, header in headers:
+        fields += name.encode(), header
+    size_bytes = HEADER.size + _RECORD_OVERHEAD_BYTES_MAX + 1
+    for content in fields:
+        size_bytes += 1  # the first byte of its length
+        if content:
+            length = len(content)
+            size_bytes += length.bit_length() // 7 + length
+    return size_bytes
 
 
 class ProducerBatch(Struct, eq=False):

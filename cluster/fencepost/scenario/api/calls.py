@@ -26,6 +26,7 @@ from fencepost.scenario.language.document import Document, read_document
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.language.setting_names import full_paths
+from fencepost.scenario.language.topic_paths import with_absolute_paths
 from fencepost.scenario.library import scenario_file
 from fencepost.scenario.run.backends.launch import World, replay_command, require_backend, run_in
 from fencepost.scenario.run.output.records import records_of
@@ -112,7 +113,8 @@ def sweep(
 def _load(scenario: Source) -> tuple[Path | None, Document]:
     if isinstance(scenario, Mapping):
         return None, read_document(json.dumps(dict(scenario), ensure_ascii=False))
-    return Path(scenario), read_document(read_text(scenario_file(Path(scenario))))
+    path = scenario_file(Path(scenario))
+    return Path(scenario), with_absolute_paths(read_document(read_text(path)), path)
 
 
 def _planned(document: Document, variant: str | None, settings: Mapping[str, object]) -> tuple[Plan, tuple[str, ...]]:

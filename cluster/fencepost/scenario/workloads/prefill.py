@@ -3,49 +3,113 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from functools import partial
+from itertools import chain, islice
 
-from fencepost.base.trace.events import RecordAcknowledged
+from fencepost.base.trace.events import RecordAcknowledged, RecordSent
 from fencepost.client.errors import ClientError
 from fencepost.lab import Target
 from fencepost.lab.errors import LabError
 from fencepost.lab.targets.producers import new_producer
 from fencepost.scenario.language.keys.clients import DEFAULT_COMPRESSION_RATIO
 from fencepost.scenario.language.keys.cluster import PREFILL, Topic
-from fencepost.scenario.language.planning.keyed_records import compacted_topics
+from fencepost.scenario.language.planning.keyed_records import NAME_HEADER, key_text
 from fencepost.scenario.workloads.libraries import error_name
 from fencepost.scenario.workloads.padding import ONLY_DOTS, padded
 from fencepost.scenario.workloads.records import outgoing
+from fencepost.scenario.workloads.topic_files import InitialRecord, TopicFiles
 
 _CHUNK_RECORDS = 500
 _CHUNK_TIMEOUT_S = 60.0
 
 
 async def prefill(target: Target, topics: Mapping[str, Topic], *, may_compress: bool = True) -> None:
-    """Fill every topic that has `records`. Raises LabError if the cluster does not accept them."""
+    """Fill every topic of a run that has `records`. Raises LabError for a bad file, or if the cluster rejects them."""
     ratio = DEFAULT_COMPRESSION_RATIO if may_compress else ONLY_DOTS
-    for name, topic in topics.items():
-        if topic.records:
-            await target.spawn_client(PREFILL, partial(_fill, target, name, topic, ratio)).wait()
+    contents = [TopicFiles(name, topic, target.spec) for name, topic in topics.items() if topic.records or topic.files]
+    schema_ids = _numbered_schemas(contents)
+    for files in contents:
+        if files.records_file:
+            await write_records(target, files, _traced(files.name, files.records(schema_ids)))
+        elif files.topic.records:
+            await write_records(target, files, generated_records(files, ratio))
 
 
-async def _fill(target: Target, name: str, topic: Topic, compression_ratio: float) -> None:
-    limit = topic.record_size + 2**20
-    producer = new_producer(target, PREFILL, {"max.request.size": str(limit), "buffer.memory": str(limit + 2**25)})
-    needs_keys = name in compacted_topics(target.spec)
+def _numbered_schemas(contents: Iterable[TopicFiles]) -> dict[str, int]:
+    """Return the ID that a new registry would give each subject, because a run has no registry."""
+    by_text: dict[str, int] = {}
+    by_subject = {}
+    for schema in chain.from_iterable(files.schemas for files in contents):
+        for text in (*schema.imports.values(), schema.codec.text):
+            by_text.setdefault(text, len(by_text) + 1)
+        by_subject[schema.subject] = by_text[schema.codec.text]
+    return by_subject
+
+
+def generated_records(
+    files: TopicFiles, compression_ratio: float = DEFAULT_COMPRESSION_RATIO
+) -> Iterator[InitialRecord]:
+    """Yield the records of a topic whose `records` is a number."""
+    name, topic = files.name, files.topic
+    for number in range(files.checked_count()):
+        label = _label(name, number)
+        value = padded(label, topic.record_size, compression_ratio)
+        record = outgoing(name, number % topic.partitions, label, label if files.needs_keys else "", value)
+        headers = tuple(record.arguments.get("headers", ()))
+        yield InitialRecord(record.event.partition, record.arguments["key"], value, headers, event=record.event)
+
+
+def _traced(topic: str, records: Iterable[InitialRecord]) -> Iterator[InitialRecord]:
+    """Give each record a name, by which a run's checks follow it."""
+    for number, record in enumerate(records):
+        label = _label(topic, number)
+        is_tombstone = record.key is not None and record.value is None
+        size = len(record.key or b"") + len(record.value or b"")
+        record.headers += ((NAME_HEADER, label.encode()),)
+        record.event = RecordSent(topic, record.partition, label, key_text(record.key), is_tombstone, size)
+        yield record
+
+
+def _label(topic: str, number: int) -> str:
+    return f"{PREFILL}-{topic}-{number:06d}"
+
+
+async def write_records(target: Target, files: TopicFiles, records: Iterator[InitialRecord]) -> None:
+    """Write a topic's records. Raises LabError if the cluster does not accept them."""
+    client = target.spawn_client(PREFILL, partial(_write, target, files, records))
     try:
-        for first in range(0, topic.records, _CHUNK_RECORDS):
+        await client.wait()
+    except asyncio.CancelledError:
+        await client.stop()
+        raise
+
+
+async def _write(target: Target, files: TopicFiles, records: Iterator[InitialRecord]) -> None:
+    name = files.name
+    limit = (files.configs.integer("message.max.bytes") if files.records_file else files.topic.record_size) + 2**20
+    limit = min(limit, 2**31 - 1)
+    producer = new_producer(target, PREFILL, {"max.request.size": str(limit), "buffer.memory": str(limit + 2**25)})
+    try:
+        for first in records:
             async with asyncio.timeout(_CHUNK_TIMEOUT_S):
                 pending = []
-                for number in range(first, min(first + _CHUNK_RECORDS, topic.records)):
-                    label = f"{PREFILL}-{name}-{number:06d}"
-                    value = padded(label, topic.record_size, compression_ratio)
-                    record = outgoing(name, number % topic.partitions, label, label if needs_keys else "", value)
-                    target.emit(PREFILL, record.event)
-                    pending.append((record.event, await producer.send(name, **record.arguments)))
+                for record in chain([first], islice(records, _CHUNK_RECORDS - 1)):
+                    if record.event is not None:
+                        target.emit(PREFILL, record.event)
+                    delivery = await producer.send(
+                        name,
+                        record.value,
+                        record.key,
+                        partition=record.partition,
+                        timestamp_ms=record.timestamp_ms,
+                        headers=record.headers,
+                    )
+                    pending.append((record.event, delivery))
                 for sent, delivery in pending:
-                    target.emit(PREFILL, RecordAcknowledged(name, sent.partition, sent.value, (await delivery).offset))
+                    offset = (await delivery).offset
+                    if sent is not None:
+                        target.emit(PREFILL, RecordAcknowledged(name, sent.partition, sent.value, offset))
     except (ClientError, TimeoutError) as error:
         remedy = "Check records and record-size against max.message.bytes and the disk capacity."
         raise LabError(f"Could not fill the topic {name}: {error_name(error)}.", remedy) from error

@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
 from typing import NamedTuple
 
+from fencepost.lab.client.kafka_client import split_address
 from fencepost.lab.client.security import require_published
+from fencepost.lab.errors import LabError
 from fencepost.lab.home import DEFAULT_NAME, cluster_names
 from fencepost.lab.supervisor.client import is_running, send_command
 from fencepost.tools.errors import usage
 
 NO_ADDRESS = 'Missing required argument "[bootstrap-server]"'
+
+_THIS_MACHINE = ("localhost", "127.0.0.1", "::1")
 
 
 class LocalCluster(NamedTuple):
@@ -33,3 +38,25 @@ def running_cluster() -> LocalCluster:
     require_published(status.get("routes", ()), "This tool")
     login = Path(status["data_directory"], "security", "client.properties")
     return LocalCluster(running[0], status["bootstrap"], login if status["properties"] else None)
+
+
+def registry_of(servers: str) -> str | None:
+    """Return the URL of the schema registry that belongs to these brokers, if one is known.
+
+    It is that of the running cluster that has them. Otherwise, SCHEMA_REGISTRY_URL goes with BOOTSTRAP_SERVERS.
+    """
+    wanted = _endpoints(servers)
+    for name in filter(is_running, cluster_names()):
+        try:
+            status = send_command(name, "admin-access")
+        except LabError:  # it is stopping, or belongs to another release
+            continue
+        if "schema_registry" in status and wanted & _endpoints(status["bootstrap"]):
+            return str(status["schema_registry"])
+    exported = os.environ.get("BOOTSTRAP_SERVERS", "").replace(" ", "")
+    return os.environ.get("SCHEMA_REGISTRY_URL") if exported == servers else None
+
+
+def _endpoints(servers: str) -> set[tuple[str, int]]:
+    addresses = map(split_address, servers.split(","))
+    return {("localhost" if host in _THIS_MACHINE else host, port) for host, port in addresses}

@@ -1,1 +1,1 @@
-"""Avro, JSON Schema and Protobuf serialization, and the schema registry."""
+"""The schema registry, and the serialization options of the console tools."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from fencepost.tools.schemas.avro_format import parse_avro
+from fencepost.lab.schemas.avro_format import parse_avro
 from fencepost.tools.schemas.comparison import Comparisons, Problem, SchemaSource
 
 _PROMOTIONS: Mapping[str, tuple[str, ...]] = {

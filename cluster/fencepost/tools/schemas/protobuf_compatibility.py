@@ -8,8 +8,8 @@ from typing import Any
 from google.protobuf.descriptor_pb2 import DescriptorProto
 from google.protobuf.descriptor_pb2 import FieldDescriptorProto as Field
 
+from fencepost.lab.schemas.protobuf_format import ProtobufFile
 from fencepost.tools.schemas.comparison import Comparisons, Problem, SchemaSource
-from fencepost.tools.schemas.protobuf_format import ProtobufFile
 
 _TEXT = (Field.TYPE_STRING, Field.TYPE_BYTES)
 _SAME_ENCODING = (

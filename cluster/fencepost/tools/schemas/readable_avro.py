@@ -9,9 +9,9 @@ from typing import Any
 
 from fastavro.schema import SchemaParseException
 
+from fencepost.lab.schemas.avro_format import AvroSchema, parse_avro
+from fencepost.lab.schemas.avro_json import AvroJson
 from fencepost.tools.errors import usage
-from fencepost.tools.schemas.avro_format import AvroSchema, parse_avro
-from fencepost.tools.schemas.avro_json import AvroJson
 from fencepost.tools.schemas.readable_json import decimal_of, parse_decimal, read_exact, unscaled_bytes, write_exact
 
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from datetime import date
 from typing import Any
 
-from fencepost.tools.schemas.protobuf_format import ProtobufSchema, read_indexes
+from fencepost.lab.schemas.protobuf_format import ProtobufSchema, read_indexes
 from fencepost.tools.schemas.readable_json import decimal_of, parse_decimal, read_exact, unscaled_bytes, write_exact
 
 _DECIMAL, _DATE = "confluent.type.Decimal", "google.type.Date"

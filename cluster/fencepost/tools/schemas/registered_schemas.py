@@ -8,10 +8,10 @@ from threading import Lock
 from typing import TYPE_CHECKING
 
 from fencepost.lab.errors import LabError
+from fencepost.lab.schemas.formats import FRAME, MAGIC, Schema, is_tombstone, load_schema
 from fencepost.tools.errors import failure
 from fencepost.tools.schemas.readable_protobuf import ReadableProtobuf
 from fencepost.tools.schemas.registry_client import SchemaRegistry
-from fencepost.tools.schemas.serialization import FRAME, MAGIC, Schema, is_tombstone, load_schema
 
 if TYPE_CHECKING:
     from google.protobuf.descriptor import Descriptor

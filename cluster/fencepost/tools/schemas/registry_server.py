@@ -24,8 +24,8 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 from fencepost.base.addresses import (
     host_and_port,
 )
+from fencepost.lab.schemas.protobuf_format import ProtobufFile, is_serialized
 from fencepost.runtime.live.port_conflicts import create_server
-from fencepost.tools.schemas.protobuf_format import ProtobufFile, is_serialized
 from fencepost.tools.schemas.registry_store import KINDS, Reference, RegistryError, SchemaStore, StoredSchema, Version
 
 OnChange = Callable[[SchemaStore], None]

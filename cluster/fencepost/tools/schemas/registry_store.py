@@ -13,12 +13,12 @@ from typing import Any, NoReturn
 from uuid import NAMESPACE_OID, uuid5
 
 from fencepost.lab.errors import LabError
-from fencepost.tools.schemas.avro_format import check_declarations, parse_avro
+from fencepost.lab.schemas.avro_format import check_declarations, parse_avro
+from fencepost.lab.schemas.formats import load_schema
+from fencepost.lab.schemas.protobuf_format import ProtobufFile
 from fencepost.tools.schemas.comparison import Problem, SchemaSource
 from fencepost.tools.schemas.compatibility import reading_problems
 from fencepost.tools.schemas.json_shapes import root_shape
-from fencepost.tools.schemas.protobuf_format import ProtobufFile
-from fencepost.tools.schemas.serialization import load_schema
 
 LEVELS = ("NONE", "BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE")
 DEFAULT_LEVEL = "BACKWARD"

@@ -1,51 +1,35 @@
-"""Selects encoders and decoders, optionally with Confluent's wire format: a zero byte, the schema ID, the payload."""
+"""Selects encoders and decoders, optionally with a registry's schema IDs."""
 
 from __future__ import annotations
 
-import struct
-from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from collections.abc import Callable
+from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Protocol
 
 from fencepost.lab.errors import LabError
+from fencepost.lab.schemas.formats import FRAME, MAGIC, REGISTRY_KINDS, Schema, is_tombstone, load_schema
+from fencepost.lab.schemas.schema_files import read_schema
 from fencepost.tools.errors import failure, usage
 from fencepost.tools.schemas.registry_client import SchemaRegistry
-from fencepost.tools.schemas.schema_files import read_schema
 
 Encoder = Callable[[str], bytes | None]
 Decoder = Callable[[bytes], bytes]
 
 FORMATS = ("string", "json", "avro", "protobuf")
 
-_REGISTRY_KINDS = {"json": "JSON", "avro": "AVRO", "protobuf": "PROTOBUF"}
-FRAME = struct.Struct(">bi")
-MAGIC = 0
-
-
-class Schema(Protocol):
-    """A schema and its format."""
-
-    text: str
-    """The schema as stored in a registry."""
-
-    def encode(self, text: str, *, framed: bool) -> bytes:
-        """Encode a line. `framed` means that a schema ID will precede the result. Raises ValueError."""
-        ...
-
-    def decode(self, payload: bytes, *, framed: bool) -> str:
-        """Turn bytes into a line. Raises ValueError."""
-        ...
-
 
 @dataclass(frozen=True, slots=True)
 class Serialization:
-    """Serialization options: the format, schema file, Protobuf message name and registry URL."""
+    """Serialization options: the format, schema file, Protobuf message name and registry URL.
+
+    `is_registry_optional` means that the user did not name the registry, so records without a schema ID are fine too.
+    """
 
     format: str = "string"
     schema_file: Path | None = None
     message: str | None = None
     registry: str | None = None
+    is_registry_optional: bool = False
 
     def check(self) -> None:
         """Raise LabError (usage) when the format is unknown."""
@@ -61,12 +45,14 @@ def make_encoder(chosen: Serialization, subject: str) -> Encoder:
     chosen.check()
     if chosen.format == "string":
         return str.encode
+    if chosen.schema_file is None and chosen.is_registry_optional:
+        chosen = replace(chosen, registry=None)
     if chosen.schema_file is None and (chosen.format != "json" or chosen.registry):
         raise usage(f"The format {chosen.format} needs a schema.", "Add --value-schema or --key-schema.")
     schema, imports = _given_schema(chosen)
     frame = b""
     if chosen.registry:
-        kind = _REGISTRY_KINDS[chosen.format]
+        kind = REGISTRY_KINDS[chosen.format]
         schema_id = SchemaRegistry(chosen.registry).register(subject, kind, schema.text, imports)
         frame = FRAME.pack(MAGIC, schema_id)
 
@@ -78,11 +64,6 @@ def make_encoder(chosen: Serialization, subject: str) -> Encoder:
         return None if frame and is_tombstone(chosen.format, text) else frame + payload
 
     return encode
-
-
-def is_tombstone(name: str, text: str) -> bool:
-    """Whether a valid value is a top-level null, for which Confluent's serializers write neither ID nor payload."""
-    return name in ("avro", "json") and text.strip() == "null"
 
 
 def _remedy(chosen: Serialization, text: str) -> str:
@@ -102,9 +83,12 @@ def make_decoder(chosen: Serialization) -> Decoder | None:
     chosen.check()
     if chosen.format == "string":
         return None
+    has_own_schema = chosen.schema_file is not None or chosen.format == "json"
     if chosen.registry:
-        return _RegistryDecoder(chosen, SchemaRegistry(chosen.registry)).decode
-    if chosen.schema_file is None and chosen.format != "json":
+        accepts_plain = chosen.is_registry_optional and has_own_schema
+        plain = make_decoder(replace(chosen, registry=None)) if accepts_plain else None
+        return _RegistryDecoder(chosen, SchemaRegistry(chosen.registry), plain).decode
+    if not has_own_schema:
         raise usage(f"The format {chosen.format} needs a schema.", "Pass a schema file or --schema-registry.")
     schema, _ = _given_schema(chosen)
 
@@ -115,14 +99,23 @@ def make_decoder(chosen: Serialization) -> Decoder | None:
 
 
 class _RegistryDecoder:
-    """Decodes records that start with a schema ID, and caches the schemas."""
+    """Decodes records that start with a schema ID, and caches the schemas. `plain` decodes the other records."""
 
-    def __init__(self, chosen: Serialization, registry: SchemaRegistry) -> None:
+    def __init__(self, chosen: Serialization, registry: SchemaRegistry, plain: Decoder | None) -> None:
+        self._plain = plain
         self._chosen = chosen
         self._registry = registry
         self._schemas: dict[int, Schema] = {}
 
     def decode(self, content: bytes) -> bytes:
+        try:
+            return self._decode_with_id(content)
+        except LabError:
+            if self._plain is None:
+                raise
+            return self._plain(content)  # plain Avro can start with a zero byte too
+
+    def _decode_with_id(self, content: bytes) -> bytes:
         if len(content) < FRAME.size or content[0] != MAGIC:
             raise failure(
                 f"A record of {len(content)} bytes carries no schema id.",
@@ -130,7 +123,7 @@ class _RegistryDecoder:
             )
         schema_id = FRAME.unpack_from(content)[1]
         if schema_id not in self._schemas:
-            text, imports = self._registry.find(schema_id, _REGISTRY_KINDS[self._chosen.format])
+            text, imports = self._registry.find(schema_id, REGISTRY_KINDS[self._chosen.format])
             self._schemas[schema_id] = load_schema(self._chosen.format, text, self._chosen.message, imports)
         return _decoded(self._schemas[schema_id], content[FRAME.size :], self._chosen.format, framed=True)
 
@@ -143,25 +136,6 @@ def _decoded(schema: Schema, payload: bytes, name: str, *, framed: bool) -> byte
             f"A record of {len(payload)} bytes is not valid {name}: {error}",
             "Check the schema, or skip such records with --skip-message-on-error.",
         ) from error
-
-
-def load_schema(name: str, text: str | None, message: str | None, imports: Mapping[str, str]) -> Schema:
-    """Parse a JSON, Avro or Protobuf schema. Raises LabError (usage).
-
-    `message` selects the Protobuf message type. `imports` has the referenced schemas by name, in dependency order.
-    """
-    if name == "json":
-        from fencepost.tools.schemas.json_format import JsonSchema
-
-        return JsonSchema(text, imports)
-    assert text is not None, "only JSON can be used without a schema"
-    if name == "avro":
-        from fencepost.tools.schemas.avro_format import AvroSchema
-
-        return AvroSchema(text, imports)
-    from fencepost.tools.schemas.protobuf_format import ProtobufSchema
-
-    return ProtobufSchema(text, message, imports)
 
 
 def _given_schema(chosen: Serialization) -> tuple[Schema, dict[str, str]]:

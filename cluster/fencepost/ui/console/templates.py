@@ -6,7 +6,7 @@ import json
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
-from fencepost.tools.schemas.avro_format import parse_avro
+from fencepost.lab.schemas.avro_format import parse_avro
 from fencepost.tools.schemas.registered_schemas import RegisteredSchema
 
 if TYPE_CHECKING:

@@ -72,9 +72,12 @@ def require_contained(plan: Plan) -> None:
     if plan.programs:
         reason = "the web UI and export never start programs; use `fencepost run --allow-exec`, then open the saved run"
         raise ScenarioError([f"clients/{name}/run: {reason}" for name in plan.programs])
+    file_keys = plan.scenario.cluster.file_keys
     if plan.cluster.properties.get(_KEYS_FILE):
+        file_keys.append(f"cluster/config/{_KEYS_FILE}")
+    if file_keys:
         reason = "the web UI and export never read a file that a scenario names; use `fencepost run`"
-        raise ScenarioError([f"cluster/config/{_KEYS_FILE}: {reason}"])
+        raise ScenarioError([f"{key}: {reason}" for key in file_keys])
 
 
 def given_steps(texts: Sequence[str]) -> Document:

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+from pathlib import PurePath
 from typing import Annotated, Any, Literal
 
-from pydantic import BeforeValidator, Field, field_validator, model_validator
+from pydantic import AfterValidator, BeforeValidator, Field, field_validator, model_validator
 
 from fencepost.analysis.scenario_defaults import DEFAULT_PARTITIONS, with_counts
 from fencepost.base.capacity import CapacityRule, check_capacity
@@ -24,7 +25,12 @@ from fencepost.scenario.language.keys.field_types import (
 PREFILL = "prefill"
 """The client that writes the records that topics start with."""
 
+FILE_KEYS = ("records", "key-schema", "value-schema")
+"""The keys of a topic that can name a file."""
 
+SCHEMA_FORMATS = {".avsc": "avro", ".json": "json", ".proto": "protobuf"}
+
+_GENERATED_RECORDS_MAX = 1_000_000
 _HOUR_US = 3_600_000_000
 _ITERATION_US_MAX = 10_000
 
@@ -132,25 +138,59 @@ class Network(Strict):
     stable_bootstrap: bool = False
 
 
+def is_file_name(given: object) -> bool:
+    """Whether the value of one of `FILE_KEYS` is a path. YAML leaves a number such as `1_000` a string."""
+    return isinstance(given, str) and given.strip("0123456789_.+- ") != ""
+
+
+def _count_or_file(given: object) -> object:
+    if is_file_name(given):
+        return given
+    digits = str(given).replace("_", "").removesuffix(".0")
+    if not digits.isdecimal() or int(digits) > _GENERATED_RECORDS_MAX:
+        raise ValueError(f"write a number from 0 to {_GENERATED_RECORDS_MAX}, or a file such as orders.jsonl")
+    return int(digits)
+
+
+def _schema_file(given: str) -> str:
+    if PurePath(given).suffix.lower() not in SCHEMA_FORMATS:
+        raise ValueError("name a file that ends in .avsc (Avro), .json (JSON Schema) or .proto (Protobuf)")
+    return given
+
+
+_SchemaFile = Annotated[str, AfterValidator(_schema_file)]
+
+
 class Topic(Strict):
     """A topic that exists before the clients start.
 
     `replicas` lists the brokers of each partition, preferred leader first, and implies both counts. The topic starts
-    with `records` records, spread evenly over its partitions.
+    with `records`: a number of generated ones, spread evenly over its partitions, or those in a JSON Lines file.
     """
 
     partitions: int = Field(DEFAULT_PARTITIONS, ge=1)
     replication_factor: int = Field(1, ge=1)
     replicas: list[Annotated[list[str], Field(min_length=1)]] = Field(default_factory=list)
-    records: int = Field(default=0, ge=0, le=1_000_000)
+    records: Annotated[int | str, BeforeValidator(_count_or_file)] = 0
     record_size: RecordSize = 0
+    key_schema: _SchemaFile | None = None
+    value_schema: _SchemaFile | None = None
     config: Annotated[dict[str, ConfigText], ANY_CASE_BOOLEANS] = Field(default_factory=dict)
+
+    @property
+    def files(self) -> dict[str, str]:
+        """The paths that the topic names, by key."""
+        given = zip(FILE_KEYS, (self.records, self.key_schema, self.value_schema), strict=True)
+        return {key: path for key, path in given if isinstance(path, str)}
 
     @model_validator(mode="after")
     def _valid_contents(self) -> Topic:
-        if self.record_size and not self.records:
+        generated = self.records if isinstance(self.records, int) else 0
+        if generated and self.files:
+            raise ValueError("generated records match no schema: name a file, as in records: orders.jsonl")
+        if self.record_size and not generated:
             raise ValueError("record-size needs records, the number of records that the topic starts with")
-        if self.records * self.record_size > 10**9:
+        if generated * self.record_size > 10**9:
             raise ValueError("a topic can start with at most 1GB: lower records or record-size")
         return self
 
@@ -185,6 +225,11 @@ class ClusterSection(Strict):
     )
     security: Literal["none", "sasl", "both"] = "none"
     topics: dict[str, Topic] = Field(default_factory=dict)
+
+    @property
+    def file_keys(self) -> list[str]:
+        """The stated keys that name a file."""
+        return [f"cluster/topics/{name}/{key}" for name, topic in self.topics.items() for key in topic.files]
 
     @property
     def simulator_keys(self) -> list[str]:

@@ -22,6 +22,11 @@ def name_of(record: Any) -> str:
     return name.decode("utf-8", _ESCAPE_INVALID_BYTES) if name else ""
 
 
+def key_text(key: bytes | None) -> str:
+    """Return a key as the trace has it."""
+    return key.decode("utf-8", _ESCAPE_INVALID_BYTES) if key else ""
+
+
 def consumed(record: Any, *, final: bool = False, committed_only: bool = False) -> RecordConsumed:
     """Return the trace event for a consumed record."""
     key = record.key
@@ -32,7 +37,7 @@ def consumed(record: Any, *, final: bool = False, committed_only: bool = False) 
         name_of(record),
         final,
         committed_only,
-        key.decode("utf-8", _ESCAPE_INVALID_BYTES) if key else "",
+        key_text(key),
         key is not None and record.value is None,
     )
 

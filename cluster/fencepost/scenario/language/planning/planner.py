@@ -279,6 +279,8 @@ class _Planner:
                 self._try(f"clients/{name}", check_max_rate, client, scenario.cluster, self.spec)
         if scenario.measure is not None:
             self._try("measure", check_window, scenario.measure, scenario.duration)
+        if scenario.lesson is not None:  # a learner's answer must not read the files of the machine that grades it
+            self.problems += [f"{key}: a lesson cannot name a file" for key in scenario.cluster.file_keys]
         self._check_keys()
         self._check_assigned_topics()
         self._check_programs()

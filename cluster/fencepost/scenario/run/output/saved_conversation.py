@@ -30,6 +30,8 @@ def saved_conversation(folder: Path, *, finds_harm: bool = False) -> Conversatio
         plan = make_plan(read_document(read_text(folder / "scenario.yaml")))
         if plan.programs:
             return _names_only(folder, "its scenario starts programs")
+        if plan.scenario.cluster.file_keys:
+            return _names_only(folder, "its scenario reads files")
         conversation, repeated_hash = capture_with_hash(plan, seed, finds_harm=finds_harm)
     except (ScenarioError, LabError, SimulationError) as error:
         return _names_only(folder, f"its scenario no longer runs ({error})")

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from fencepost.base.json_text import on_one_line, read_record
-from fencepost.tools.errors import usage
+from fencepost.lab.errors import USAGE, LabError
 
 
 class JsonSchema:
@@ -31,7 +31,7 @@ class JsonSchema:
                 kind.check_schema(schema)
                 resources = [(name, DRAFT7.create_resource(json.loads(imported))) for name, imported in imports.items()]
             except (ValueError, TypeError, AttributeError, SchemaError, RecursionError) as error:
-                raise usage(f"Invalid JSON Schema: {_first_line(error)}", "See json-schema.org.") from error
+                raise LabError(f"Invalid JSON Schema: {_first_line(error)}", "See json-schema.org.", USAGE) from error
             self._validator = kind(schema, registry=Registry().with_resources(resources))
 
     def encode(self, text: str, *, framed: bool) -> bytes:

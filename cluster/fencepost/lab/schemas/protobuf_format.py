@@ -17,9 +17,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from fencepost.base.plain_text import shown
+from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.installation import install_advice
-from fencepost.tools.errors import usage
-from fencepost.tools.schemas.schema_files import imported_names
+from fencepost.lab.schemas.schema_files import imported_names
 
 if TYPE_CHECKING:
     from google.protobuf.descriptor import Descriptor
@@ -50,7 +50,9 @@ class ProtobufFile:
             for file in files.values():
                 self._pool.Add(file)
         except TypeError as error:
-            raise usage(f"Invalid Protobuf descriptor: {error}", "Correct the schema or its references.") from error
+            raise LabError(
+                f"Invalid Protobuf descriptor: {error}", "Correct the schema or its references.", USAGE
+            ) from error
         self.file = self._pool.FindFileByName(_FILE)
 
     def descriptor(self) -> str:
@@ -59,7 +61,7 @@ class ProtobufFile:
 
     def canonical_text(self) -> str:
         """Return the file as text that does not depend on comments, layout or the form in which it was given."""
-        from fencepost.tools.schemas.protobuf_text import proto_text
+        from fencepost.lab.schemas.protobuf_text import proto_text
 
         return proto_text(self._proto, self._pool)
 
@@ -72,7 +74,7 @@ class ProtobufSchema(ProtobufFile):
         super().__init__(text, imports)
         self._messages = list(_messages(self.file))
         if not self._messages:
-            raise usage("The .proto file has no message.", "Write one: message Order { string id = 1; }")
+            raise LabError("The .proto file has no message.", "Write one: message Order { string id = 1; }", USAGE)
         self._chosen = self._messages[0][1] if message is None else self._named(message)
 
     def encode(self, text: str, *, framed: bool) -> bytes:
@@ -117,7 +119,7 @@ class ProtobufSchema(ProtobufFile):
             if name in (descriptor.full_name, descriptor.name):
                 return descriptor
         names = ", ".join(descriptor.full_name for _, descriptor in self._messages)
-        raise usage(f"The .proto file has no message {name}.", f"It has {names}.")
+        raise LabError(f"The .proto file has no message {name}.", f"It has {names}.", USAGE)
 
     def _indexed(self, indexes: list[int]) -> Descriptor:
         for message_indexes, descriptor in self._messages:
@@ -218,7 +220,7 @@ def _add_well_known(name: str, files: dict[str, FileDescriptorProto]) -> None:
         module = importlib.import_module(package + name.removesuffix(".proto").replace("/", ".") + "_pb2")
     except ImportError as error:
         remedy = f"Supply the file, or install the standard ones. {install_advice('confluent-kafka[protobuf]>=2.8')}"
-        raise usage(f"The imported file {name} is missing.", remedy) from error
+        raise LabError(f"The imported file {name} is missing.", remedy, USAGE) from error
     file = FileDescriptorProto.FromString(module.DESCRIPTOR.serialized_pb)
     for imported in file.dependency:
         _add_well_known(imported, files)
@@ -249,7 +251,7 @@ def _compiled(text: str, name: str, compiled_files: Mapping[str, FileDescriptorP
         )
         if reason is not None:
             file = "The .proto file" if name == _FILE else f"{name}, which it imports,"
-            raise usage(f"{file} does not compile: {reason}", "Correct the schema: protobuf.dev.")
+            raise LabError(f"{file} does not compile: {reason}", "Correct the schema: protobuf.dev.", USAGE)
         return FileDescriptorSet.FromString(target.read_bytes())
 
 

@@ -11,8 +11,8 @@ from typing import Any
 
 from fencepost.base.json_text import read_record
 from fencepost.base.plain_text import shown
-from fencepost.tools.errors import usage
-from fencepost.tools.schemas.avro_json import AvroJson, kind_of, without_logical_types
+from fencepost.lab.errors import USAGE, LabError
+from fencepost.lab.schemas.avro_json import AvroJson, kind_of, without_logical_types
 
 
 def parse_avro(text: str, imports: Mapping[str, str], *, as_stored: bool = False) -> tuple[Any, dict[str, Any]]:
@@ -103,7 +103,7 @@ class AvroSchema:
             SchemaParseException,
             UnknownType,
         ) as error:
-            raise usage(f"Invalid Avro schema: {_reason(error)}", "See avro.apache.org.") from error
+            raise LabError(f"Invalid Avro schema: {_reason(error)}", "See avro.apache.org.", USAGE) from error
         self._schema = _self_contained(schema, self._names, set()) if imports else schema
         self._json = AvroJson(self._schema, self._names)
         # In Confluent's wire format, such a value fills the rest of the record, and has no length before it.

@@ -10,8 +10,8 @@ from pathlib import Path
 from typing import Any
 
 from fencepost.base.json_text import JsonError, read_json
+from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.text_files import read_text
-from fencepost.tools.errors import usage
 
 _PROTO_COMMENT = re.compile(r"//[^\n]*|/\*.*?\*/", re.DOTALL)
 _PROTO_IMPORT = re.compile(r"""\bimport\s+(?:public\s+|weak\s+)?["']([^"']+)["']\s*;""")
@@ -34,7 +34,9 @@ def _read(path: Path, format_name: str) -> str:
         try:
             read_json(text)
         except JsonError as error:
-            raise usage(f"{path} is not JSON: {error}.", f"The format {format_name} requires a JSON file.") from error
+            raise LabError(
+                f"{path} is not JSON: {error}.", f"The format {format_name} requires a JSON file.", USAGE
+            ) from error
     return text
 
 

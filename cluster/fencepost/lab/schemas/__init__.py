@@ -1,0 +1,1 @@
+"""The encoders and decoders of Avro, JSON Schema and Protobuf."""

@@ -1,0 +1,50 @@
+"""Selects a format's encoder, and defines Confluent's wire format: a zero byte, the schema ID, the payload."""
+
+from __future__ import annotations
+
+import struct
+from collections.abc import Mapping
+from typing import Protocol
+
+REGISTRY_KINDS = {"json": "JSON", "avro": "AVRO", "protobuf": "PROTOBUF"}
+FRAME = struct.Struct(">bi")
+MAGIC = 0
+
+
+class Schema(Protocol):
+    """A schema and its format."""
+
+    text: str
+    """The schema as stored in a registry."""
+
+    def encode(self, text: str, *, framed: bool) -> bytes:
+        """Encode a line. `framed` means that a schema ID will precede the result. Raises ValueError."""
+        ...
+
+    def decode(self, payload: bytes, *, framed: bool) -> str:
+        """Turn bytes into a line. Raises ValueError."""
+        ...
+
+
+def is_tombstone(name: str, text: str) -> bool:
+    """Whether a valid value is a top-level null, for which Confluent's serializers write neither ID nor payload."""
+    return name in ("avro", "json") and text.strip() == "null"
+
+
+def load_schema(name: str, text: str | None, message: str | None, imports: Mapping[str, str]) -> Schema:
+    """Parse a JSON, Avro or Protobuf schema. Raises LabError (usage).
+
+    `message` selects the Protobuf message type. `imports` has the referenced schemas by name, in dependency order.
+    """
+    if name == "json":
+        from fencepost.lab.schemas.json_format import JsonSchema
+
+        return JsonSchema(text, imports)
+    assert text is not None, "only JSON can be used without a schema"
+    if name == "avro":
+        from fencepost.lab.schemas.avro_format import AvroSchema
+
+        return AvroSchema(text, imports)
+    from fencepost.lab.schemas.protobuf_format import ProtobufSchema
+
+    return ProtobufSchema(text, message, imports)

@@ -1,0 +1,28 @@
+"""The paths of the files that a scenario's topics name. They are relative to the scenario's own file."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+from fencepost.scenario.language.document import Document
+from fencepost.scenario.language.keys.cluster import FILE_KEYS, is_file_name
+
+
+def with_absolute_paths(document: Document, scenario_file: Path) -> Document:
+    """Return a scenario that no longer depends on its location, and so can be saved or sent to another process."""
+    folder = scenario_file.absolute().parent
+    topics = ("cluster", "topics", "*")
+    for parents in (topics, ("variants", "*", "patch", *topics)):
+        document = _resolved(document, parents, folder)
+    return document
+
+
+def _resolved(part: Any, parents: tuple[str, ...], folder: Path) -> Any:
+    """Resolve the paths of the topics below `parents`. A malformed part is left for validation to report."""
+    if not isinstance(part, dict):
+        return part
+    if not parents:
+        return part | {key: str(folder / part[key]) for key in FILE_KEYS if is_file_name(part.get(key))}
+    keys = [key for key in part if parents[0] in ("*", key)]
+    return part | {key: _resolved(part[key], parents[1:], folder) for key in keys}

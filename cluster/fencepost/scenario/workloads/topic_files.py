@@ -1,0 +1,178 @@
+"""Reads a topic's schema files and its records file, which has one JSON object on each line.
+
+Records are streamed, so a file of any size takes little memory.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from functools import lru_cache
+from pathlib import Path
+from typing import Annotated
+
+import msgspec
+from msgspec import Raw, Struct
+
+from fencepost.base.config.configs import Configs
+from fencepost.base.json_text import on_one_line, read_record
+from fencepost.base.plain_text import shown
+from fencepost.base.trace.events import RecordSent
+from fencepost.client.producer.batch import record_size_upper_bound
+from fencepost.client.producer.partitioner import key_hash
+from fencepost.lab.errors import USAGE, LabError, sentence
+from fencepost.lab.schemas.formats import FRAME, MAGIC, Schema, load_schema
+from fencepost.lab.schemas.schema_files import read_schema
+from fencepost.lab.spec import ClusterSpec
+from fencepost.lab.text_files import file_lines
+from fencepost.scenario.language.keys.cluster import SCHEMA_FORMATS, Topic
+
+_NULL = Raw(b"null")
+_EXAMPLE = '{"key": "a", "value": {"id": 1}, "headers": {"source": "web"}, "partition": 0, "timestamp": 1800000000000}'
+_REASON_LENGTH_MAX = 300
+
+
+class _Line(Struct, forbid_unknown_fields=True, gc=False):
+    """Keys and values stay JSON text, so that their numbers keep every digit."""
+
+    value: Raw
+    key: Raw = _NULL
+    headers: dict[str, Raw] | None = None
+    partition: Annotated[int, msgspec.Meta(ge=0)] | None = None
+    timestamp: Annotated[int, msgspec.Meta(ge=0, le=2**63 - 1)] | None = None
+
+
+_LINES = msgspec.json.Decoder(_Line)
+
+
+class InitialRecord(Struct, gc=False):
+    """A record that a topic starts with. `event` is set if the trace follows it."""
+
+    partition: int
+    key: bytes | None
+    value: bytes | None
+    headers: tuple[tuple[str, bytes | None], ...] = ()
+    timestamp_ms: int | None = None
+    event: RecordSent | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class TopicSchema:
+    """The schema of a topic's keys or values. `format` is avro, json or protobuf."""
+
+    subject: str
+    file: Path
+    format: str
+    imports: Mapping[str, str]
+    codec: Schema
+
+
+class TopicFiles:
+    """The files of one topic. The constructor reads the schemas. Everything raises LabError (usage)."""
+
+    def __init__(self, name: str, topic: Topic, cluster: ClusterSpec) -> None:
+        self.name = name
+        self.topic = topic
+        self.records_file = Path(topic.records) if isinstance(topic.records, str) else None
+        self.configs = Configs.of(cluster.properties, cluster.profile).for_topic(topic.config)
+        self.needs_keys = "compact" in self.configs.text("log.cleanup.policy").split(",")
+        self._key_schema = _read_topic_schema(f"{name}-key", topic.key_schema)
+        self._value_schema = _read_topic_schema(f"{name}-value", topic.value_schema)
+        self.schemas = [schema for schema in (self._key_schema, self._value_schema) if schema is not None]
+        self._size_bytes_max = self.configs.integer("message.max.bytes")
+        self._count: int | None = None
+
+    def checked_count(self) -> int:
+        """Return the number of initial records. The first call checks every line of the records file."""
+        if isinstance(self.topic.records, int):
+            return self.topic.records
+        if self._count is None:
+            self._count = sum(1 for _ in self.records({schema.subject: 0 for schema in self.schemas}))
+        return self._count
+
+    def records(self, schema_ids: Mapping[str, int]) -> Iterator[InitialRecord]:
+        """Yield the records of the file, given each subject's schema ID. Those without a key go round robin."""
+        path, unkeyed = self.records_file, 0
+        assert path is not None, "only a topic with a records file is read"
+        for number, text in enumerate(file_lines(path), 1):
+            if not text.strip():
+                continue
+            try:
+                line = _parse(text)
+                key = _encode(line.key, self._key_schema, schema_ids)
+                value = _encode(line.value, self._value_schema, schema_ids)
+                headers = tuple((name, _plain(given)) for name, given in line.headers.items()) if line.headers else ()
+                if line.partition is not None:
+                    partition = line.partition
+                elif key is not None:
+                    partition = key_hash(key) % self.topic.partitions
+                else:
+                    partition = unkeyed % self.topic.partitions
+                    unkeyed += 1
+                record = InitialRecord(partition, key, value, headers, line.timestamp)
+                self._check(record)
+            except (ValueError, RecursionError) as error:
+                cause = sentence(f"{path}:{number}: {shown(str(error), _REASON_LENGTH_MAX)}")
+                raise LabError(cause, f"Correct the line. Only `value` is required: {_EXAMPLE}", USAGE) from None
+            yield record
+
+    def _check(self, record: InitialRecord) -> None:
+        """Raise ValueError for a record that a broker would reject, when the earlier ones are already written."""
+        if record.partition >= self.topic.partitions:
+            raise ValueError(
+                f"{self.name} has no partition {record.partition}; its last is {self.topic.partitions - 1}"
+            )
+        if record.key is None and self.needs_keys:
+            raise ValueError(f"{self.name} is compacted, so every record needs a key")
+        if record_size_upper_bound(record.key, record.value, record.headers) > self._size_bytes_max:
+            raise ValueError(f"the record exceeds the max.message.bytes of {self.name}, {self._size_bytes_max}")
+        if record.timestamp_ms is not None and self.configs.text("log.message.timestamp.type") == "CreateTime":
+            age_ms = time.time() * 1000 - record.timestamp_ms
+            limit = "message.timestamp.before.max.ms" if age_ms > 0 else "message.timestamp.after.max.ms"
+            if abs(age_ms) > self.configs.integer(f"log.{limit}"):
+                raise ValueError(f"the timestamp, in milliseconds since 1970, is further from now than {limit} allows")
+
+
+def _parse(text: str) -> _Line:
+    read_record(text)  # msgspec accepts a repeated key, and does not explain syntax errors
+    try:
+        return _LINES.decode(text)
+    except msgspec.MsgspecError as error:
+        raise ValueError(str(error)) from None
+
+
+def _plain(given: Raw) -> bytes | None:
+    """Return a string's own text, and any other value as compact JSON."""
+    if given == _NULL:
+        return None
+    text = str(given, "utf-8")
+    return (msgspec.json.decode(given, type=str) if text.startswith('"') else on_one_line(text)).encode()
+
+
+def _encode(given: Raw, schema: TopicSchema | None, schema_ids: Mapping[str, int]) -> bytes | None:
+    if schema is None or given == _NULL:
+        return _plain(given)
+    try:
+        return FRAME.pack(MAGIC, schema_ids[schema.subject]) + schema.codec.encode(str(given, "utf-8"), framed=True)
+    except ValueError as error:
+        raise ValueError(f"the record does not match {schema.file.name}: {error}") from None
+
+
+def _read_topic_schema(subject: str, file: str | None) -> TopicSchema | None:
+    if file is None:
+        return None
+    path = Path(file)
+    format_name = SCHEMA_FORMATS[path.suffix.lower()]
+    text, imports = read_schema(path, format_name)
+    try:
+        return TopicSchema(subject, path, format_name, imports, _codec(format_name, text, tuple(imports.items())))
+    except LabError as error:
+        naming = " The name of an Avro schema must end in .avsc." if format_name == "json" else ""
+        raise LabError(f"{path}: {error.cause}", error.remedy + naming, USAGE) from error
+
+
+@lru_cache(maxsize=64)
+def _codec(format_name: str, text: str, imports: tuple[tuple[str, str], ...]) -> Schema:
+    """Cached, because many topics may share a schema, and Protobuf is slow to compile."""
+    return load_schema(format_name, text, None, dict(imports))

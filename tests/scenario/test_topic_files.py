@@ -1,0 +1,135 @@
+"""A topic's `records`, `key-schema` and `value-schema` files."""
+
+import json
+import time
+
+import pytest
+
+import fencepost
+from fencepost.cli.runs.scenario_files import load
+from fencepost.lab.errors import LabError
+from fencepost.scenario import ScenarioError, make_plan
+from fencepost.scenario.workloads.topic_files import TopicFiles
+from fencepost.ui.runs.plans import planned
+from fencepost.ui.runs.sources import Source
+
+AVRO = '{"type": "record", "name": "Order", "fields": [{"name": "id", "type": "int"}]}'
+LINES = '{"key": "a", "value": "café"}\n{"value": {"id": 1}}\n'
+
+
+def scenario(folder, topic, **rest):
+    file = folder / "dev.yaml"
+    file.write_text(json.dumps({"lab": "v2", "name": "dev", "cluster": {"topics": {"orders": topic}}, **rest}))
+    return file
+
+
+def read(folder, content, topic=None):
+    (folder / "orders.jsonl").write_bytes(content if isinstance(content, bytes) else content.encode())
+    (folder / "order.avsc").write_text(AVRO)
+    plan = make_plan(load(scenario(folder, {"records": "orders.jsonl", **(topic or {})})))
+    files = TopicFiles("orders", plan.scenario.cluster.topics["orders"], plan.cluster)
+    return list(files.records({"orders-key": 6, "orders-value": 7}))
+
+
+@pytest.mark.parametrize(
+    "content",
+    [
+        LINES.encode(),
+        LINES.encode("utf-8-sig"),
+        LINES.encode("utf-16"),
+        LINES.replace("\n", "\r\n").encode(),
+        f"\n{LINES} \t\n".replace("\n", "\n\n").encode(),
+        LINES.rstrip().encode(),
+    ],
+    ids=["clean", "byte-order mark", "UTF-16", "CRLF", "empty lines", "no final newline"],
+)
+def test_saved_forms_read_like_a_clean_file(tmp_path, content):
+    records = read(tmp_path, content, {"partitions": 1})
+    assert [(record.key, record.value) for record in records] == [(b"a", "café".encode()), (None, b'{"id":1}')]
+
+
+def test_line_states_every_part_of_a_record(tmp_path):
+    line = '{"key": 1.10, "value": null, "headers": {"a": "b", "c": null}, "partition": 2, "timestamp": 5}'
+    (record,) = read(tmp_path, line, {"partitions": 3})
+    assert (record.key, record.value, record.partition, record.timestamp_ms) == (b"1.10", None, 2, 5)
+    assert record.headers == (("a", b"b"), ("c", None))
+
+
+def test_keys_are_partitioned_as_in_java_and_other_records_in_turn(tmp_path):
+    records = read(tmp_path, '{"value": 1}\n{"key": "abc", "value": 1}\n{"value": 1}', {"partitions": 100})
+    assert [record.partition for record in records] == [0, 479470107 % 100, 1]  # murmur2, from Kafka's UtilsTest
+
+
+@pytest.mark.parametrize(
+    ("name", "schema", "payload"),
+    [
+        ("o.avsc", AVRO, b"\x02"),
+        pytest.param("o.json", '{"type": "object"}', b'{"id": 1}', marks=pytest.mark.thorough),
+        pytest.param("o.proto", 'syntax="proto3"; message O {int32 id=1;}', b"\0\x08\x01", marks=pytest.mark.thorough),
+    ],
+)
+def test_keys_and_values_carry_their_schema_ids(tmp_path, name, schema, payload):
+    (tmp_path / name).write_text(schema)
+    lines = '{"key": {"id": 1}, "value": {"id": 1}}\n{"value": null}'
+    record, tombstone = read(tmp_path, lines, {"key-schema": name, "value-schema": name})
+    assert (record.key, record.value) == (b"\0\0\0\0\x06" + payload, b"\0\0\0\0\x07" + payload)
+    assert (tombstone.key, tombstone.value) == (None, None)
+
+
+@pytest.mark.parametrize(
+    ("line", "topic", "cause"),
+    [
+        ('{"id": 1}', {}, "unknown field `id`"),
+        ('{"key": "a"}', {}, "missing required field `value`"),
+        ('{"value": 1,}', {}, "comma"),
+        ('{"value": 1, "value": 2}', {}, "appears twice"),
+        ('{"value": "\\ud800"}', {}, ""),
+        ('{"value": 1, "partition": 2}', {"partitions": 2}, "no partition 2"),
+        ('{"value": {"id": "one"}}', {"value-schema": "order.avsc"}, "does not match order.avsc"),
+        ('{"value": 1}', {"config": {"cleanup.policy": "compact"}}, "needs a key"),
+        (json.dumps({"value": "x" * 200}), {"config": {"max.message.bytes": 200}}, "max.message.bytes"),
+        (json.dumps({"value": 1, "timestamp": int(time.time() * 1e6)}), {}, "message.timestamp.after.max.ms"),
+    ],
+    ids=range(10),
+)
+def test_bad_record_is_reported_with_its_line(tmp_path, line, topic, cause):
+    with pytest.raises(LabError, match=f"orders.jsonl:3: .*{cause}"):
+        read(tmp_path, f'{{"key": "a", "value": {{"id": 1}}}}\n\n{line}\n', topic)
+
+
+@pytest.mark.parametrize(
+    "topic",
+    [
+        {"records": -1},
+        {"records": 1_000_001},
+        {"records": True},
+        {"records": 5, "value-schema": "order.avsc"},
+        {"records": "orders.jsonl", "record-size": "1KB"},
+        {"value-schema": "order.txt"},
+    ],
+)
+def test_invalid_topic_is_rejected(tmp_path, topic):
+    with pytest.raises(ScenarioError, match="cluster/topics/orders"):
+        make_plan(load(scenario(tmp_path, topic)))
+
+
+def test_paths_of_a_variant_are_relative_to_the_file(tmp_path):
+    variants = {"more": {"patch": {"cluster": {"topics": {"orders": {"records": "more.jsonl"}}}}}}
+    plan = make_plan(load(scenario(tmp_path, {}, variants=variants)), "more")
+    assert plan.scenario.cluster.topics["orders"].records == str(tmp_path / "more.jsonl")
+
+
+@pytest.mark.parametrize("key", ["records", "key-schema", "value-schema"])
+def test_web_ui_reads_no_file_of_a_scenario(tmp_path, key):
+    with pytest.raises(ScenarioError, match=f"orders/{key}: the web UI and export never read a file"):
+        planned(Source(text=scenario(tmp_path, {key: str(tmp_path / "secret.json")}).read_text()))
+
+
+@pytest.mark.thorough
+def test_run_accounts_for_the_records_of_a_file(tmp_path):
+    (tmp_path / "order.avsc").write_text(AVRO)
+    (tmp_path / "orders.jsonl").write_text('{"key": "a", "value": {"id": 1}}\n' * 2 + '{"key": "a", "value": null}')
+    topic = {"records": "orders.jsonl", "value-schema": "order.avsc"}
+    run = fencepost.run(scenario(tmp_path, topic, duration="2s", clients={"r1": {"consume": "orders"}}))
+    assert run.verdict == "as-expected"
+    assert [run.figures[name] for name in ("acked", "lost", "duplicates")] == [3, 0, 0]
