@@ -129,7 +129,7 @@ def test_web_ui_reads_no_file_of_a_scenario(tmp_path, key):
 def test_run_accounts_for_the_records_of_a_file(tmp_path):
     (tmp_path / "order.avsc").write_text(AVRO)
     (tmp_path / "orders.jsonl").write_text('{"key": "a", "value": {"id": 1}}\n' * 2 + '{"key": "a", "value": null}')
-    topic = {"records": "orders.jsonl", "value-schema": "order.avsc"}
+    topic = {"partitions": 1, "records": "orders.jsonl", "value-schema": "order.avsc"}
     run = fencepost.run(scenario(tmp_path, topic, duration="2s", clients={"r1": {"consume": "orders"}}))
     assert run.verdict == "as-expected"
-    assert [run.figures[name] for name in ("acked", "lost", "duplicates")] == [3, 0, 0]
+    assert [(record["offset"], record["key"]) for record in run] == [(0, "a"), (1, "a"), (2, "a")]

@@ -27,7 +27,7 @@ def start(data, capsys):
     up.register(app)
 
     def run(words=""):
-        spec, settings, _ = cluster_of(typer.main.get_command(app).make_context("up", words.split()), data)
+        spec, settings, *_ = cluster_of(typer.main.get_command(app).make_context("up", words.split()), data)
         DataDirectory(data, spec, "default").close()
         save_settings(data, settings)
         return spec, capsys.readouterr().err

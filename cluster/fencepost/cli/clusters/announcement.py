@@ -16,10 +16,14 @@ _KINDS = {"java": "Java clients", "librdkafka": "librdkafka and kcat", "python":
 
 
 def announce(ready: dict[str, Any]) -> None:
-    """Print the cluster's addresses, and what clients need to log in."""
+    """Say that the cluster is ready."""
     nodes = ", ".join(node["name"] for node in ready["nodes"] if node["state"] not in ("crashed", "removed"))
     say(f"Cluster {ready['name']} is ready after {ready['started_in_s']:.2f} s: {nodes}")
     say_releases(ready["nodes"])
+
+
+def show_addresses(ready: dict[str, Any]) -> None:
+    """Print the cluster's addresses, and what clients need to log in."""
     typer.echo(f"export BOOTSTRAP_SERVERS={ready['bootstrap']}")
     if "bootstrap_controllers" in ready:
         typer.echo(f"export BOOTSTRAP_CONTROLLERS={shlex.quote(ready['bootstrap_controllers'])}")

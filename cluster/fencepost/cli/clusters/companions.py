@@ -1,14 +1,14 @@
-"""What `fencepost up` adds to its nodes before it is ready: a scenario's records, a schema registry, sample clients."""
+"""What `fencepost up` adds to its nodes before it is ready: a file's topics, a schema registry, sample clients."""
 
 from __future__ import annotations
 
 import asyncio
 import errno
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from fencepost.cli.clusters.sample_service import SampleService
 from fencepost.cli.show import say
@@ -17,8 +17,9 @@ from fencepost.lab.output_files import require_replaceable
 from fencepost.runtime.live.processes.health_port import HEALTHY, serving_health, write_ready_file
 
 if TYPE_CHECKING:
+    from fencepost.cli.clusters.settings import ClusterSettings
+    from fencepost.cli.clusters.up_spec import ChosenCluster
     from fencepost.lab.supervisor.server import Supervisor
-    from fencepost.scenario.language.keys.cluster import Topic
 
 REGISTRY_PORT = 8081
 
@@ -55,35 +56,76 @@ class Health:
         write_ready_file(self._ready_file, self._port)
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class Companions:
-    """`scenario_topics` are filled with their `records` if this start creates them."""
+    """`to_apply` is applied before the cluster is ready, and `changes` then reports that.
 
-    scenario_topics: Mapping[str, Topic]
-    registry: Registry | None
+    `options` are all options of this `up`, and `settings` follow what later ones apply.
+    """
+
+    data: Path
+    settings: ClusterSettings
+    options: Mapping[str, Any]
+    to_apply: ChosenCluster | None
+    registry: Registry
     has_samples: bool
     health: Health | None = None
+    changes: Mapping[str, Any] | None = None
+    _applying: set[asyncio.Task[dict[str, Any]]] = field(default_factory=set)
+    _turn: asyncio.Lock = field(default_factory=asyncio.Lock)
 
     def add_to(self, supervisor: Supervisor) -> None:
-        """Make a supervisor start these, and accept the commands for sample clients."""
+        """Make a supervisor start these, and accept the commands for sample clients and for a later `up`."""
         samples = SampleService(supervisor)
-        if any(topic.records for topic in self.scenario_topics.values()):
-            supervisor.before_ready.append(partial(_fill_new_topics, supervisor, self.scenario_topics))
-        if self.registry is not None:
-            supervisor.before_ready.append(partial(_start_registry, supervisor, self.registry))
+        supervisor.commands["apply"] = partial(self._apply_later, supervisor)
+        supervisor.companions.push_async_callback(self._stop_applying)
+        if self.to_apply is not None:
+            supervisor.before_ready.append(partial(self._apply_at_start, supervisor, self.to_apply))
+        if self.settings.schema_registry:
+            supervisor.before_ready.append(partial(self.start_registry, supervisor))
         if self.has_samples:
             supervisor.before_ready.append(partial(samples.start, {}))
         if self.health is not None:
             supervisor.before_ready.append(partial(self.health.start, supervisor))
 
+    async def start_registry(self, supervisor: Supervisor) -> None:
+        """Start the schema registry, unless it runs. Raises LabError."""
+        if not supervisor.schema_registry:
+            await _start_registry(supervisor, self.registry)
 
-async def _fill_new_topics(supervisor: Supervisor, topics: Mapping[str, Topic]) -> None:
-    from fencepost.scenario.workloads.prefill import prefill
+    async def _apply_at_start(self, supervisor: Supervisor, chosen: ChosenCluster) -> None:
+        from fencepost.cli.clusters.applying.applier import apply
 
-    created = [topic for topic in supervisor.target.created_topics if topic.name in topics]
-    # --topic may have replaced the scenario's number of partitions.
-    new = {topic.name: topics[topic.name].model_copy(update={"partitions": topic.partitions}) for topic in created}
-    await prefill(supervisor.target, new)
+        try:
+            self.changes = await apply(supervisor, self, chosen, [])
+        except LabError:
+            await supervisor.target.stop_all()  # a rejected file must not cost the stored cluster a clean shutdown
+            raise
+
+    async def _apply_later(self, supervisor: Supervisor, request: dict[str, Any]) -> dict[str, Any]:
+        from fencepost.cli.clusters.applying.applier import apply_to_running
+
+        await supervisor.ready.wait()
+        async with self._turn:
+            task = asyncio.create_task(apply_to_running(supervisor, self, request["options"]))
+            self._applying.add(task)
+            task.add_done_callback(self._applying.discard)
+            changes = await task
+        if request["options"].get("sample"):
+            await supervisor.execute("sample-start")
+        given = supervisor.target.access.client_properties()
+        access = {"client_properties": given} if given else {}
+        return {
+            **await supervisor.execute("ps", with_http=self.options["http"] is not None),
+            **access,
+            "changes": changes,
+        }
+
+    async def _stop_applying(self) -> None:
+        """Otherwise, a topic whose producer ends with the cluster would count as filled."""
+        for task in self._applying:
+            task.cancel()
+        await asyncio.gather(*self._applying, return_exceptions=True)
 
 
 async def _start_registry(supervisor: Supervisor, registry: Registry) -> None:

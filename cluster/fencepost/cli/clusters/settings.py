@@ -27,6 +27,18 @@ NO_SECURITY = "none"
 
 
 @dataclass(frozen=True, slots=True)
+class Applied:
+    """What one `up` must remember for the next."""
+
+    file_configs: tuple[str, ...] = ()
+    """The broker configs that came from a file. They return to their defaults when the file no longer has them."""
+    dynamic_configs: tuple[str, ...] = ()
+    """The broker configs that were changed while the brokers ran. They would override later static values."""
+    unfilled_topics: tuple[str, ...] = ()
+    """The topics whose initial records may be incomplete."""
+
+
+@dataclass(frozen=True, slots=True)
 class ClusterSettings:
     """Each field is named after its option. A secret in `config` may be a `${file:...}` reference."""
 
@@ -42,6 +54,7 @@ class ClusterSettings:
     config: dict[str, str] = field(default_factory=dict)
     environment_configs: str = ""
     """The names in a container's FENCEPOST_CONFIG, with commas. The next container's variable replaces them all."""
+    applied: Applied = Applied()
 
     def overridden(self, given: Mapping[str, Any]) -> ClusterSettings:
         """Apply explicit options. Configs are overridden one by one."""
@@ -58,6 +71,11 @@ class ClusterSettings:
         kept = {name: value for name, value in self.config.items() if name not in replaced}
         return replace(base, **{**given, "config": {**kept, **given.get("config", {})}})
 
+    def without_file_configs(self) -> ClusterSettings:
+        """Return these settings without the broker configs that came from a file."""
+        kept = {name: value for name, value in self.config.items() if name not in self.applied.file_configs}
+        return replace(self, config=kept)
+
     def options(self) -> dict[str, str]:
         """Return each setting as command-line text, by option or config name. Secrets are hidden."""
         special = ("rack", "config", "schema_registry", "environment_configs")
@@ -71,7 +89,7 @@ class ClusterSettings:
         return texts
 
 
-STORED_OPTIONS = tuple(field.name for field in fields(ClusterSettings))
+STORED_OPTIONS = tuple(field.name for field in fields(ClusterSettings) if field.name != "applied")
 
 
 def security_option(protocol: str) -> str:

@@ -19,12 +19,13 @@ from fencepost.base.config.configs import DEFINITIONS, TOPIC_DEFINITIONS
 from fencepost.base.limits import PORT_MAX
 from fencepost.base.units import US_PER_SECOND
 from fencepost.cli.clusters import prestart
-from fencepost.cli.clusters.announcement import announce, suggest_next
+from fencepost.cli.clusters.announcement import announce, show_addresses, suggest_next
 from fencepost.cli.clusters.companions import REGISTRY_PORT, Companions, Health, Registry
 from fencepost.cli.clusters.offline_partitions import offline_warning
 from fencepost.cli.clusters.published import with_published
+from fencepost.cli.clusters.running_cluster import change_running_cluster, portable_options, show_changes
 from fencepost.cli.clusters.settings import ClusterSettings, save_settings
-from fencepost.cli.clusters.up_spec import cluster_of
+from fencepost.cli.clusters.up_spec import cluster_of, explicit_options, starting_spec
 from fencepost.cli.command_list import with_option_sections
 from fencepost.cli.ignored_configs import warn_of_ignored
 from fencepost.cli.min_isr_note import note_capped_min_isr
@@ -35,9 +36,10 @@ from fencepost.lab.faults.parsing import duration_us
 from fencepost.lab.home import SCHEMAS_FILE, SUPERVISOR_LOG, cluster_home, own_data_directory
 from fencepost.lab.quantities import parse_size_bytes
 from fencepost.lab.supervisor import samples
+from fencepost.lab.supervisor.client import is_running
 from fencepost.lab.supervisor.lifetime import Lifetime
 from fencepost.lab.targets.docker.engine import IMAGE
-from fencepost.lab.targets.local.data_directory import holds_data
+from fencepost.lab.targets.local.data_directory import holds_data, stored_topology
 from fencepost.runtime.collector import keep_existing_objects
 
 if TYPE_CHECKING:
@@ -80,7 +82,7 @@ def up(
     scenario: Annotated[
         Path | None,
         typer.Option(
-            "--from", metavar="SCENARIO", help="Start a scenario's cluster, topics and records, without its clients."
+            "--from", metavar="SCENARIO", help="Make a new, stopped or running cluster match this file's `cluster:`."
         ),
     ] = None,
     variant: Annotated[str | None, typer.Option(help="With --from: the scenario's variant.")] = None,
@@ -165,7 +167,13 @@ def up(
 ) -> None:
     """Start a cluster, which is ready once it accepts writes. If it already has data, it reuses its last settings."""
     data = data_dir.absolute() if data_dir else own_data_directory(name)
-    spec, settings, scenario_topics = cluster_of(context, data)
+    if (scenario or topic) and is_running(name):
+        if (zygote := prestart.take()) is not None:
+            zygote.abandon()
+        change_running_cluster(name, explicit_options(context))
+        return
+    chosen = cluster_of(context, data)
+    spec, settings = chosen.spec, chosen.settings
     spec.check()
     warn_of_ignored(DEFINITIONS, spec.properties, spec.config_release)
     for created in spec.topics:
@@ -181,6 +189,12 @@ def up(
     lifetime = Lifetime(until_exit_of, for_s, is_temporary=temporary and not keeps_earlier_data)
     lifetime.check()
     trace_limit_bytes = _trace_limit_bytes(trace_limit)
+    topology = stored_topology(data)
+    if topology is None:  # a bad record should not leave an empty cluster behind
+        for files in chosen.contents.values():
+            files.checked_count()
+    # The nodes of a new cluster create the topics of --topic as they start, which is faster.
+    applies = bool(scenario or (topic and holds_data(data)) or settings.applied.dynamic_configs)
     if detach and not prestart.is_detached():
         prestart.detach()  # `-d` was combined with other flags, as in -dn3, so `prestart` missed it
     server = None
@@ -190,9 +204,15 @@ def up(
         server = ClusterServer(http_host, http or 0)
 
     health = None if ready_file is None else Health(ready_file)
+    registry = Registry(http_host, REGISTRY_PORT if settings.port else 0, data / SCHEMAS_FILE)
+    options = portable_options({**context.params, "data_dir": data})
+    companions = Companions(data, settings, options, chosen if applies else None, registry, sample, health)
 
     def on_ready(ready: dict[str, Any], offline: Sequence[OfflinePartition]) -> None:
-        _store(data, settings)
+        _store(data, companions.settings)
+        changes = companions.changes if scenario or topic else None
+        if changes:
+            ready["changes"] = changes
         if offline:
             ready["offline_partitions"] = [partition.name for partition in offline]
         if keeps_earlier_data:
@@ -205,6 +225,9 @@ def up(
                 show_json(ready)
             else:
                 announce(ready)
+                if changes:
+                    show_changes("It", changes, scenario)
+                show_addresses(ready)
                 if server is not None and ui:
                     typer.echo(server.ui_url(name))
                 if sample:
@@ -222,10 +245,9 @@ def up(
 
     kept = "removed" if lifetime.is_temporary else "kept"
     image, trace = image if on == "docker" else "", trace or http is not None
-    registry = Registry(http_host, REGISTRY_PORT if settings.port else 0, data / SCHEMAS_FILE)
     start = _Start(
         name,
-        spec,
+        starting_spec(chosen, topology) if applies else spec,
         data,
         settings.port,
         several,
@@ -237,7 +259,7 @@ def up(
         users,
         server,
         published,
-        Companions(scenario_topics, registry if settings.schema_registry else None, sample, health),
+        companions,
     )
     was_ready = _run(start, on_ready)
     keep_existing_objects()  # `down` waits for this process, and the collection at exit is slow

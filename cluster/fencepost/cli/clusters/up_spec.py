@@ -7,7 +7,7 @@ defaults.
 from __future__ import annotations
 
 import shlex
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
@@ -41,7 +41,8 @@ from fencepost.lab.targets.local.data_directory import stored_topology
 
 if TYPE_CHECKING:
     from fencepost.scenario import Plan
-    from fencepost.scenario.language.keys.cluster import Topic
+    from fencepost.scenario.language.keys.cluster import ClusterSection
+    from fencepost.scenario.workloads.topic_files import TopicFiles
 
 _NODES = 3
 _REPLICATION_FACTOR = 3
@@ -49,45 +50,112 @@ _SET_BY_SCENARIO = ("brokers", "controllers", "voters", "combined", "rack")
 
 
 class ChosenCluster(NamedTuple):
-    """The cluster to start. `scenario_topics` are those of `--from`, which state their initial records."""
+    """The cluster that the `given` options state. `contents` has the topics of the `file` of `--from`."""
 
     spec: ClusterSpec
     settings: ClusterSettings
-    scenario_topics: Mapping[str, Topic]
+    given: Mapping[str, Any]
+    file: Path | None
+    contents: Mapping[str, TopicFiles]
 
 
 def cluster_of(context: typer.Context, data: Path) -> ChosenCluster:
     """Return the cluster for a command line, and print the reused settings. Raises LabError."""
-    given, topology = _explicit(context), stored_topology(data)
+    given, topology = explicit_options(context), stored_topology(data)
     is_up = is_running(context.params["name"])
     if is_up:
         _suggest_changing_it(context.params["name"], given)
-    overrides = _overrides(given)
-    scenario_topics: Mapping[str, Topic] = {}
+    stored = None
+    if not given.get("reset_settings") and not is_up:
+        stored = load_settings(data) or (_earlier_settings(context, data) if topology else None)
+    chosen = choose_cluster(given, topology, stored, say)
+    if given.get("reset_settings"):
+        chosen = chosen._replace(settings=_with_unfinished_work(chosen.settings, data))
+    _explain_release(chosen.settings, stored)
+    return chosen
+
+
+def choose_cluster(
+    given: Mapping[str, Any],
+    topology: ClusterSpec | None,
+    stored: ClusterSettings | None,
+    notify: Callable[[str], None],
+    *,
+    is_running: bool = False,
+) -> ChosenCluster:
+    """Combine options with the stored cluster. Raises LabError.
+
+    A running cluster keeps the profile and the racks that a file leaves out, and the ports that it has.
+    """
+    overrides, base = _overrides(given), stored or ClusterSettings()
+    explicit_configs, file_configs = {*overrides["config"]}, base.applied.file_configs
+    file, section = None, None
     if "scenario" in given:
-        plan = _scenario_plan(Path(given["scenario"]), given)
-        cluster, scenario_topics = plan.cluster, plan.scenario.cluster.topics
+        file = Path(given["scenario"])
+        plan = _scenario_plan(file, given, notify)
+        cluster, section = plan.cluster, plan.scenario.cluster
+        if is_running and "profile" not in section.model_fields_set:
+            overrides.setdefault("profile", base.profile)
+        if is_running and not any(broker.rack for broker in cluster.brokers):
+            overrides["rack"] = base.rack
+        if any(topic.key_schema or topic.value_schema for topic in section.topics.values()):
+            _require_registry(file, overrides)
         overrides = _with_scenario(overrides, cluster)
+        base, file_configs = base.without_file_configs(), tuple(section.config)
     elif "variant" in given:
         raise LabError("--variant needs --from.", "Name the scenario with --from.", USAGE)
     else:
         cluster = _numbered_cluster(topology, given)
         if "voters" in given:
             overrides["config"] |= cluster.voters_config([name.strip() for name in given["voters"].split(",")])
-    stored = None
-    if not given.get("reset_settings") and not is_up:
-        stored = load_settings(data) or (_earlier_settings(context, data) if topology else None)
     if "rack" in given:
-        overrides["rack"] = _racks(overrides["rack"], stored.rack if stored else ())
+        overrides["rack"] = _racks(overrides["rack"], base.rack)
     if version := overrides["config"].pop(VERSION_CONFIG, ""):
         overrides.setdefault("kafka_version", version)
-    settings = (stored or ClusterSettings()).overridden(overrides)
+    if is_running and overrides.get("port") == 0:
+        del overrides["port"]
+    applied = replace(base.applied, file_configs=tuple(name for name in file_configs if name not in explicit_configs))
+    settings = replace(base.overridden(overrides), applied=applied)
     spec = _with_settings(cluster, settings, given)
-    if stored:
+    if stored and not is_running:
         for notice in notices(stored, settings, overrides):
-            say(notice)
-    _explain_release(settings, stored)
-    return ChosenCluster(spec, settings, scenario_topics)
+            notify(notice)
+    return ChosenCluster(spec, settings, given, file, _contents(section, spec) if section else {})
+
+
+def starting_spec(chosen: ChosenCluster, topology: ClusterSpec | None) -> ClusterSpec:
+    """Return what starts before the topics are applied. A file's new brokers join once all its changes are checked."""
+    spec = replace(chosen.spec, topics=())
+    if topology is None or chosen.file is None:
+        return spec
+    stated = {broker.name: broker for broker in spec.brokers}
+    return replace(spec, brokers=tuple(stated.get(broker.name, broker) for broker in topology.brokers))
+
+
+def _with_unfinished_work(settings: ClusterSettings, data: Path) -> ClusterSettings:
+    """Keep what is no setting, and so must outlast `--reset-settings`."""
+    try:
+        earlier = load_settings(data) or settings
+    except LabError:  # the option is the remedy for a damaged file
+        return settings
+    return replace(settings, applied=replace(earlier.applied, file_configs=settings.applied.file_configs))
+
+
+def _require_registry(file: Path, overrides: dict[str, Any]) -> None:
+    if not overrides.setdefault("schema_registry", True):
+        raise LabError(f"{file} has schemas, which need the registry.", "Leave --no-schema-registry out.", USAGE)
+
+
+def _contents(section: ClusterSection, spec: ClusterSpec) -> dict[str, TopicFiles]:
+    """Read the schemas of a file's topics. `--topic` may have replaced their numbers of partitions."""
+    from fencepost.scenario.workloads.topic_files import TopicFiles
+
+    spec.check()
+    partitions = {topic.name: topic.partitions for topic in spec.topics}
+    return {
+        name: TopicFiles(name, topic.model_copy(update={"partitions": partitions[name]}), spec)
+        for name, topic in section.topics.items()
+    }
 
 
 def _explain_release(settings: ClusterSettings, stored: ClusterSettings | None) -> None:
@@ -108,13 +176,12 @@ def _explain_release(settings: ClusterSettings, stored: ClusterSettings | None) 
 
 def _suggest_changing_it(name: str, given: Mapping[str, Any]) -> None:
     """Raise LabError with the commands that give a running cluster what these options ask for, if there are any."""
-    if not {"brokers", "topic", "sample"} & {*given}:
+    if not {"brokers", "sample"} & {*given}:
         return
     nodes = send_command(name, "ps")["nodes"]
     brokers = sum("broker" in node["roles"] for node in nodes)
     added = ",".join(f"b{number}" for number in range(brokers + 1, min(given.get("brokers", 0), BROKERS_MAX) + 1))
     commands = [f"break add-broker {added}"] if added else []
-    commands += [f"topic create {shlex.quote(topic)}" for topic in given.get("topic", ())]
     commands += ["sample start"] if given.get("sample") else []
     if commands:
         lines = "".join(f"  fencepost {command}{name_flag(name)}\n" for command in commands)
@@ -145,7 +212,7 @@ def _explain_numeric_rack(name: str) -> None:
     say(f'--rack {name} makes one rack named "{name}". For {wanted} racks, name each: --rack {example}')
 
 
-def _explicit(context: Any) -> dict[str, Any]:
+def explicit_options(context: Any) -> dict[str, Any]:
     """Return the options that the command line or the environment gives."""
     sources = {name: getattr(context.get_parameter_source(name), "name", "DEFAULT") for name in context.params}
     return {name: value for name, value in context.params.items() if sources[name] != "DEFAULT"}
@@ -167,7 +234,7 @@ def _earlier_settings(context: typer.Context, data: Path) -> ClusterSettings | N
     with suppress(ValueError, LabError):
         words = shlex.split(last_start(name)[0])
         if words[:2] == ["fencepost", "up"] and last_data_directory(name).resolve() == data.resolve():
-            given = _explicit(context.command.make_context("up", words[2:], resilient_parsing=True))
+            given = explicit_options(context.command.make_context("up", words[2:], resilient_parsing=True))
             overrides = _overrides(given)
             if "scenario" in given:
                 overrides.setdefault("security", security_of_earlier_release(data))
@@ -190,7 +257,7 @@ def _numbered_cluster(stored: ClusterSpec | None, given: Mapping[str, Any]) -> C
     return replace(cluster, properties={"default.replication.factor": str(min(_REPLICATION_FACTOR, max(1, members)))})
 
 
-def _scenario_plan(file: Path, given: Mapping[str, Any]) -> Plan:
+def _scenario_plan(file: Path, given: Mapping[str, Any], notify: Callable[[str], None]) -> Plan:
     """Return a scenario's plan, and print which parts of it a running cluster does not use."""
     from fencepost.cli.runs.scenario_files import load
     from fencepost.scenario import ScenarioError, make_plan
@@ -208,10 +275,10 @@ def _scenario_plan(file: Path, given: Mapping[str, Any]) -> Plan:
         raise LabError(f"{file}: cluster/capacity applies only to a run of the scenario.", remedy, USAGE)
     scenario = plan.scenario
     if simulated := scenario.cluster.simulator_keys:
-        say(f"Ignored, because only the simulator has it: {', '.join(simulated)}.")
+        notify(f"Ignored, because only the simulator has it: {', '.join(simulated)}.")
     parts = {"clients": scenario.all_clients, "steps": plan.steps, "checks": scenario.expect}
     if unused := [part for part, entries in parts.items() if entries]:
-        say(f"The scenario's {listed(unused)} are not run. `fencepost run` runs them.")
+        notify(f"The scenario's {listed(unused)} are not run. `fencepost run` runs them.")
     return plan
 
 
@@ -220,6 +287,20 @@ def _with_scenario(overrides: Mapping[str, Any], cluster: ClusterSpec) -> dict[s
     security = {} if cluster.protocol == PLAINTEXT else {"security": security_option(cluster.protocol)}
     own = {"profile": cluster.profile, "rack": racks if any(racks) else (), **security}
     return {**own, **overrides, "config": {**cluster.properties, **overrides["config"]}}
+
+
+def _with_topic_options(of_file: Sequence[TopicSpec], texts: Sequence[str]) -> tuple[TopicSpec, ...]:
+    """Add the topics of `--topic`. For one that the file has too, it replaces the counts that it states."""
+    topics = {topic.name: topic for topic in of_file}
+    added = []
+    for text in texts:
+        topic, counts = TopicSpec.parse(text), text.count(":")
+        if topic.name not in topics:
+            added.append(topic)
+        elif counts:
+            factor = (topic if counts == 2 else topics[topic.name]).replication_factor
+            topics[topic.name] = replace(topic, replication_factor=factor, configs=topics[topic.name].configs)
+    return (*topics.values(), *added)
 
 
 def _with_settings(cluster: ClusterSpec, settings: ClusterSettings, given: Mapping[str, Any]) -> ClusterSpec:
@@ -231,13 +312,12 @@ def _with_settings(cluster: ClusterSpec, settings: ClusterSettings, given: Mappi
     version = {AS_VERSION_CONFIG: settings.as_version} if settings.as_version else {}
     version |= version_config(settings.kafka_version)
     configs = node_configs([f"{name}={value}" for name, value in settings.config.items()])
-    topics = (*cluster.topics, *map(TopicSpec.parse, given.get("topic", ())))
     return replace(
         cluster,
         brokers=tuple(replace(broker, rack=racks[index % len(racks)]) for index, broker in enumerate(cluster.brokers)),
         rack_cycle=settings.rack,
         profile=settings.profile,
         properties={SAFEGUARDS: "true", **cluster.properties, **configs, **version},
-        topics=tuple({topic.name: topic for topic in topics}.values()) if cluster.topics else topics,
+        topics=_with_topic_options(cluster.topics, given.get("topic", ())),
         protocol=security_protocol(security, Path(given["users"]) if "users" in given else None),
     )

@@ -141,6 +141,12 @@ class Operator:
                 self._producers[step] = StepProducer(self._target, step, security)
             return await self._producers[step].run(operation, partition_count)
 
+    async def change_default_configs(self, configs: Mapping[str, str | None], *, validate_only: bool = False) -> None:
+        """Change the dynamic configs that all brokers share. None removes one. Raises Rejected."""
+        request = {**_config_request(_BROKER, "", configs), "validate_only": validate_only}
+        with self._router() as router:
+            await router.request(ApiKey.INCREMENTAL_ALTER_CONFIGS, request)
+
     def lift_throttles(self) -> None:
         """Remove reassignment throttles as soon as possible, so that the cluster can recover."""
         self._is_finishing = True

@@ -264,7 +264,7 @@ class ManualFaults:
         from fencepost.lab.client.router import Rejected
 
         try:
-            async with self._operator.decommissioning(fault.fault_id, fault.targets):
+            async with self.operator.decommissioning(fault.fault_id, fault.targets):
                 await self._inject(fault)
         except Rejected as rejected:
             raise rejected.as_error(fault.verb) from None
@@ -313,7 +313,8 @@ class ManualFaults:
             raise
 
     @cached_property
-    def _operator(self) -> Operator:
+    def operator(self) -> Operator:
+        """The cluster's administrator. What it does outside `break_` is not listed as a step."""
         from fencepost.lab.operations.operator import Operator  # pydantic would slow down every start
 
         return Operator(self._target, self._table, self._admin_security())
@@ -326,7 +327,7 @@ class ManualFaults:
 
     async def _operate(self, request: BreakRequest) -> ManualFault:
         from fencepost.lab.client.router import Rejected
-        from fencepost.lab.operations import models, propagation, validation
+        from fencepost.lab.operations import models, validation
 
         verb, cluster = request.verb, await self._target.observe()
         if not cluster.replies:
@@ -342,16 +343,22 @@ class ManualFaults:
         with self._recorded(request, ResolvedFault(verb)) as manual:
             if isinstance(operation, models.Produce):
                 await _all_acknowledged(
-                    self._operator.produce(manual.fault_id, operation, cluster.partition_count(operation.topic))
+                    self.operator.produce(manual.fault_id, operation, cluster.partition_count(operation.topic))
                 )
                 return manual
             try:
-                await self._operator.perform(manual.fault_id, operation, cluster.partition_count)
+                await self.operator.perform(manual.fault_id, operation, cluster.partition_count)
             except Rejected as rejected:
                 raise rejected.as_error(verb) from None
             manual.warnings = tuple(f"{text}." for text in validation.ignored_in(operation, self.newest_release))
-            await propagation.wait_until_in_effect(verb, spec, self._table, self._describe_nodes)
+            await self.wait_until_in_effect(verb)
             return manual
+
+    async def wait_until_in_effect(self, verb: str) -> None:
+        """Wait until the brokers have applied an operator step."""
+        from fencepost.lab.operations.propagation import wait_until_in_effect
+
+        await wait_until_in_effect(verb, self._target.spec, self._table, self._describe_nodes)
 
     @property
     def newest_release(self) -> str:

@@ -21,7 +21,7 @@ def running_registry(host: str, port: int, file: Path | None, warn: Callable[[st
 
     Raises OSError if the port cannot be bound, and LabError (usage) if the file is not a registry's.
     """
-    store = SchemaStore() if file is None or not file.exists() else _load(file)
+    store = SchemaStore() if file is None else load_store(file)
     with ExitStack() as stack:
         url = stack.enter_context(serve_registry(store, host, port, partial(_save, file) if file else None))
         try:
@@ -31,7 +31,10 @@ def running_registry(host: str, port: int, file: Path | None, warn: Callable[[st
         yield url
 
 
-def _load(file: Path) -> SchemaStore:
+def load_store(file: Path) -> SchemaStore:
+    """Return the schemas in a registry's file, or none if it does not exist. Raises LabError (usage)."""
+    if not file.exists():
+        return SchemaStore()
     try:
         return SchemaStore.from_json(json.loads(file.read_text()))
     except (OSError, ValueError, KeyError, TypeError) as error:

@@ -203,7 +203,7 @@ class NodeCalls:
         attempts = Attempts(ApiKey.CREATE_TOPICS, is_needed=not existing)
         results = (await self._call_controller(names, "CreateTopics", request, timeout_s, attempts)).topics
         if retried := {result.name for result in results if result.error_code in attempts.own_effects}:
-            image = await self._read_metadata(names, timeout_s)
+            image = await self.read_metadata(names, timeout_s)
             created = {topic.name for topic in topics if topic.name in retried and self._has_topic(image, topic)}
             results = [result for result in results if result.name not in created]
         for result in results:
@@ -218,7 +218,7 @@ class NodeCalls:
 
     async def delete_topics(self, names: Sequence[str], topics: Sequence[str], timeout_s: float) -> None:
         """Delete topics through the active controller. Raises LabError if there is none, or a topic does not exist."""
-        existing = (await self._read_metadata(names, timeout_s)).topics
+        existing = (await self.read_metadata(names, timeout_s)).topics
         for topic in topics:
             if topic not in existing or not await self._delete_by_id(names, existing[topic], timeout_s):
                 raise _topic_error(topic, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"There is no topic '{topic}'.")
@@ -232,7 +232,7 @@ class NodeCalls:
             raise _topic_error(topic.name, ErrorCode(result.error_code), result.error_message)
         return result.error_code in (ErrorCode.NONE, *attempts.own_effects)
 
-    async def _read_metadata(self, names: Sequence[str], timeout_s: float) -> MetadataImage:
+    async def read_metadata(self, names: Sequence[str], timeout_s: float) -> MetadataImage:
         """Return the active controller's committed metadata. `describe` has neither topic IDs nor configs."""
         image = MetadataImage.empty("")
         while True:

@@ -62,12 +62,14 @@ from fencepost.runtime.live.processes.launch_spec import HALTS, LOG_UNREADABLE, 
 from fencepost.runtime.live.processes.launcher import Launcher, NodeExit, NodeLauncher, ZygoteGone
 from fencepost.runtime.live.processes.zygote_start import NODE, StartedZygote, start_zygote
 from fencepost.runtime.node_rules import NodeRule
+from fencepost.server.metadata import MetadataImage
 from fencepost.server.restart_times import SHUTDOWN_TIME
 
 START_S = 60.0
 """The timeout for a starting cluster to accept acks=all writes."""
 
 _CLEAR_RULES_S = 1.0
+_CONTROLLER_S = 15.0
 
 _REPORTED_EXITS = (*HALTS, COULD_NOT_START)
 
@@ -181,8 +183,6 @@ class LocalTarget:
             log_remedy=self._processes.log_remedy,
             shares_files=self.kind == "local",
         )
-        self.created_topics: Sequence[TopicSpec] = ()
-        """The topics of the spec that `start` did not find in the data."""
         self.offline_at_start: Sequence[OfflinePartition] = ()
         self._clients: list[ClientTask] = []
         self._closed = False
@@ -215,7 +215,7 @@ class LocalTarget:
                 if self.access.users:
                     await provisioner.set_users(self.access.users, keep_existing=not self._has_given_users)
                 retry_for_s = self.start_s * 0.75  # in time to report the actual error
-                self.created_topics = await provisioner.create_initial_topics(retry_for_s)
+                await provisioner.create_initial_topics(retry_for_s)
                 await apply_topology(self)
             self.offline_at_start = await provisioner.wait_for_leaders(self.start_s)
         except TimeoutError:
@@ -362,6 +362,14 @@ class LocalTarget:
     async def create_topics(self, topics: Sequence[TopicSpec]) -> None:
         """Create topics; return when every broker knows them and every ISR is full. Raises LabError."""
         await self._provisioner().create_topics(topics)
+
+    async def request_topics(self, topics: Sequence[TopicSpec]) -> None:
+        """Create topics; return when the controller has committed them. Raises LabError."""
+        await self._calls.create_topics(self._awake_nodes(), topics, _CONTROLLER_S)
+
+    async def read_metadata(self) -> MetadataImage:
+        """Return the active controller's committed metadata. Raises LabError if there is none."""
+        return await self._calls.read_metadata(self._awake_nodes(), _CONTROLLER_S)
 
     async def delete_topics(self, topics: Sequence[str]) -> None:
         """Delete topics. Raises LabError."""

@@ -1,0 +1,94 @@
+"""Compares the stated nodes and broker configs with those of the cluster, and plans the changes. Sends no request."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, field
+
+from fencepost.base.config.configs import DEFINITIONS, Configs, canonical_value
+from fencepost.base.config.types import UpdateMode
+from fencepost.cli.clusters.applying.topics import config_change_text
+from fencepost.cli.min_isr_note import MIN_ISR
+from fencepost.lab.errors import USAGE, LabError
+from fencepost.lab.spec import ClusterSpec
+
+_NEW_CLUSTER = "or start a new cluster: choose another --name, or delete this one with `fencepost down --purge`."
+
+
+def brokers_to_add(running: ClusterSpec, wanted: ClusterSpec, states: Mapping[str, str]) -> list[str]:
+    """Return the brokers that must join. `states` has `member`, `removed` or `waiting` for each existing one.
+
+    A removed broker stays removed. Raises LabError (usage) for a difference that adding brokers cannot resolve.
+    """
+    if (running.controllers, running.combined) != (wanted.controllers, wanted.combined):
+        cause = (
+            f"The controllers cannot change from {', '.join(running.controllers)} to {', '.join(wanted.controllers)}."
+        )
+        raise LabError(cause, f"State the cluster's controllers, {_NEW_CLUSTER}", USAGE)
+    names = [broker.name for broker in wanted.brokers]
+    if surplus := ",".join(name for name, state in states.items() if state == "member" and name not in names):
+        remedy = f"State them too, or drain and remove them first: fencepost break remove-broker {surplus} --drain"
+        raise LabError(f"The cluster has brokers that are not stated, and `up` removes none: {surplus}.", remedy, USAGE)
+    joining = [broker.name for broker in wanted.brokers if not broker.joins_later]
+    grown = running
+    for name in joining:
+        if name not in states:
+            grown = grown.with_broker(name)  # rejects a name that a new broker cannot have
+    return [name for name in joining if states.get(name, "waiting") == "waiting"]
+
+
+def node_differences(running: ClusterSpec, wanted: ClusterSpec) -> list[str]:
+    """Return the keys of a file that differ from the running nodes, which read them only when they start."""
+    existing = {broker.name: broker for broker in running.brokers}
+    pairs = [(existing[broker.name], broker) for broker in wanted.brokers if broker.name in existing]
+    has_other_racks = any(new.rack and new.rack != old.rack for old, new in pairs)
+    differs = {
+        "rack": has_other_racks or running.controller_racks != wanted.controller_racks,
+        "capacity": any(old.disk_bytes != new.disk_bytes for old, new in pairs),
+        "version": any((old.version or running.version) != (new.version or wanted.version) for old, new in pairs),
+        "network": (running.rack_latencies, running.has_stable_bootstrap)
+        != (wanted.rack_latencies, wanted.has_stable_bootstrap),
+        "restarts/grace": running.grace_us != wanted.grace_us,
+    }
+    return [key for key in differs if differs[key]]
+
+
+@dataclass(slots=True)
+class ConfigPlan:
+    """`changes` are for the dynamic cluster-wide defaults, and None removes one.
+
+    `overridden` names the dynamic configs that remain, which the next start removes again.
+    """
+
+    changes: dict[str, str | None] = field(default_factory=dict)
+    overridden: list[str] = field(default_factory=list)
+    needs_restart: list[str] = field(default_factory=list)
+    descriptions: list[str] = field(default_factory=list)
+
+
+def plan_configs(
+    running: ClusterSpec, wanted: ClusterSpec, dynamic: Mapping[str, str], names: Collection[str]
+) -> ConfigPlan:
+    """Plan the dynamic configs with which brokers that started with `running` behave as if started with `wanted`."""
+    plan = ConfigPlan()
+    started, goal = (Configs.of({**running.presets, **spec.properties}, running.profile) for spec in (running, wanted))
+    for name in sorted(names):
+        if name not in DEFINITIONS:  # a listener's own config, or one that Kafka has removed
+            if running.properties.get(name) != wanted.properties.get(name):
+                plan.needs_restart.append(name)
+            continue
+        static, value = started.text(name), goal.text(name)
+        if value != static and DEFINITIONS[name].change is not UpdateMode.ALL:
+            plan.needs_restart.append(name)
+            continue
+        is_permanent = name == MIN_ISR and name in dynamic  # Kafka rejects its removal (KIP-966)
+        override = value if value != static or is_permanent else None
+        if override is not None:
+            plan.overridden.append(name)
+        if override != dynamic.get(name):
+            plan.changes[name] = override
+        before = canonical_value(name, dynamic.get(name, static))
+        if before != value:
+            is_secret = DEFINITIONS[name].is_sensitive
+            plan.descriptions.append(f"{name} changed" if is_secret else config_change_text(name, before, value))
+    return plan

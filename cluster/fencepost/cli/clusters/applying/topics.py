@@ -1,0 +1,167 @@
+"""Compares a stated topic with the cluster's metadata, and plans the changes. Sends no request."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import dataclass, field, replace
+
+from fencepost.analysis.cluster.wording import count
+from fencepost.base.config.configs import TOPIC_DEFINITIONS, canonical_value, check_requested_config
+from fencepost.base.errors import KafkaError
+from fencepost.base.ids import TopicPartition
+from fencepost.lab.errors import USAGE, LabError, sentence
+from fencepost.lab.spec import ClusterSpec, TopicSpec
+from fencepost.server.metadata import MetadataImage, PartitionState
+
+Replicas = tuple[str, ...]
+
+_SEGMENT_BYTES, _SMALL_SEGMENT_BYTES = "segment.bytes", "internal.segment.bytes"
+_THROTTLES = ("leader.replication.throttled.replicas", "follower.replication.throttled.replicas")
+"""These belong to a reassignment in progress, which removes them itself."""
+
+_HEAL = "`fencepost ps` and `fencepost faults` show why. Heal the cluster, and try again."
+
+
+@dataclass(frozen=True, slots=True)
+class TopicChange:
+    """What a topic needs. In `configs`, None restores the default."""
+
+    topic: TopicSpec
+    is_new: bool = False
+    adds_partitions: bool = False
+    moves: Mapping[TopicPartition, Replicas] = field(default_factory=dict)
+    configs: Mapping[str, str | None] = field(default_factory=dict)
+    descriptions: tuple[str, ...] = ()
+
+
+def config_change_text(name: str, before: str | None, after: str | None) -> str:
+    """Describe a change such as `retention.ms 1000 → default`."""
+    return f"{name} {'default' if before is None else before} → {'default' if after is None else after}"
+
+
+class TopicPlanner:
+    """`usable` has the rack of each broker that can take a replica, including those that are about to be added."""
+
+    def __init__(self, image: MetadataImage, spec: ClusterSpec, usable: Mapping[str, str]) -> None:
+        self._image = image
+        self._release = spec.config_release
+        self._usable = usable
+        self._names = {node_id: name for name, node_id in spec.node_ids.items()}
+        self._load = Counter(name for _, state in image.partitions() for name in self._assigned(state))
+
+    def completed(self, topic: TopicSpec, stated: Collection[str]) -> TopicSpec:
+        """Return a topic whose fields that are not `stated` have the existing topic's values."""
+        if topic.name not in self._image.topics:
+            return topic
+        partitions = self._image.topics[topic.name].partitions
+        return replace(
+            topic,
+            partitions=topic.partitions if "partitions" in stated else len(partitions),
+            replication_factor=(
+                topic.replication_factor if "replication_factor" in stated else len(self._assigned(partitions[0]))
+            ),
+            configs=topic.configs if "configs" in stated else self._own_configs(topic),
+        )
+
+    def partition_count(self, topic: str) -> int:
+        """Return 0 for a topic that does not exist."""
+        return len(self._image.topics[topic].partitions) if topic in self._image.topics else 0
+
+    def plan(self, topic: TopicSpec) -> TopicChange:
+        """Raises LabError if the cluster cannot make the change."""
+        existing = self.partition_count(topic.name)
+        if topic.partitions < existing:
+            cause = (
+                f"{topic.name} has {count(existing, 'partition')}, and Kafka cannot reduce them to {topic.partitions}."
+            )
+            remedy = f"State {existing} or more, or delete it with its records: fencepost topic delete {topic.name}"
+            raise LabError(cause, remedy, USAGE)
+        if topic.partitions > existing:
+            self._require_brokers(topic, [name for replicas in topic.placement[existing:] for name in replicas])
+        if not existing:
+            return TopicChange(topic, is_new=True, descriptions=("created",))
+        moves, before = self.moves(topic), self._own_configs(topic)
+        configs = self._config_changes(topic, before)
+        descriptions = [f"partitions {existing} → {topic.partitions}"] if topic.partitions > existing else []
+        descriptions += self._describe_moves(topic, moves)
+        descriptions += [config_change_text(name, before.get(name), value) for name, value in configs.items()]
+        return TopicChange(topic, False, topic.partitions > existing, moves, configs, tuple(descriptions))
+
+    def moves(self, topic: TopicSpec) -> dict[TopicPartition, Replicas]:
+        """Return the new replicas of each existing partition that needs others. Raises LabError."""
+        moves = {}
+        for index, state in enumerate(self._image.topics[topic.name].partitions):
+            partition, current = TopicPartition(topic.name, index), self._assigned(state)
+            wanted = topic.placement[index] if topic.placement else self._resized(state, topic)
+            if wanted != current:
+                if not state.has_leader:
+                    raise LabError(f"{partition} has no leader, so its replicas cannot change.", _HEAL)
+                self._require_brokers(topic, [name for name in wanted if name not in current])
+                moves[partition] = wanted
+        return moves
+
+    def _assigned(self, state: PartitionState) -> Replicas:
+        """Return a partition's replicas as they are once a reassignment in progress has finished."""
+        return tuple(self._names.get(node, str(node)) for node in state.replicas if node not in state.removing_replicas)
+
+    def _resized(self, state: PartitionState, topic: TopicSpec) -> Replicas:
+        """Move as little as possible: keep the leader and the ISR, and add replicas on new racks and idle brokers."""
+        replicas = list(self._assigned(state))
+        in_sync = {self._names.get(node) for node in state.isr}
+        leader = self._names.get(state.leader)
+
+        def is_alone_in_rack(name: str) -> bool:
+            return all(self._usable.get(other) != self._usable.get(name) for other in replicas if other != name)
+
+        def worth(name: str) -> tuple[bool, bool, bool, int]:
+            return name == leader, name in in_sync, is_alone_in_rack(name), -self._load[name]
+
+        while len(replicas) > topic.replication_factor:
+            dropped = min(reversed(replicas), key=worth)
+            replicas.remove(dropped)
+            self._load[dropped] -= 1
+        while len(replicas) < topic.replication_factor:
+            self._require_brokers(topic, ())
+            added = max((name for name in self._usable if name not in replicas), key=worth)
+            replicas.append(added)
+            self._load[added] += 1
+        return tuple(replicas)
+
+    def _require_brokers(self, topic: TopicSpec, named: Collection[str]) -> None:
+        if missing := [name for name in named if name not in self._usable]:
+            cause = f"{topic.name} needs a replica on {missing[0]}, which is down or removed."
+            raise LabError(cause, "Start or add that broker, or change `replicas`.", USAGE)
+        if topic.replication_factor > len(self._usable):
+            running = f"only {count(len(self._usable), 'broker')} can take one"
+            cause = f"{topic.name} needs {topic.replication_factor} replicas, but {running}."
+            raise LabError(cause, "Start or add brokers, or lower the replication factor.", USAGE)
+
+    def _describe_moves(self, topic: TopicSpec, moves: Mapping[TopicPartition, Replicas]) -> Iterator[str]:
+        states = self._image.topics[topic.name].partitions
+        sizes = {len(self._assigned(states[partition.partition])) for partition in moves}
+        if other_sizes := sorted(sizes - {topic.replication_factor}):
+            yield f"replication factor {'/'.join(map(str, other_sizes))} → {topic.replication_factor}"
+        elif moves:
+            yield f"{count(len(moves), 'partition')} reassigned"
+
+    def _own_configs(self, topic: TopicSpec) -> dict[str, str]:
+        """Return the topic's overrides, under the names that a file uses."""
+        configs = dict(self._image.topic_configs(topic.name))
+        if _SMALL_SEGMENT_BYTES in configs and _SMALL_SEGMENT_BYTES not in topic.configs:
+            configs[_SEGMENT_BYTES] = configs.pop(_SMALL_SEGMENT_BYTES)
+        return {name: value for name, value in configs.items() if name in topic.configs or name not in _THROTTLES}
+
+    def _config_changes(self, topic: TopicSpec, before: Mapping[str, str]) -> dict[str, str | None]:
+        changes: dict[str, str | None] = {name: None for name in before if name not in topic.configs}
+        for name, value in topic.configs.items():
+            if canonical_value(name, value) == canonical_value(name, before.get(name)):
+                continue
+            try:
+                if name != _SEGMENT_BYTES:  # the operator step finds the name under which a small size is accepted
+                    check_requested_config(TOPIC_DEFINITIONS, name, value, self._release)
+            except KafkaError as error:
+                remedy = f"Use a value that Kafka {self._release} accepts."
+                raise LabError(sentence(f"{topic.name}: {error.message}"), remedy, USAGE) from None
+            changes[name] = value
+        return changes
