@@ -33,7 +33,7 @@ class Applied:
     file_configs: tuple[str, ...] = ()
     """The broker configs that came from a file. They return to their defaults when the file no longer has them."""
     dynamic_configs: tuple[str, ...] = ()
-    """The broker configs that were changed while the brokers ran. They would override later static values."""
+    """The broker configs for which `up` may have left a dynamic value, which would override a later static one."""
     unfilled_topics: tuple[str, ...] = ()
     """The topics whose initial records may be incomplete."""
 

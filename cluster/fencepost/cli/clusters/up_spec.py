@@ -114,7 +114,12 @@ def choose_cluster(
         overrides.setdefault("kafka_version", version)
     if is_running and overrides.get("port") == 0:
         del overrides["port"]
-    applied = replace(base.applied, file_configs=tuple(name for name in file_configs if name not in explicit_configs))
+    dropped = [name for name in base.applied.file_configs if name not in file_configs]
+    applied = replace(
+        base.applied,
+        file_configs=tuple(name for name in file_configs if name not in explicit_configs),
+        dynamic_configs=(*base.applied.dynamic_configs, *dropped),
+    )
     settings = replace(base.overridden(overrides), applied=applied)
     spec = _with_settings(cluster, settings, given)
     if stored and not is_running:

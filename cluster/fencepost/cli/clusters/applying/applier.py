@@ -48,11 +48,11 @@ def _changed_options(
     old, new = before.options(), after.options()
     for name in ("security", "profile", "kafka_version", "as_version", "port", "listeners", "advertised_listeners"):
         if old[name] != new[name]:
-            yield f"to {new[name]}"
+            yield new[name]
     if "rack" in given and before.rack != after.rack:
         yield "--rack"
     if before.schema_registry and not after.schema_registry:
-        yield "to --no-schema-registry"
+        yield "--no-schema-registry"
     for name, value in given.items():
         is_compared = name not in (*STORED_OPTIONS, *_APPLIED_OPTIONS, *_OUTPUT_OPTIONS)
         if is_compared and value != started_with[name]:

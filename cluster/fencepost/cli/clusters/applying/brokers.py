@@ -57,7 +57,7 @@ def node_differences(running: ClusterSpec, wanted: ClusterSpec) -> list[str]:
 class ConfigPlan:
     """`changes` are for the dynamic cluster-wide defaults, and None removes one.
 
-    `overridden` names the dynamic configs that remain, which the next start removes again.
+    `overridden` names the configs that differ from the static ones, which the next start resets.
     """
 
     changes: dict[str, str | None] = field(default_factory=dict)
@@ -83,7 +83,7 @@ def plan_configs(
             continue
         is_permanent = name == MIN_ISR and name in dynamic  # Kafka rejects its removal (KIP-966)
         override = value if value != static or is_permanent else None
-        if override is not None:
+        if value != static:
             plan.overridden.append(name)
         if override != dynamic.get(name):
             plan.changes[name] = override

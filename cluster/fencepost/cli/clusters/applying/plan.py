@@ -67,7 +67,7 @@ def plan_changes(state: ClusterState, chosen: ChosenCluster, needs_restart: list
     of_nodes = node_differences(state.spec, chosen.spec) if chosen.file else []
     if restart := ", ".join([*needs_restart, *of_nodes, *changes.configs.needs_restart]):
         remedy = "Stop the cluster with `fencepost down`, which keeps its data, and repeat this command."
-        problems.errors.append(LabError(f"Changing {restart} needs a restart.", remedy, USAGE))
+        problems.errors.append(LabError(f"These changes need a restart: {restart}.", remedy, USAGE))
     planner = TopicPlanner(state.image, state.spec, changes.usable)
     for topic in chosen.spec.topics:
         with problems.collected():

@@ -1,0 +1,106 @@
+"""What `up --from` and `--topic` plan for a cluster, without running one."""
+
+import json
+from collections import Counter
+from dataclasses import replace
+from uuid import UUID
+
+import pytest
+
+from fencepost.cli.clusters.applying.plan import ClusterState, plan_changes
+from fencepost.cli.clusters.up_spec import choose_cluster
+from fencepost.lab import LabError
+from fencepost.server.metadata import MetadataImage, PartitionState, TopicState
+
+TOPIC_RESOURCE, BROKER_RESOURCE = 2, 4
+
+
+@pytest.fixture
+def plan(tmp_path):
+    """Plan for a cluster that started with `before`, and has `orders` with these replicas."""
+
+    def chosen(cluster, stored=None, **given):
+        if cluster is not None:
+            (tmp_path / "dev.yaml").write_text(json.dumps({"lab": "v2", "name": "dev", "cluster": cluster}))
+            given["scenario"] = tmp_path / "dev.yaml"
+        return choose_cluster(given, None, stored, print, is_running=stored is not None)
+
+    def run(after, before=None, replicas=((1, 2), (2, 3)), configs=None, dynamic=None, removed=(), **given):
+        running, topic_id = chosen(before or {}), UUID(int=1)
+        orders = TopicState("orders", topic_id, tuple(PartitionState(topic_id, ids, ids, ids[0]) for ids in replicas))
+        all_configs = {(TOPIC_RESOURCE, "orders"): configs or {}, (BROKER_RESOURCE, ""): dynamic or {}}
+        image = MetadataImage(1, 1, "c", topics={"orders": orders}, configs=all_configs)
+        states = {broker.name: "removed" if broker.name in removed else "member" for broker in running.spec.brokers}
+        members = tuple(name for name in states if name not in removed)
+        state = ClusterState(replace(running.spec, topics=()), running.settings, image, tmp_path, states, members, True)
+        return plan_changes(state, chosen(after, running.settings, **given), [])
+
+    return run
+
+
+def orders(partitions=2, replicas=2, **keys):
+    return {"topics": {"orders": {"partitions": partitions, "replication-factor": replicas, **keys}}}
+
+
+def test_matching_topic_needs_no_change(plan):
+    throttled = {"retention.ms": "5", "internal.segment.bytes": "500", "leader.replication.throttled.replicas": "0:1"}
+    changes = plan(orders(config={"retention.ms": 5, "segment.bytes": 500}, records=9), configs=throttled)
+    assert (changes.topics[0].descriptions, changes.fills) == ((), [])
+
+
+def test_config_that_left_the_file_returns_to_its_default(plan):
+    (change,) = plan(orders(config={"retention.ms": 7}), configs={"retention.ms": "5", "flush.ms": "1"}).topics
+    assert change.configs == {"retention.ms": "7", "flush.ms": None}
+
+
+def test_topic_option_changes_only_what_it_states(plan):
+    (change,) = plan(None, topic=["orders:3"], configs={"retention.ms": "5"}).topics
+    assert change.descriptions == ("partitions 2 → 3",)
+    assert plan(None, topic=["orders"]).topics[0].descriptions == ()
+
+
+def test_fewer_partitions_are_rejected_except_in_a_container(plan):
+    with pytest.raises(LabError, match="orders has 2 partitions"):
+        plan(None, topic=["orders:1:2"])
+    assert plan(None, topic=["orders:1:2"], environment_configs="").topics[0].descriptions == ()
+
+
+def test_fewer_replicas_keep_the_leader(plan):
+    assert list(plan(orders(replicas=1)).topics[0].moves.values()) == [("b1",), ("b2",)]
+
+
+def test_more_replicas_are_spread_over_the_brokers(plan):
+    moves = plan(orders(4, 2), replicas=[(1,)] * 4).topics[0].moves
+    assert Counter(moves.values()) == {("b1", "b2"): 2, ("b1", "b3"): 2}
+
+
+def test_new_replica_goes_to_another_rack(plan):
+    brokers = {"brokers": [{"id": "b1", "rack": "a"}, {"id": "b2", "rack": "a"}, {"id": "b3", "rack": "b"}]}
+    assert list(plan(brokers | orders(1), brokers, replicas=[(1,)]).topics[0].moves.values()) == [("b1", "b3")]
+
+
+def test_removed_broker_is_neither_added_nor_given_replicas(plan):
+    changes = plan({"brokers": 5, **orders(1, 4)}, {"brokers": 4}, replicas=[(1, 2, 3)], removed=["b4"])
+    assert (changes.brokers, list(changes.topics[0].moves.values())) == (["b5"], [("b1", "b2", "b3", "b5")])
+
+
+def test_fewer_brokers_are_rejected_until_they_are_removed(plan):
+    with pytest.raises(LabError, match="remove-broker b4 --drain"):
+        plan({}, {"brokers": 4})
+    assert plan({}, {"brokers": 4}, removed=["b4"]).brokers == []
+
+
+def test_broker_config_changes_dynamically_and_returns_to_its_default(plan):
+    before, after = {"config": {"message.max.bytes": 5000}}, {"config": {"log.retention.ms": 7}}
+    assert plan(after, before).configs.changes == {"log.retention.ms": "7", "message.max.bytes": "1048588"}
+
+
+def test_dynamic_config_that_hides_the_file_is_removed_and_others_stay(plan):
+    cluster = {"config": {"log.retention.ms": 7}}
+    changes = plan(cluster, cluster, dynamic={"log.retention.ms": "8", "message.max.bytes": "5000"})
+    assert changes.configs.changes == {"log.retention.ms": None}
+
+
+def test_every_problem_is_reported_at_once(plan):
+    with pytest.raises(LabError, match=r"(?s)need a restart: auto.create.topics.enable.*orders has 2.*Nothing was"):
+        plan({"config": {"auto.create.topics.enable": False}, **orders(1)})
