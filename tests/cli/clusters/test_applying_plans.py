@@ -25,7 +25,7 @@ def plan(tmp_path):
             given["scenario"] = tmp_path / "dev.yaml"
         return choose_cluster(given, None, stored, print, is_running=stored is not None)
 
-    def run(after, before=None, replicas=((1, 2), (2, 3)), configs=None, dynamic=None, removed=(), **given):
+    def run(after, before=None, *, replicas=((1, 2), (2, 3)), configs=None, dynamic=None, removed=(), **given):
         running, topic_id = chosen(before or {}), UUID(int=1)
         orders = TopicState("orders", topic_id, tuple(PartitionState(topic_id, ids, ids, ids[0]) for ids in replicas))
         all_configs = {(TOPIC_RESOURCE, "orders"): configs or {}, (BROKER_RESOURCE, ""): dynamic or {}}
@@ -43,8 +43,8 @@ def orders(partitions=2, replicas=2, **keys):
 
 
 def test_matching_topic_needs_no_change(plan):
-    throttled = {"retention.ms": "5", "internal.segment.bytes": "500", "leader.replication.throttled.replicas": "0:1"}
-    changes = plan(orders(config={"retention.ms": 5, "segment.bytes": 500}, records=9), configs=throttled)
+    throttled = {"retention.ms": "5", "leader.replication.throttled.replicas": "0:1"}
+    changes = plan(orders(config={"retention.ms": 5}, records=9), configs=throttled)
     assert (changes.topics[0].descriptions, changes.fills) == ((), [])
 
 

@@ -18,7 +18,6 @@ from fencepost.runtime.sim.simulation import run_simulation
 
 
 def test_stored_topic_is_not_new_if_the_first_listing_times_out():
-    """`fencepost up --from` would write a new topic's initial records again."""
     spec = replace(numbered_cluster(1, 1, combined=True), topics=(TopicSpec("orders"),))
     response = DescribeReply(known=[ReplicaState(topic="orders", leader=1, replicas=[1], isr=[1])])
     calls = AsyncMock()
@@ -26,23 +25,6 @@ def test_stored_topic_is_not_new_if_the_first_listing_times_out():
     provisioner = Provisioner(spec, calls, Mock(), lambda: ["b1"])
     assert asyncio.run(provisioner.create_initial_topics(retry_for_s=60)) == []
     calls.create_topics.assert_not_called()
-
-
-def restart_with_two_stored_partitions(stated):
-    spec = replace(numbered_cluster(1, 1, combined=True), topics=(TopicSpec("orders", stated),))
-    stored = [ReplicaState(topic="orders", partition=number, leader=1, replicas=[1], isr=[1]) for number in range(2)]
-    calls = AsyncMock()
-    calls.describe_all.return_value = {"b1": DescribeReply(known=stored)}
-    return asyncio.run(Provisioner(spec, calls, Mock(), lambda: ["b1"]).create_initial_topics(retry_for_s=60))
-
-
-def test_stored_topic_may_have_gained_partitions():
-    assert restart_with_two_stored_partitions(stated=1) == []
-
-
-def test_stored_topic_with_too_few_partitions_is_an_error():
-    with pytest.raises(LabError, match="orders exists with 2 partitions, not 3"):
-        restart_with_two_stored_partitions(stated=3)
 
 
 def test_start_that_times_out_names_the_controller_that_did_not_respond(tmp_path):

@@ -6,7 +6,6 @@ import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 
-from fencepost.analysis.cluster.wording import count
 from fencepost.base.config.configs import SAFEGUARDS, Configs
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.spec import ClusterSpec, TopicSpec
@@ -67,14 +66,8 @@ class Provisioner:
         await self._calls.delete_topics(self._spec.node_names, topics, _CONTROLLER_S)
 
     async def create_initial_topics(self, retry_for_s: float) -> list[TopicSpec]:
-        """Create and return the spec's missing topics. Those of an earlier start may have gained partitions."""
+        """Create and return the spec's missing topics."""
         existing = await self._partition_counts()
-        for topic in self._spec.topics:
-            if existing.get(topic.name, topic.partitions) < topic.partitions:
-                cause = f"{topic.name} exists with {count(existing[topic.name], 'partition')}, not {topic.partitions}."
-                raise LabError(
-                    cause, "Leave its --topic out, choose another --data-dir, or `fencepost down --purge --name NAME`."
-                )
         missing = [topic for topic in self._spec.topics if topic.name not in existing]
         self._require_brokers_for(missing)
         await self._create_with_retries(missing, retry_for_s)
