@@ -20,7 +20,7 @@ import warnings
 from collections.abc import Mapping, Sequence
 from functools import partial
 from pathlib import Path
-from typing import Any, Self, TypeVar, Unpack
+from typing import TYPE_CHECKING, Any, Self, TypeVar, Unpack
 
 from msgspec.structs import asdict
 
@@ -33,7 +33,7 @@ from fencepost.lab.errors import LabError
 from fencepost.lab.faults.parsing import duration_us
 from fencepost.lab.faults.verbs import FaultVerbs, TopicKeys, scenario_keys, topic_keys
 from fencepost.lab.output_files import write_page
-from fencepost.lab.supervisor.client import send_command
+from fencepost.lab.supervisor.client import is_running, send_command
 from fencepost.lab.supervisor.lifetime import await_process_end
 from fencepost.runtime.python_process import python_command, python_environment
 from fencepost.testing.expectations import (
@@ -54,8 +54,13 @@ from fencepost.testing.unawaited import Unawaited, must_await
 from fencepost.testing.watching.libraries import watched
 from fencepost.testing.watching.outbox import close_histories, flush_histories, open_recorder
 
+if TYPE_CHECKING:
+    from fencepost.scenario import Plan
+
 _SENDS_WAIT_S, _SENDS_POLL_S = 5.0, 0.2
 _END_S = 30.0
+_BROKERS = 3
+_PROFILE = "fast"
 _REPLICATION_FACTOR = 3
 
 _Client = TypeVar("_Client")
@@ -91,6 +96,14 @@ class Fault:
         return f"<{self.id}: {self.verb} {', '.join(self.targets)}>"
 
 
+def _plan_of(file: Path) -> Plan:
+    """Raises LabError for an unreadable file, and ScenarioError for an invalid one."""
+    from fencepost.lab.text_files import read_text
+    from fencepost.scenario import make_plan, read_document
+
+    return make_plan(read_document(read_text(file)))
+
+
 class Cluster(FaultVerbs[Fault]):
     """A cluster on this machine: real brokers, on free ports of the loopback interface.
 
@@ -101,17 +114,19 @@ class Cluster(FaultVerbs[Fault]):
     also need `client_properties`, which has entries for `java`, `librdkafka` and `python`. A check is inconclusive
     if the trace since the last `mark()` exceeds `trace_limit`. With `schema_registry`, a registry runs at
     `schema_registry_url`.
+
+    `file` is applied as by `fencepost up --from`. It states the nodes, and its profile replaces the default one.
     """
 
     _default_victim = "victim"
 
     def __init__(
         self,
-        brokers: int = 3,
+        brokers: int = _BROKERS,
         topics: Mapping[str, int] | None = None,
         *,
         config: Mapping[str, object] | None = None,
-        profile: str = "fast",
+        profile: str = _PROFILE,
         controllers: int | None = None,
         racks: Sequence[str] = (),
         port: int = 0,
@@ -120,6 +135,7 @@ class Cluster(FaultVerbs[Fault]):
         trace_limit: str = "500MB",
         schema_registry: bool = False,
         kafka_version: str = "",
+        file: str | os.PathLike[str] | None = None,
     ) -> None:
         self.name = name or f"python-{os.getpid()}-{next(_numbers)}"
         self.bootstrap = ""
@@ -132,14 +148,23 @@ class Cluster(FaultVerbs[Fault]):
         self._has_checks = False
         self._reported_failovers: set[str] = set()
         self._reported_remarks: set[str] = set()
+        defaults: dict[str, object] = {SAFEGUARDS: False}
+        words = ["-n", str(brokers)] if file is None or brokers != _BROKERS else []
+        if file is not None:
+            plan = _plan_of(Path(file))
+            words += ["--from", str(Path(file).absolute())]
+            brokers = sum(not broker.joins_later for broker in plan.cluster.brokers)
+            defaults = {name: value for name, value in defaults.items() if name not in plan.cluster.properties}
+            if profile == _PROFILE and "profile" in plan.scenario.cluster.model_fields_set:
+                profile = plan.cluster.profile
         self._replicas = min(_REPLICATION_FACTOR, brokers)
-        words = ["--name", self.name, "-n", str(brokers), "--profile", profile, "--port", str(port)]
+        words += ["--name", self.name, "--profile", profile, "--port", str(port)]
         words += [] if controllers is None else ["--controllers", str(controllers)]
         for topic, partitions in (topics or {}).items():
             words += ["--topic", f"{topic}:{partitions}:{self._replicas}"]
         for rack in racks:
             words += ["--rack", rack]
-        configs = {key: config_text(value) for key, value in {SAFEGUARDS: False, **(config or {})}.items()}
+        configs = {key: config_text(value) for key, value in {**defaults, **(config or {})}.items()}
         for key, value in configs.items():
             words += ["--config", f"{key}={value}"]
         release = config_release({VERSION_CONFIG: str(kafka_version), **configs})
@@ -152,6 +177,9 @@ class Cluster(FaultVerbs[Fault]):
 
     def open(self) -> Self:
         """Start the cluster. It accepts acks=all writes when this returns. Raises LabError."""
+        if is_running(self.name):  # `up` would change that cluster, and `close` would stop it
+            remedy = f"End it with `fencepost down --name {self.name}`, or choose another name."
+            raise LabError(f"A cluster called {self.name} is running.", remedy)
         command = python_command("fencepost", "up", "--detach", "--json", "--trace", "--rm")
         command += ["--until-exit-of", str(os.getpid()), *self._words]
         started = subprocess.run(command, env=python_environment(), capture_output=True, text=True, check=False)

@@ -5,6 +5,9 @@ import json
 import pytest
 from tests.cli.command_line import QuickShell
 
+import fencepost
+from fencepost.lab.supervisor.client import send_command
+
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
 FIELD = {"name": "id", "type": "int"}
@@ -79,3 +82,15 @@ def test_cluster_follows_its_file(project):
     reading = "--topic", "orders", "--from-beginning", "--value-format", "avro", "--max-messages", "3"
     assert shell.run("console-consumer", *reading).stdout == '{"id":1}\n' * 3
     assert [row["replicas"][0]["log_end_offset"] for row in shell.run_json("topic", "describe", "orders")] == [3, 0]
+
+
+def test_python_cluster_starts_from_the_file(project, monkeypatch):
+    monkeypatch.setenv("FENCEPOST_HOME", str(project.shell.home))
+    topics = {"orders": {"value-schema": "order.avsc", "records": "orders.jsonl"}}
+    section = {"brokers": 1, "controllers": 1, "profile": "steady", "topics": topics}
+    project.write("dev.yaml", {"lab": "v2", "name": "dev", "cluster": section})
+    with fencepost.Cluster(file=project.folder / "dev.yaml") as cluster:
+        assert cluster.schema_registry_url and send_command(cluster.name, "ps")["profile"] == "steady"
+        assert [row["replicas"][0]["log_end_offset"] for row in send_command(cluster.name, "topic-describe")] == [2]
+        with pytest.raises(fencepost.LabError, match="is running"):
+            fencepost.Cluster(name=cluster.name, topics={"other": 1}).open()

@@ -49,7 +49,7 @@ def test_drained_broker_is_not_missed(shell):
     assert "all replicas are in sync" in succeed(shell, "top", "--once").stdout
 
     succeed(shell, "down")
-    assert "big needs b1, which was removed" in shell.run(*UP, "--topic=big:1:3").stderr
+    assert "only 2 brokers can take one (down or removed: b1)" in shell.run(*UP, "--topic=big:1:3").stderr
 
 
 def test_removal_must_leave_a_majority_of_the_controllers(shell):

@@ -47,6 +47,7 @@ class TopicPlanner:
         self._image = image
         self._release = spec.config_release
         self._usable = usable
+        self._absent = [broker.name for broker in spec.brokers if broker.name not in usable]
         self._names = {node_id: name for name, node_id in spec.node_ids.items()}
         self._load = Counter(name for _, state in image.partitions() for name in self._assigned(state))
 
@@ -134,7 +135,8 @@ class TopicPlanner:
             raise LabError(cause, "Start or add that broker, or change `replicas`.", USAGE)
         if topic.replication_factor > len(self._usable):
             running = f"only {count(len(self._usable), 'broker')} can take one"
-            cause = f"{topic.name} needs {topic.replication_factor} replicas, but {running}."
+            absent = f" (down or removed: {', '.join(self._absent)})" if self._absent else ""
+            cause = f"{topic.name} needs {topic.replication_factor} replicas, but {running}{absent}."
             raise LabError(cause, "Start or add brokers, or lower the replication factor.", USAGE)
 
     def _describe_moves(self, topic: TopicSpec, moves: Mapping[TopicPartition, Replicas]) -> Iterator[str]:

@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 
 from fencepost.base.config.configs import SAFEGUARDS, Configs
-from fencepost.lab.errors import USAGE, LabError
+from fencepost.lab.errors import LabError
 from fencepost.lab.spec import ClusterSpec, TopicSpec
 from fencepost.lab.targets.active_controller import ClusterStateError
 from fencepost.lab.targets.local.node_status import (
@@ -69,21 +69,9 @@ class Provisioner:
         """Create and return the spec's missing topics."""
         existing = await self._partition_counts()
         missing = [topic for topic in self._spec.topics if topic.name not in existing]
-        self._require_brokers_for(missing)
         await self._create_with_retries(missing, retry_for_s)
         await self._wait_for_full_isr(missing)
         return missing
-
-    def _require_brokers_for(self, topics: Sequence[TopicSpec]) -> None:
-        """Reject a new topic that needs a removed broker. The spec allows that, because the topic may exist."""
-        removed = [broker.name for broker in self._spec.brokers if broker.is_removed]
-        members = sum(not broker.joins_later for broker in self._spec.brokers)
-        for topic in topics:
-            named = [name for replicas in topic.placement for name in replicas if name in removed]
-            if named or topic.replication_factor > members:
-                broker = (named or removed)[0]
-                remedy = f"Change its replicas, or start without it and run `fencepost break add-broker {broker}`."
-                raise LabError(f"The new topic {topic.name} needs {broker}, which was removed.", remedy, USAGE)
 
     async def wait_for_leaders(self, timeout_s: float) -> list[OfflinePartition]:
         """Wait as long as the elections of stored partitions can take, and return the partitions that stay offline.
