@@ -11,6 +11,7 @@ from fencepost.analysis.cluster.deleted_names import DEAD
 from fencepost.analysis.cluster.epoch_runs import EpochRuns
 from fencepost.analysis.cluster.meters import Timer
 from fencepost.analysis.cluster.open_transactions import OpenTransactions
+from fencepost.analysis.cluster.rebalances import Rebalances
 from fencepost.base.ids import NO_EPOCH, NO_NODE, TopicPartition
 from fencepost.base.trace.capacity import LoadMeasured
 from fencepost.base.trace.events import (
@@ -230,6 +231,7 @@ class ObservedGroup(Struct):
     """Where its partitions ended when the current test began. One is removed when the group uses it again."""
     killed_members: set[str] = field(default_factory=set)
     """The members whose process a step has ended. A restarted process joins as another member."""
+    rebalances: Rebalances = field(default_factory=Rebalances)
 
     @property
     def is_deleted(self) -> bool:

@@ -73,7 +73,7 @@ def harms(result: RunResult) -> list[str]:
 
 def summary(result: RunResult) -> list[str]:
     """Return the harms, what is known about loss if there was none, and the checked topics if there are others."""
-    sentences = [*_harms_and_loss(result), *_near_miss(result), *_overtime_span(result)]
+    sentences = [*_harms_and_loss(result), *_rebalances(result), *_near_miss(result), *_overtime_span(result)]
     if topics := result.checked_topics:
         names = ", ".join(map(shown, topics))
         sentences.append(f"Only the {noun_for(len(topics), 'topic')} {names} {_were(len(topics))} checked.")
@@ -102,6 +102,24 @@ def _harms_and_loss(result: RunResult) -> list[str]:
     if any(group.missed for group in result.groups):
         return [*sentences, "The log lost no record."]
     return [*sentences, f"No {'acknowledged ' if result.failed or result.unknown else ''}record was lost."]
+
+
+def _rebalances(result: RunResult) -> Iterator[str]:
+    """Describe the group that rebalanced most often. That is no harm by itself."""
+    changes = max(result.timeline.groups, key=lambda changes: changes.rebalances or 0, default=None)
+    if changes is None or not changes.rebalances:
+        return
+    if not changes.moved:
+        moves = "no partition moved"
+    elif changes.rebalances == 1 and changes.moved <= changes.partitions:
+        moves = f"{changes.moved:,} of {_counted(changes.partitions, 'partition')} moved"
+    else:
+        moves = f"{'its partition' if changes.partitions == 1 else 'partitions'} moved {_times(changes.moved)}"
+    yield f"Group {shown(changes.group)} rebalanced {_times(changes.rebalances)}, and {moves}."
+
+
+def _times(number: int) -> str:
+    return {1: "once", 2: "twice"}.get(number, f"{number:,} times")
 
 
 def _near_miss(result: RunResult) -> Iterator[str]:

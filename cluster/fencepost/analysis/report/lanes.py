@@ -25,7 +25,7 @@ from fencepost.analysis.report.harm import arrival_text
 from fencepost.analysis.report.layout import WIDTH, columns_of, padded, shortened
 from fencepost.analysis.report.result import RunResult
 from fencepost.analysis.report.time_axis import TimeAxis, load_lanes
-from fencepost.analysis.report.timeline import StateLane, StepLane
+from fencepost.analysis.report.timeline import OwnerLane, StateLane, StepLane
 from fencepost.base.plain_text import shown
 
 T = TypeVar("T")
@@ -40,6 +40,7 @@ PROBLEM_NAMES: dict[Problem, str] = {
 """From mild to severe."""
 
 _PROBLEM_MARKS: dict[Problem, str] = dict(zip(PROBLEM_NAMES, "T!░▓▒", strict=True))
+_UNREAD = _PROBLEM_MARKS["unreadable"]
 _WAIT_MARKS = {0: "·", 1: "▂", 3: "▄", 10: "▆", 30: "█"}
 """By the shortest wait, in seconds, that each stands for."""
 
@@ -72,9 +73,10 @@ class _RowLimits(NamedTuple):
     steps: int | None = None
     states: int | None = None
     clients: int | None = None
+    owners: int | None = None
 
 
-_USUAL_LIMITS = _RowLimits(steps=5, states=3, clients=5)
+_USUAL_LIMITS = _RowLimits(steps=5, states=3, clients=5, owners=6)
 
 
 class _Row(NamedTuple):
@@ -112,9 +114,11 @@ def lane_lines(result: RunResult, *, verbose: bool = False, omits_quiet: bool = 
     timeline = result.timeline
     labels = [step.name for step in (*timeline.steps, *load_lanes(result))] + [lane.name for lane in timeline.states]
     labels += [_label([delay]) for delay in result.delays]
+    labels += [partitions_label([lane]) for lane in timeline.owners]
     if not labels:
         return []
-    is_crowded = len(timeline.states) > 1 or len(result.delays) > 2  # a shared row has a longer label
+    # A shared row has a longer label.
+    is_crowded = len(timeline.states) > 1 or len(result.delays) > 2 or len(timeline.owners) > 1
     label_width = min(max(*map(columns_of, labels), 17 if is_crowded else 0), _LABEL_WIDTH_MAX)
     heading = "  ".join(["LONGEST", *_error_counts(result.delays)])
     columns = WIDTH - label_width - max(len(heading), len(_FIGURES_HEADING)) - 6
@@ -128,12 +132,13 @@ def lane_lines(result: RunResult, *, verbose: bool = False, omits_quiet: bool = 
         rows = [row for row in rows if not _is_quiet(row)]
     steps = [*_step_rows(timeline.steps, axis, limits.steps), *_step_rows(load_lanes(result), axis, None)]
     scale = _scale(axis, heading)
+    owners, owner_notes = _owner_rows(timeline.owners, axis, limits.owners, label_width)
     lines = [
         f"  {padded(row.label, label_width)}  {row.cells.ljust(axis.columns)}  {row.figures}".rstrip()
-        for row in (scale, *steps, *rows)
+        for row in (scale, *steps, *rows, *owners)
     ]
     notes = ["LONGEST omits the start-up"] if any(map(waited_longest_at_startup, result.delays)) else []
-    return [*lines, *_legend([scale, *rows], notes, label_width + 4)]
+    return [*lines, *_legend([scale, *rows, *owners], [*owner_notes, *notes], label_width + 4)]
 
 
 def _is_quiet(row: _Row) -> bool:
@@ -242,6 +247,76 @@ def _has_room(marks: str, first: int, length: int) -> bool:
     """Whether text may cover some cells. It may cover the start of a problem other than a missing leader."""
     covered, following = set(marks[first : first + length]), marks[first + length : first + length + 1]
     return covered <= {_IN_SYNC, _UNDER_REPLICATED} or covered == {following} - {_PROBLEM_MARKS["unreadable"]}
+
+
+def _owner_rows(
+    lanes: Sequence[OwnerLane], axis: _Axis, limit: int | None, label_width: int
+) -> tuple[list[_Row], list[str]]:
+    """Return a heading and rows for each group, and the legend's entries. The limit is shared between the groups."""
+    rows, notes = [], []
+    by_group = _grouped(lanes, [lane.group for lane in lanes])
+    for of_group in by_group[: limit and limit // 2]:
+        names = _short_names({term.reader for lane in of_group for term in lane.terms if term.reader is not None})
+        notes += [f"{short} is {shown(name)}" for name, short in sorted(names.items())[:1] if short != shown(name)]
+        drawn = [(lane, _owner_marks(lane, axis)) for lane in of_group]
+        pictures = {lane: _with_readers(lane, marks, axis, names) for lane, marks in drawn}
+        groups = _grouped(drawn, [(lane.topic, pictures[lane]) for lane in of_group])
+        own_limit = limit and max(2, limit // len(by_group))
+        if own_limit and len(groups) > own_limit:
+            groups.sort(key=lambda group: -group[0][0].longest.value)
+        rows.append(_Row("", "", shortened(f"owners in group {shown(of_group[0].group)}", axis.columns)))
+        for group in _limited(groups, own_limit):
+            members = [lane for lane, _ in group]
+            is_alike = len({pictures[lane] for lane in members}) == 1
+            cells = pictures[members[0]] if is_alike else _worst(marks for _, marks in group)
+            longest = Amount.greatest([lane.longest for lane in members])
+            label = partitions_label(members, label_width) if is_alike else f"{len(members)} more"
+            rows.append(_Row(label, "", cells, f"{longest.text(wait_text):>7}" if longest.value else ""))
+    if any(_UNREAD in row.cells for row in rows):
+        notes.insert(0, f"{_UNREAD} nobody reads it")
+    return rows, notes
+
+
+def _short_names(readers: set[str]) -> dict[str, str]:
+    """The instances of one application, such as `worker-1`, go by their numbers."""
+    parts = {name: name.rpartition("-") for name in readers}
+    stems = {stem for stem, _, _ in parts.values()}
+    are_numbered = len(stems) == 1 and all(stem and number.isdecimal() for stem, _, number in parts.values())
+    return {name: f"#{parts[name][2]}" if are_numbered else shown(name) for name in readers}
+
+
+def _owner_marks(lane: OwnerLane, axis: _Axis) -> str:
+    cells = [" "] * axis.columns
+    for term in sorted(lane.terms, key=lambda term: term.reader is None):
+        for column in axis.span(term.start_s, term.end_s):
+            cells[column] = _UNREAD if term.reader is None else _IN_SYNC
+    return "".join(cells)
+
+
+def _with_readers(lane: OwnerLane, marks: str, axis: _Axis, names: dict[str, str]) -> str:
+    """Write each reader's name at the first place in its time where the name hides no gap."""
+    read = [term for term in lane.terms if term.reader is not None]
+    cells = list(marks)
+    for reader, together in groupby(read, attrgetter("reader")):
+        terms, name = list(together), names[reader]
+        span = axis.span(terms[0].start_s, terms[-1].end_s)
+        width = columns_of(name)
+        places = range(span.start, span.stop - width + 1)
+        first = next((place for place in places if cells[place : place + width] == [_IN_SYNC] * width), None)
+        if first is not None:
+            cells[first : first + width] = [name, *[""] * (width - 1)]
+    return "".join(cells)
+
+
+def partitions_label(lanes: Sequence[OwnerLane], width: int = _LABEL_WIDTH_MAX) -> str:
+    """Return a label such as `orders-0,1` or `orders-0 +11`."""
+    first = f"{lanes[0].topic}-{lanes[0].partition}"
+    whole = ",".join([first, *(str(lane.partition) for lane in lanes[1:])])
+    is_one_topic = all(lane.topic == lanes[0].topic for lane in lanes)
+    if len(lanes) == 1 or (is_one_topic and len(whole) <= width):
+        return whole
+    others = f" +{len(lanes) - 1}"
+    return shortened(first, width - len(others), keeps_end=True) + others
 
 
 def _client_rows(delays: Sequence[Delay], axis: _Axis, limit: int | None, label_width: int) -> list[_Row]:

@@ -1,4 +1,4 @@
-"""What happened to the cluster on a run's time axis: its steps, and the states of partitions, controllers and brokers.
+"""What happened to the cluster on a run's time axis: its steps, and the states of partitions, nodes and groups.
 
 Times are seconds since the faults began. The clients' lanes are in `RunResult.delays`.
 """
@@ -9,6 +9,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
+from fencepost.analysis.cluster.rebalances import GroupChanges
 from fencepost.analysis.outages.amount import Amount
 from fencepost.analysis.outages.outage import CLIENT_KINDS, COORDINATOR_TOPICS, Outage, Problem
 
@@ -65,6 +66,29 @@ class StateLane(NamedTuple):
         return Amount(self.longest_s, self.is_lower_bound)
 
 
+class Term(NamedTuple):
+    """A period in which one client of a group read a partition, or none did."""
+
+    start_s: float
+    end_s: float
+    reader: str | None
+
+
+class OwnerLane(NamedTuple):
+    """One partition of a group, until the final healing."""
+
+    group: str
+    topic: str
+    partition: int
+    terms: tuple[Term, ...]
+
+    @property
+    def longest(self) -> Amount:
+        """The longest time for which nobody read it. It is a lower bound if nobody did at the end."""
+        gaps_s = [term.end_s - term.start_s for term in self.terms if term.reader is None]
+        return Amount(max(gaps_s, default=0.0), self.terms[-1].reader is None)
+
+
 @dataclass(frozen=True, slots=True)
 class Timeline:
     """`states` has only subjects whose state changed. Interrupted ones are first, and brokers last among those."""
@@ -72,6 +96,9 @@ class Timeline:
     length_s: float = _SHORTEST_AXIS_S
     steps: tuple[StepLane, ...] = ()
     states: tuple[StateLane, ...] = ()
+    groups: tuple[GroupChanges, ...] = ()
+    owners: tuple[OwnerLane, ...] = ()
+    """Only of the groups whose members changed. Sweeps and searches measure none."""
 
 
 def timeline_of(explanation: Explanation, outages: Sequence[Outage], delays: Sequence[Delay], heal_us: int) -> Timeline:

@@ -32,7 +32,8 @@ class GroupAssigned(TraceEvent, frozen=True):
 class ConsumerAssigned(TraceEvent, frozen=True):
     """A coordinator sent a KIP-848 member its assignment for its epoch.
 
-    The member may still own other partitions until it reports that it has revoked them.
+    The member may still own other partitions until it reports that it has revoked them. `instance` is the instance
+    ID of a static member.
     """
 
     group: str
@@ -42,6 +43,7 @@ class ConsumerAssigned(TraceEvent, frozen=True):
     client: str = ""
     connection: int = 0
     coordinator_epoch: int = -1
+    instance: str = ""
 
 
 class MemberEpochChanged(TraceEvent, frozen=True):

@@ -14,6 +14,7 @@ from fencepost.scenario.sweep.effects import effective_settings
 
 _WAIT, _INACTIVE = Figure("wait"), Figure("inactive")
 _BACKLOG, _MISSED, _UNREAD = Figure("pending"), Figure("missed"), Figure("unread")
+_REBALANCES, _MOVED = Figure("rebalances"), Figure("moved")
 _OUTAGES = tuple(map(Figure, ("unwritable", "stall", "downtime")))
 _STEADY = tuple(map(Figure, ("records_per_second", "steady_p50", "steady_p99", "end_to_end_p50")))
 _STEADY_P99, _BATCH = Figure("steady_p99"), Figure("records_per_batch")
@@ -73,6 +74,8 @@ def _usual_totals(table: Table, plan: SweepPlan, harmful: set[Figure]) -> Iterat
         if effective_settings(table, _BATCH):
             yield _BATCH
     yield from harmful & {Figure("blocked"), Figure("unsent")}
+    if any(table.values(_REBALANCES)):
+        yield from (_REBALANCES, _MOVED)
     if any(table.values(_INACTIVE)):
         yield _INACTIVE
     repeats_missed = _MISSED in harmful and table.cells(_UNREAD) == table.cells(_MISSED)

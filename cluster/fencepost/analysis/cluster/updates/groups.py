@@ -25,11 +25,16 @@ from fencepost.base.trace.groups import (
 from fencepost.base.trace.shares import ShareMemberAssigned
 from fencepost.base.trace.transactions import TransactionEnded, TransactionFound, TransactionStateChanged
 
+_AFTER_FAULTS = ("heal", "recover", "read-back", "end")
+"""The final healing restarts members, and the run then stops them. Those rebalances are not the scenario's."""
+
 
 def _on_group(cluster: ClusterView, traced: Traced, event: GroupStateChanged) -> None:
     group = cluster.group(event.group)
     if event.state == "Stable" and (group.state, group.generation) != (event.state, event.generation):
         cluster.mark("group-completed-rebalance-count", traced.node)
+    if cluster.phase not in _AFTER_FAULTS:
+        group.rebalances.on_state(traced.time_us, event)
     group.state, group.generation = event.state, event.generation
     group.members, group.leader = event.members, event.leader
     if not event.members:
@@ -52,7 +57,7 @@ def _on_assigned(cluster: ClusterView, traced: Traced, event: GroupAssigned) -> 
         group.clients.clear()
         group.hosts.clear()
     group.owned[event.member] = event.partitions
-    _add_consumer(cluster, traced.node, event)
+    _add_consumer(cluster, traced, event)
 
 
 def _on_epoch_member(
@@ -66,13 +71,15 @@ def _on_epoch_member(
         member.assigned = event.partitions
     group.owned[event.member] = tuple(dict.fromkeys((*member.assigned, *member.reported)))
     if isinstance(event, ConsumerAssigned):
-        _add_consumer(cluster, traced.node, event)
+        _add_consumer(cluster, traced, event)
     elif isinstance(event, ShareMemberAssigned):
         group.clients[event.member] = event.client
 
 
-def _add_consumer(cluster: ClusterView, coordinator: str, event: GroupAssigned | ConsumerAssigned) -> None:
+def _add_consumer(cluster: ClusterView, traced: Traced, event: GroupAssigned | ConsumerAssigned) -> None:
     group = cluster.group(event.group)
+    if cluster.phase not in _AFTER_FAULTS:
+        group.rebalances.on_assigned(traced.time_us, event)
     for key in parse_partitions(event.partitions):
         group.ever_assigned[key] = None
         group.ends_at_mark.pop(key, None)
@@ -80,12 +87,13 @@ def _add_consumer(cluster: ClusterView, coordinator: str, event: GroupAssigned |
         group.clients[event.member] = event.client
     if (client := cluster.observed.get(event.client)) is not None:
         client.groups[event.group] = None
-        if host := client.connections.get((coordinator, event.connection)):
+        if host := client.connections.get((traced.node, event.connection)):
             group.hosts[event.member] = host
 
 
 def _on_member_gone(cluster: ClusterView, traced: Traced, event: ConsumerGone) -> None:
     group = cluster.group(event.group)
+    group.rebalances.on_gone(event.member)
     for by_member in (group.owned, group.epoch_members, group.clients, group.hosts):
         by_member.pop(event.member, None)
 

@@ -16,6 +16,9 @@ from fencepost.base.trace.faults import TimeSkipped
 def _on_phase(cluster: ClusterView, traced: Traced, event: PhaseBegan) -> None:
     cluster.phase = event.phase
     cluster.is_verifying = event.phase in ("start", "recover", "read-back", "end")
+    if event.phase in ("faults", "test"):
+        for group in cluster.groups.values():
+            group.rebalances.reset(has_members=bool(group.members))
     if event.phase == "faults":
         cluster.leader_gaps.count_from(traced.time_us)
     elif event.phase == "test":  # tests share a cluster, and one must not pass on the records of another
@@ -34,6 +37,8 @@ def _on_phase(cluster: ClusterView, traced: Traced, event: PhaseBegan) -> None:
 def _on_step_fired(cluster: ClusterView, traced: Traced, event: StepFired) -> None:
     if kind_of(event.action).is_lasting:
         cluster.active_steps[event.step] = event
+    for group in cluster.groups.values():
+        group.rebalances.disturb()
     kind = kind_of(event.action)
     if kind.ends_process != "no":
         for group in cluster.groups.values():

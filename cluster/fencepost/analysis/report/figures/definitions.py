@@ -25,7 +25,9 @@ class Definition:
     """One kind of figure. `title` heads its value for the whole run, and `title_of_one` that for one subject."""
 
     name: str
-    unit: Literal["records", "sends", "runs", "terms", "s", "ms", "records/s", "bytes/s", "records/batch", "number"]
+    unit: Literal[
+        "records", "sends", "runs", "terms", "times", "s", "ms", "records/s", "bytes/s", "records/batch", "number"
+    ]  # fmt: skip
     subject: Literal["run", "topic", "producer", "group", "client", "check"]
     title: str
     title_of_one: str
@@ -152,6 +154,14 @@ _DEFINITIONS = (
     Definition(
         "elections", "terms", "run", "controller elections", "",
         "The Raft terms that had a candidate, after the start and before the final healing.",
+    ),
+    Definition(
+        "rebalances", "times", "group", "rebalances", "rebalances of {}",
+        "The rebalances that a group completed after it first became stable, and before the final healing.",
+    ),
+    Definition(
+        "moved", "times", "group", "partitions moved", "partitions that {} moved",
+        "How often a partition changed its owner in that time. A static member that returns is the same owner.",
     ),
     Definition(
         "records_per_second", "records/s", "producer", "records per second", "records per second of {}",

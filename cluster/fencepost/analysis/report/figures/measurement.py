@@ -294,6 +294,9 @@ def _of_groups(result: RunResult) -> Iterator[_Reading]:
             yield _harm(Figure("repeated", group.group), group.repeated)
             yield _Reading(Figure("missed", group.group), group.missed, bool(group.shortfall) and not group.skipped)
             yield _Reading(Figure("unread", group.group), group.before_subscription)
+    for changes in result.timeline.groups:
+        yield _Reading(Figure("rebalances", changes.group), changes.rebalances)
+        yield _Reading(Figure("moved", changes.group), changes.moved)
 
 
 def waited_longest_at_startup(delay: Delay) -> bool:
@@ -338,13 +341,15 @@ def _dropped(result: RunResult, producer: Delay) -> _Reading:
 
 
 def _totals(readings: Sequence[_Reading]) -> Iterator[_Reading]:
-    """Yield the sum of each count, and the greatest of each time."""
+    """Yield the sum of each count, and the greatest of each time. Zero needs every part to be known."""
     by_total: defaultdict[Figure, list[_Reading]] = defaultdict(list)
     for reading in readings:
         by_total[Figure(reading.figure.kind)].append(reading)
     for total, parts in by_total.items():
         amounts = [part.value or 0 for part in parts]
-        yield _Reading(total, max(amounts) if total.is_time else sum(amounts), any(part.is_harmful for part in parts))
+        amount = max(amounts) if total.is_time else sum(amounts)
+        is_known = all(part.value is not None for part in parts)
+        yield _Reading(total, amount if amount or is_known else None, any(part.is_harmful for part in parts))
 
 
 def _of_run(result: RunResult) -> Iterator[_Reading]:

@@ -11,15 +11,15 @@ from fencepost.analysis.report.figures.definitions import wait_text
 from fencepost.analysis.report.figures.measurement import NOTABLE_WAIT_S, waited_longest_at_startup
 from fencepost.analysis.report.harm import arrival_text
 from fencepost.analysis.report.html.chart_page import Tick, time_ticks
-from fencepost.analysis.report.lanes import PROBLEM_NAMES
+from fencepost.analysis.report.lanes import PROBLEM_NAMES, partitions_label
 from fencepost.analysis.report.result import RunResult
 from fencepost.analysis.report.time_axis import TimeAxis, load_lanes
-from fencepost.analysis.report.timeline import Interruption, StateLane, StepLane
+from fencepost.analysis.report.timeline import Interruption, OwnerLane, StateLane, StepLane
 from fencepost.analysis.report.variants import Comparison, delay_of
 
 OVERLAID_RUNS_MAX = 4
 
-_STEPS_MAX, _STATES_MAX, _CLIENTS_MAX = 12, 6, 12
+_STEPS_MAX, _STATES_MAX, _CLIENTS_MAX, _OWNERS_MAX = 12, 6, 12, 12
 _HEIGHT_PX_MIN, _HEIGHT_PX_MAX = 26, 96
 
 
@@ -81,7 +81,9 @@ def lane_chart(result: RunResult) -> LaneChart:
     delays = sorted(result.delays[:_CLIENTS_MAX], key=lambda delay: delay.kind != "producer")
     clients = list(_client_rows([{0: delay} for delay in delays], axis))
     hidden = len(timeline.steps) + len(timeline.states) + len(result.delays) - len([*steps, *states, *clients])
-    boxes = [*steps, *(_step_row(load, axis) for load in load_lanes(result)), *states]
+    owners = list(_owner_rows(timeline.owners, axis))
+    hidden += len(owners[_OWNERS_MAX:])
+    boxes = [*steps, *(_step_row(load, axis) for load in load_lanes(result)), *states, *owners[:_OWNERS_MAX]]
     return LaneChart(time_ticks(axis), boxes, clients, axis.is_compressed, hidden)
 
 
@@ -136,6 +138,20 @@ def _state_row(lane: StateLane, axis: TimeAxis) -> BoxRow:
     boxes = [_box(start_s, end_s, axis, tone, text) for start_s, end_s, tone, text in periods]
     longest = lane.longest.text(wait_text) if lane.longest_s else ""
     return BoxRow(lane.name, boxes, longest=longest)
+
+
+def _owner_rows(lanes: Sequence[OwnerLane], axis: TimeAxis) -> Iterator[BoxRow]:
+    """Partitions with the same history share a row."""
+    alike: dict[object, list[OwnerLane]] = {}
+    for lane in lanes:
+        alike.setdefault((lane.group, lane.topic, lane.terms), []).append(lane)
+    for together in alike.values():
+        lane, boxes = together[0], []
+        for start_s, end_s, reader in lane.terms:
+            tone, text = ("harm", "nobody reads it") if reader is None else ("calm", f"{reader} reads")
+            boxes.append(_box(start_s, end_s, axis, tone, text))
+        longest = lane.longest.text(wait_text) if lane.longest.value else ""
+        yield BoxRow(f"{lane.group}: {partitions_label(together)}", boxes, longest=longest)
 
 
 def _outside(start_s: float, end_s: float, gaps: Sequence[Interruption]) -> Iterator[tuple[float, float]]:

@@ -220,7 +220,8 @@ class ClientObserver:
     def _on_sync_group(self, exchange: _Exchange, response: Message) -> None:
         request = exchange.request.message
         if not response.error_code and getattr(response, "protocol_type", None) in (None, "consumer"):
-            member = request.group_id, request.generation_id, request.member_id
+            owner = getattr(request, "group_instance_id", None) or request.member_id
+            member = request.group_id, request.generation_id, owner
             partitions = tuple(map(str, assigned_partitions(bytes(response.assignment))))
             self._emit(GroupAssigned(*member, partitions, self._client, self._number))
 

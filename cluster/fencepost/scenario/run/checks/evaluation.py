@@ -29,6 +29,7 @@ from fencepost.analysis.outcomes.evidence import Evidence, ReplicaLog
 from fencepost.analysis.report import CheckResult, RunResult, given_up, verdict_of
 from fencepost.analysis.report.accounts import accounts_of
 from fencepost.analysis.report.narration import moments_of
+from fencepost.analysis.report.owner_lanes import owner_lanes
 from fencepost.analysis.report.remarks import Remark, remarks_of
 from fencepost.analysis.report.timeline import timeline_of
 from fencepost.analysis.verdicts import RUN_VERDICTS
@@ -60,7 +61,7 @@ from fencepost.scenario.run.checks.observer import Observer, StepTimes
 from fencepost.scenario.run.checks.recovery_watch import watch_for
 from fencepost.scenario.run.checks.releases import release_warnings, traced_versions
 from fencepost.scenario.run.checks.run_end import RunEnd
-from fencepost.scenario.run.checks.run_figures import overtime_of, slowest_start_s, topic_results
+from fencepost.scenario.run.checks.run_figures import group_changes, overtime_of, slowest_start_s, topic_results
 from fencepost.scenario.run.checks.start_up import with_start_up_advice
 from fencepost.scenario.run.checks.verdicts import (
     CheckEvaluator,
@@ -332,7 +333,7 @@ class Evaluation:
             elections=explanation.elections(end_us) if self.sees_inside else None,
             clients=tuple(client_services(explanation, outages, delays)),
             delays=delays,
-            timeline=timeline_of(explanation, outages, delays, end_us),
+            timeline=replace(timeline_of(explanation, outages, delays, end_us), groups=group_changes(observer.view)),
             run_remarks=(*run.limits.stalls.remarks(verdict), *self._remarks(evidence, run.overloads)),
             kafka_versions=traced_versions(observer.trace),
             healing_s=_seconds(end_us - start_us) if "heal" in observer.phases else None,
@@ -346,6 +347,7 @@ class Evaluation:
         run = Run(trace, start_us, self.invariants.evidence.setting, is_traced=self.sees_inside)
         return replace(
             result,
+            timeline=replace(result.timeline, owners=tuple(owner_lanes(run, view.groups.values(), end_us))),
             accounts=accounts_of(result, run, end_us),
             moments=moments_of(trace, view.names, start_us, end_us),
             near_miss=near_miss(trace, view.brokers, start_us, end_us) if self.sees_inside else None,

@@ -1,10 +1,12 @@
-"""The figures of a result that combine several analyses: each topic's, and those of overtime."""
+"""The figures of a result that combine several analyses: each topic's and group's, and those of overtime."""
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
 
+from fencepost.analysis.cluster.rebalances import GroupChanges
+from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.invariants.invariant import Invariant
 from fencepost.analysis.outages.delay import Delay
 from fencepost.analysis.outages.queries.catching_up import records_left
@@ -92,6 +94,11 @@ def overtime_of(
         loaded_checks=tracker.loaded_checks,
         lost=len(lost),
     )
+
+
+def group_changes(state: ClusterState) -> tuple[GroupChanges, ...]:
+    """Return the rebalances and moves of each group that has had partitions."""
+    return tuple(filter(None, (group.rebalances.changes(name) for name, group in sorted(state.groups.items()))))
 
 
 def slowest_start_s(trace: Sequence[Traced]) -> float:

@@ -16,6 +16,7 @@ from fencepost.scenario.run.checks.watches import Watch
 _ROLES = frozenset(
     {"leader", "leader-epoch", "all-partitions-led", "electable-partitions-led"}
     | {"active-controller", "controller-epoch", "coordinator", "group-state", "generation", "members", "assigned"}
+    | {"rebalances", "moved"}
 )
 """Elections and rebalances change these, with or without load."""
 

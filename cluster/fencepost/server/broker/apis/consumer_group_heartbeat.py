@@ -60,7 +60,7 @@ async def handle(context: BrokerContext, request: Request, message: Message) -> 
         return heartbeat_fields(HeartbeatResponse(error.code, error.message or None, message.member_id))
     if context.tracer.enabled and result.assignment is not None:
         partitions = tuple(map(str, named(result.assignment, context.image())))
-        client = request.client_id or "", request.connection, coordinator_epoch
+        client = request.client_id or "", request.connection, coordinator_epoch, message.instance_id or ""
         context.tracer.emit(ConsumerAssigned(group_id, result.member_id, result.member_epoch, partitions, *client))
     return heartbeat_fields(result)
 
