@@ -16,7 +16,7 @@ _SHORTEST_GAP_US = 100_000
 
 
 def owner_lanes(run: Run, groups: Iterable[ObservedGroup], end_us: int) -> Iterator[OwnerLane]:
-    """Yield a lane for each partition. Apache Kafka does not show when a member gives a partition up, so it has none."""
+    """Yield a lane for each partition. Apache Kafka has none, because it does not show when a member gives one up."""
     for group in groups if run.is_traced else ():
         changes, stable_us = group.rebalances.changes(group.name), group.rebalances.first_stable_us
         if changes is None or stable_us is None:
@@ -33,7 +33,7 @@ def owner_lanes(run: Run, groups: Iterable[ObservedGroup], end_us: int) -> Itera
 
 
 def _readers(run: Run, owners: Sequence[Ownership], end_us: int) -> Iterator[tuple[int, str | None]]:
-    """Yield when a partition's reader changes. It has none while its owner is paused, or once that process has ended."""
+    """Yield when a partition's reader changes. It has none while its owner is paused, or after its process ends."""
     ends_us = [*(owner.time_us for owner in owners[1:]), end_us]
     for owner, until_us in zip(owners, ends_us, strict=True):
         yield owner.time_us, None if owner.is_over else owner.client
