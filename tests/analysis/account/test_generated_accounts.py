@@ -23,6 +23,7 @@ from fencepost.base.trace.events import (
     RecordFailed,
     RecordSent,
     RecordUnknown,
+    StepFired,
     base_step,
 )
 from fencepost.base.trace.selection import select
@@ -117,15 +118,30 @@ def inconsistencies(run, account):
     yield from (f"evidence: the trace lacks {event}" for event in evidence if event not in traced)
 
 
-def refutations(document, seed, account):
+def with_same_targets(document, run):
+    """Name the processes that the steps hit. Without an earlier step, a role may belong to another broker."""
+    hit = {base_step(fired.event.step): fired.event for fired in select(run.trace, StepFired)}
+
+    def pinned(step):
+        fired = hit.get(step["id"])
+        is_on_process = fired and fired.action in ("kill", "stop", "pause", "isolate")
+        return {**step, fired.action: list(fired.targets)} if is_on_process else step
+
+    return {**document, "steps": list(map(pinned, document["steps"]))}
+
+
+def refutations(document, seed, run, account):
     all_steps, named = {step["id"] for step in document["steps"]}, set(map(base_step, account.steps))
     if named:
         without_s = longest_wait_near(run_with(document, all_steps - named, seed), account.harm)
         if without_s > (1 - SHRINKAGE) * account.wait_s:
             yield f"root: without {sorted(named)}, the wait is still {without_s:.1f} s"
     if named != all_steps:
-        only_s = longest_wait_near(run_with(document, named, seed), account.harm)
-        if only_s < (1 - SHRINKAGE) * account.wait_s - PHASE_S[document["cluster"]["profile"]]:
+        least_s = (1 - SHRINKAGE) * account.wait_s - PHASE_S[document["cluster"]["profile"]]
+        for repeated in (document, with_same_targets(document, run)):
+            if (only_s := longest_wait_near(run_with(repeated, named, seed), account.harm)) >= least_s:
+                break
+        else:
             yield f"omitted: without {sorted(all_steps - named)}, the wait is only {only_s:.1f} s"
 
 
@@ -142,7 +158,7 @@ def trial(seed):
     account = next((each for each in run.result.accounts if each.harm and each.harm.kind.endswith("-wait")), None)
     if account is None:
         return None
-    problems = [*inconsistencies(run, account), *refutations(document, seed, account)]
+    problems = [*inconsistencies(run, account), *refutations(document, seed, run, account)]
     scenario = yaml.safe_dump(document, default_flow_style=None, sort_keys=False, width=200)
     return Trial(account, problems, "\n".join([f"# seed {seed}", *problems, *account_lines(account), scenario]))
 

@@ -1,14 +1,18 @@
 """Each kind of wait is divided into the right parts, with the configs that decided them and the step at the root."""
 
 import pytest
+from msgspec.structs import replace
 
 from fencepost.analysis.account import wording
 from fencepost.analysis.account.link import Move
 from fencepost.analysis.account.of_wait import account_of_wait
 from fencepost.analysis.account.reason import Now, Reason
 from fencepost.analysis.account.run import Run
+from fencepost.analysis.causes import facts
 from fencepost.analysis.report.harm import harms
-from fencepost.base.trace.events import PhaseBegan, Traced
+from fencepost.base.ids import TopicPartition
+from fencepost.base.trace.events import PhaseBegan, RecordAcknowledged, RecordSent, Traced
+from fencepost.base.trace.selection import select
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 
 SHOP = "shop: {produce: orders, rate: 4/s}"
@@ -184,3 +188,85 @@ def test_member_is_not_said_to_outlast_its_session_if_removals_are_not_traced():
     account = account_of_wait(Run(older, zero_us), run.result.accounts[0].harm)
     assert 0 < sum(part.wait_s for part in account.parts if part.subject == "w2") <= 7
     assert account.unexplained_s > 0
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("pause", "steps"), [("3s, for: 8s", {"away", "cap"}), ("1s, for: 300ms", {"cap"})])
+def test_quota_of_a_producer_names_the_pause_that_built_its_backlog(pause, steps):
+    cap = "{id: cap, at: 10s, quota: {client: shop, producer-byte-rate: 20KB/s}}"
+    run = simulated("shop: {produce: orders, rate: 4/s, size: 10KB}", f"{{id: away, pause: b1, at: {pause}}}, {cap}")
+    assert {*run.result.accounts[0].steps} == steps
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("config", "is_eager"), [("", True), (COOPERATIVE, False)])
+def test_only_an_eager_member_gets_its_own_partitions_back(config, is_eager):
+    clients = members(f"session.timeout.ms: 7000, {config}")
+    account = simulated(clients, "{id: root, at: 12s, kill: w2}", "{partitions: 4}").result.accounts[0]
+    losers = {move.lost_by for link in account.links for move in link.moves}
+    assert losers == ({"w1", "w2"} if is_eager else {"w2"})
+
+
+@pytest.mark.thorough
+def test_new_connection_is_not_said_to_be_held_up_by_a_blackhole():
+    shop = "shop: {produce: orders, rate: 4/s, config: {request.timeout.ms: 5000}}"
+    account = simulated(shop, "{id: root, at: 3s, blackhole: shop -> brokers}").result.accounts[0]
+    assert [part.kind for part in account.parts if part.wait_s > 0.05] == ["request-timeout", "reconnect"]
+
+
+@pytest.mark.thorough
+def test_wait_for_an_open_transaction_precedes_the_sends_of_its_killed_producer():
+    clients = f"""{SHOP}, r1: {{consume: orders, config: {{isolation.level: read_committed}}}},
+        job: {{produce: orders, rate: 4/s, transactional-id: t, transaction: 2s}}"""
+    result = simulated(
+        clients, "{id: root, at: 5s, kill: job, for: 8s}", cluster="config: {transaction.state.log.num.partitions: 1}"
+    ).result
+    assert [account.harm.kind for account in result.accounts[:2]] == ["read-wait", "failed-send"]
+
+
+@pytest.mark.thorough
+def test_work_that_a_kill_interrupts_is_explained():
+    steps = "{id: slow, at: 8s, reconfigure: {client: w1, work: 4s}, for: 4s}, {id: crash, at: 11s, kill: w1, for: 1s}"
+    accounts = simulated(members("session.timeout.ms: 7000", 1), steps).result.accounts
+    account = next(account for account in accounts if account.harm.kind == "read-wait")
+    assert main_parts(account)[0] == "busy work=4000ms"
+    assert {*account.steps} == {"slow", "crash"}
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("fault", "has_waited"), [("restart: b2", True), ("stop: b2, for: 12s", False)])
+def test_broker_that_restarts_at_once_is_said_to_wait_for_its_old_session(fault, has_waited):
+    (account,) = simulated(SHOP, f"{{id: root, at: 3s, {fault}}}").result.accounts
+    assert ("old-session" in [link.kind for link in account.links]) == has_waited
+
+
+@pytest.mark.thorough
+def test_client_with_an_unknown_timeout_waits_for_the_former_leader_until_that_responds():
+    run = simulated(SHOP, "{id: root, at: 3s, pause: b1, for: 14s}")
+    zero_us = next(traced.time_us for traced in run.trace if traced.event == PhaseBegan("faults"))
+    trace = [
+        replace(one, event=replace(one.event, configs=())) if one.event.kind == "WorkloadStarted" else one
+        for one in run.trace
+    ]
+    assert "former-leader" in main_parts(account_of_wait(Run(trace, zero_us), run.result.accounts[0].harm))
+
+
+@pytest.mark.thorough
+def test_account_is_about_the_longest_wait_among_sends_of_the_same_millisecond():
+    shop = "shop: {produce: orders, rate: 4000/s, count: 60, starts: 3s}"
+    run = simulated(shop, "{id: root, at: 3005ms, pause: b2, for: 2s}", "{replicas: [[b1], [b2], [b3]]}")
+    sent_us = {one.event.value: one.time_us for one in select(run.trace, RecordSent) if one.node == "shop"}
+    acks = (one for one in select(run.trace, RecordAcknowledged) if one.node == "shop")
+    waits_us = {one.event.value: one.time_us - sent_us[one.event.value] for one in acks}
+    harm = run.result.accounts[0].harm
+    assert harm.partition == "orders-1"
+    assert max(waits_us.values()) - waits_us[harm.value] <= 2000
+
+
+def test_fact_in_an_account_has_no_time_and_capitalizes_only_a_word():
+    when = facts.Reference(0, 1.25, (), "b1")
+    delivered = facts.Delivered(when, TopicPartition("orders", 0), 7, 2, 5)
+    assert delivered.text == "a member acquired orders-0@7 at 1.250s (attempt 2 of 5)"
+    assert delivered.sentence == "A member acquired orders-0@7 (attempt 2 of 5)"
+    assert facts.Committed(when, "g", "worker", 7).sentence == "worker committed offset 7"
+    assert facts.Committed(when, "g", "", 7).sentence == "Group g committed offset 7"

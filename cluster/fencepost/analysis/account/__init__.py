@@ -22,6 +22,7 @@ Blockers call each other, down to a step or a setting:
     of_send       the commit, a transaction, or its request
     of_request    a quota, a connection, a leader, a backoff or a timeout
     of_partition  a follower, the minimum ISR, a session, an eligible replica, or the quorum
+    backlog       the interruptions that put other records ahead of it
     faults        the step that took a process or a link away
 
 To add a kind of wait, return a new kind from a blocker, and give it a sentence in `wording`. `of_record` has the

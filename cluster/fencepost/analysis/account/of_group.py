@@ -14,7 +14,9 @@ from fencepost.analysis.account.reason import Now, Reason, between, last_by
 from fencepost.analysis.account.run import Run
 from fencepost.analysis.cluster.entities import configs_by_name
 from fencepost.analysis.outages.outage import OFFSETS_TOPIC
+from fencepost.base.ids import TopicPartition
 from fencepost.base.trace import groups
+from fencepost.base.trace.clients import RecordsFetched
 from fencepost.base.trace.events import RecordConsumed, Traced
 from fencepost.base.trace.shares import ShareMemberAssigned, ShareRecordProcessed
 from fencepost.base.trace.waits import WorkloadFailed, WorkloadStarted
@@ -67,22 +69,48 @@ def reassignments(group: str, owners: dict[str, list[Ownership]]) -> Iterator[Re
         yield Reason("assigned", group, partitions=partitions, moves=moves, evidence=(assignments[0].traced,))
 
 
+def _was_kept(changes: list[Ownership], assignment: Ownership) -> bool:
+    """Whether a member still had a partition when it was assigned again. Only an eager member gives up all."""
+    before = last_by(changes, assignment.time_us - 1)
+    return before is not None and before.member == assignment.member and not before.is_over
+
+
 def work_wait(run: Run, now: Now, client: str) -> Reason | None:
     """Return the record that a built-in consumer is processing, if its work takes time."""
     settings = run.of(WorkloadStarted, node=client)
     if not any(start.event.work_us for start in settings):
         return None
-    if (done := now.next(run.of(RecordConsumed, ShareRecordProcessed, node=client))) is None:
+    done = now.next(run.of(RecordConsumed, ShareRecordProcessed, node=client))
+    kill = now.next(faults.processes(run, client), lambda change: change.event.state == "killed")
+    if kill and (done is None or kill.time_us < done.time_us):
+        return _interrupted_work(run, now, client, kill)
+    if done is None:
         return None
     for start in sorted(settings, key=lambda start: -start.event.work_us):
         work_us = start.event.work_us
         began_us = done.time_us - work_us
         if work_us and last_by(settings, began_us) is start and not now.is_before(began_us - 2000):
-            changes = faults.operations(run, start.time_us, "reconfigure", client)
-            causes = [change for change in changes if change.time_us == start.time_us]
-            configs = (Config("work", f"{work_us / 1000:g}ms", client),)
-            return Reason("busy", client, configs=configs, evidence=(done,)).because(causes)
+            return _busy(run, start, done)
     return None
+
+
+def _interrupted_work(run: Run, now: Now, client: str, kill: Traced[Any]) -> Reason | None:
+    """Return the work on a record that a consumer had fetched, and had not finished when it was killed."""
+    start, fetch = now.last(run.of(WorkloadStarted, node=client)), now.last(run.of(RecordsFetched, client=client))
+    if start is None or fetch is None or now.is_before(kill.time_us - start.event.work_us):
+        return None
+    key = TopicPartition(fetch.event.topic, fetch.event.partition)
+    reads = now.past(run.of(RecordConsumed, partition=key), fetch.time_us)
+    is_finished = any(read.node == client and read.event.offset >= fetch.event.last_offset for read in reads)
+    has_been_away = bool(faults.last_absence(run, now, client, fetch.time_us))
+    return None if is_finished or has_been_away else _busy(run, start, fetch)
+
+
+def _busy(run: Run, start: Traced[WorkloadStarted], evidence: Traced[Any]) -> Reason:
+    changes = faults.operations(run, start.time_us, "reconfigure", start.node)
+    causes = [change for change in changes if change.time_us == start.time_us]
+    configs = (Config("work", f"{start.event.work_us / 1000:g}ms", start.node),)
+    return Reason("busy", start.node, configs=configs, evidence=(evidence,)).because(causes)
 
 
 class GroupWait:
@@ -381,13 +409,15 @@ class GroupWait:
         steps += faults.steps_of(faults.last_absence(run, Now(began.time_us, 0), client, since_us))
         yield Reason("joined", client, (self._group,), steps=steps, evidence=(began,))
 
-    def removal_events(self, removal: Traced[groups.MemberRemoved]) -> Iterator[Reason]:
-        """Yield a member's removal, and what led to it."""
+    def removal_events(self, removal: Traced[groups.MemberRemoved], *, with_timer: bool = False) -> Iterator[Reason]:
+        """Yield a member's removal, and what led to it. A wait needs no timer here, because its part names that."""
         run, client, then = self._run, removal.event.client, Now(removal.time_us, 0)
         group = (self._group,)
         if removal.event.reason != "left":
             yield from self._gone(then, client, self._joined_us(removal.event.member, removal.time_us))[:1]
-            yield Reason("removed", client, group, evidence=(removal,))
+            has_expired = removal.event.reason == "session"
+            timer = (self._session_config(removal),) if with_timer and has_expired else ()
+            yield Reason("removed", client, group, configs=timer, evidence=(removal,))
             return
         changes = faults.processes(run, client)
         stops = between(changes, removal.time_us - _SLACK_US, removal.time_us + _EXIT_US)
@@ -415,7 +445,10 @@ class GroupWait:
         for name, changes in sorted(self._ownerships.items()):
             old, new = last_by(changes, before_us), last_by(changes, taken.time_us + _SLACK_US)
             lost_by = old.client if old else ""
-            if new and not new.is_over and (lost_by != new.client or new.traced is taken.traced):
+            if new is None or new.is_over:
+                continue
+            is_back = new.traced is taken.traced and not _was_kept(changes, new)
+            if lost_by != new.client or is_back:
                 moves.append(Move(name, lost_by, new.client))
         partitions = tuple(move.partition for move in moves)
         if moves:

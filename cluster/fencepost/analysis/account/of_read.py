@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from functools import cached_property
-from itertools import groupby, product
+from itertools import groupby
 from typing import Any
 
 from fencepost.analysis.account import faults
+from fencepost.analysis.account.backlog import Backlog
 from fencepost.analysis.account.harm import Harm
 from fencepost.analysis.account.link import Config
 from fencepost.analysis.account.of_group import GroupWait, work_wait
@@ -17,7 +17,6 @@ from fencepost.analysis.account.reason import Now, Reason, between
 from fencepost.analysis.account.records import Record
 from fencepost.analysis.account.run import Run
 from fencepost.analysis.outages.outage import OFFSETS_TOPIC
-from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.base.ids import TRANSACTION_TOPIC
 from fencepost.base.trace import events
 from fencepost.base.trace.clients import FetchRedirected, ProduceAppended, RecordsFetched, RequestFailed
@@ -45,6 +44,7 @@ class ReadWait:
         self._is_shared = any(run.workload(name, start_us).is_share_group for name in self._readers)
         self._members = GroupWait(run, group, partition.names[0], start_us) if group else None
         self._send = SendWait(partition, record.producer, record.sent_us, end_us)
+        self._backlog = Backlog(partition, self._readers, (events.RecordConsumed, ShareRecordProcessed), start_us)
         self._requests: dict[str, Requests] = {}
         self._stored_us = self._storage_time(end_us)
         marks = between(partition.watermarks, 0, end_us)
@@ -85,26 +85,9 @@ class ReadWait:
     def __call__(self, now: Now) -> Reason | None:
         """Return what the record waits for at a moment, or None if the trace does not show that."""
         reason = self._wait(now)
-        return reason.because(self._backlog_causes) if reason and reason.kind in _BEHIND_OTHERS else reason
-
-    @cached_property
-    def _backlog_causes(self) -> list[Reason]:
-        """The interruptions since the reader last finished a record of the partition promptly."""
-        run, key, then = self._run, self._record.partition, Now(self._start_us, 0)
-        sent_us = {sent.event.value: sent.time_us for sent in then.past(run.of(events.RecordSent, partition=key))}
-        reads = then.past(run.of(events.RecordConsumed, ShareRecordProcessed, partition=key))
-        own = (read for read in reversed(reads) if read.node in self._readers)
-        prompt = (read.time_us for read in own if read.time_us - sent_us.get(read.event.value, 0) < OUTAGE_US)
-        since_us = next(prompt, 0)
-        leaders = {self._partition.leader(Now(time_us, 0)) for time_us in (since_us, self._start_us)} - {""}
-        causes = [
-            event
-            for name in (*self._readers, *sorted(leaders))
-            for event in faults.last_absence(run, then, name, since_us)
-        ]
-        for client, leader in product((*self._readers, self._record.producer), sorted(leaders)):
-            causes += faults.past_faults(run, then, client, leader, since_us)
-        return causes
+        if reason is None or reason.kind not in _BEHIND_OTHERS:
+            return reason
+        return reason.because(self._backlog.causes(has_quota=reason.kind == "quota"))
 
     def _wait(self, now: Now) -> Reason | None:
         if now.is_before(self._stored_us):

@@ -16,6 +16,7 @@ from fencepost.analysis.account.reason import Now, Reason, between, last_by
 from fencepost.analysis.account.run import Run
 from fencepost.analysis.account.wording import with_configs
 from fencepost.analysis.cluster.wording import count
+from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.base.fault_catalogue import kind_of
 from fencepost.base.ids import NO_NODE, TopicPartition
 from fencepost.base.own_clients import is_probe
@@ -25,6 +26,7 @@ from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted, Requ
 from fencepost.base.trace.events import Traced
 from fencepost.base.trace.faults import ClientFaulted
 from fencepost.base.trace.groups import GroupStateChanged, MemberRemoved, OffsetRemoved
+from fencepost.base.trace.restarts import BrokerPhaseBegan
 from fencepost.base.trace.shares import ShareRecordProcessed
 
 _LISTED_MAX = 6
@@ -41,8 +43,7 @@ def proven_link(run: Run, kind: str, at_s: float, text: str, rows: tuple[dict[st
             steps += (traced.event.step,)
         elif isinstance(traced.event, events.NodeFaulted | ClientFaulted):
             steps += faults.process_event(run, traced).steps
-    clause = text.replace(f" at {at_s:.3f}s", "")  # a fact states its time, which a link has beside its text
-    return Link(kind, round(at_s, 3), with_configs(clause, configs), steps=steps, configs=configs, events=rows)
+    return Link(kind, round(at_s, 3), with_configs(text, configs), steps=steps, configs=configs, events=rows)
 
 
 def _deciding_configs(run: Run, traced: Traced[Any]) -> tuple[Config, ...]:
@@ -83,7 +84,7 @@ def group_history(run: Run, harm: Harm, end_s: float) -> list[Link]:
         found += (faults.process_event(run, one) for one in between(faults.processes(run, name), start_us, end_us))
     group = GroupWait(run, harm.group, harm.partition, start_us)
     for removal in between(run.of(MemberRemoved, group=harm.group), start_us, end_us):
-        found += group.removal_events(removal)
+        found += group.removal_events(removal, with_timer=True)
     return event_links(run, found)
 
 
@@ -144,6 +145,8 @@ def what_happened(run: Run, end_us: int, harm: Harm | None = None) -> Account:
 def _changes(run: Run) -> Iterator[Reason]:
     for change in run.all(events.NodeFaulted, ClientFaulted):
         yield faults.process_event(run, change)
+    for start in run.of(events.NodeFaulted, state="started"):
+        yield from _old_session(run, start)
     for step in run.steps:
         kind = kind_of(step.event.action)
         if not (kind.interrupts_process or step.event.action in (*faults.PLAIN_ACTIONS, *_MARKERS)):
@@ -162,3 +165,17 @@ def _changes(run: Run) -> Iterator[Reason]:
                 yield Partition(run, key).election_event(state)
     for group in dict.fromkeys(state.event.group for state in run.all(GroupStateChanged)):
         yield from reassignments(group, ownerships(run, group))
+
+
+def _old_session(run: Run, start: Traced[events.NodeFaulted]) -> Iterator[Reason]:
+    """Yield why a broker that restarted at once stayed out of service."""
+    broker, then = start.event.target, Now(start.time_us, 0)
+    ready, active = then.next(run.of(events.NodeReady, node=broker)), then.last(run.all(events.ControllerActivated))
+    if ready is None or active is None or broker in run.voters or ready.time_us - start.time_us < OUTAGE_US:
+        return
+    if between(run.of(BrokerPhaseBegan, node=broker), start.time_us, ready.time_us):
+        return  # its start-up takes time, too
+    ended_us = faults.last_absence(run, then, broker)[0].time_us
+    for session in run.broker_configs(active.node, start.time_us, "broker.session.timeout.ms"):
+        if start.time_us - ended_us < 1000 * int(session.value) // 2:
+            yield Reason("old-session", broker, configs=(session,), evidence=(start,))

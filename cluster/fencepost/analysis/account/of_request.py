@@ -90,7 +90,7 @@ class Requests:
         if retry and retry.causes:
             return retry
         return (
-            self._link_wait(now, faults.obstacles(run, now, leader, self._client), "link")
+            self._link_wait(now, self._obstacles(now, leader), "link")
             or capacity_wait(run, now, leader, self._client)
             or self._search_wait(now)
             or retry
@@ -101,6 +101,15 @@ class Requests:
         """Whether the client has given up a connection to a broker since a time."""
         failures = now.past(self._failures, since_us)
         return any(self._run.name(failure.event.broker) == broker for failure in failures)
+
+    def _obstacles(self, now: Now, broker: str) -> list[Reason]:
+        """A blackhole takes only the connections that were open when it began."""
+
+        def is_escaped(cause: Reason) -> bool:
+            is_blackhole = cause.kind == "fault" and cause.evidence[0].event.action == "blackhole"
+            return is_blackhole and self.has_failed(now, broker, cause.time_us)
+
+        return [cause for cause in faults.obstacles(self._run, now, broker, self._client) if not is_escaped(cause)]
 
     def _link_wait(self, now: Now, causes: list[Reason], kind: str) -> Reason | None:
         if not causes or not (leader := self._partition.leader(now)):
@@ -151,7 +160,11 @@ class Requests:
         if error and error.node == former and error.time_us >= election.time_us:
             return None
         configs = run.client_configs(self._client, "request.timeout.ms")
-        expiry_us = self._since_us + run.client_us(self._client, "request.timeout.ms")
+        if configs:
+            expiry_us = self._since_us + run.client_us(self._client, "request.timeout.ms")
+        else:  # with an unknown timeout, only the late response shows that the client was still waiting
+            response = now.next(self._errors)
+            expiry_us = response.time_us if response and response.node == former else 0
         if self.is_served_since(now, election.time_us) or not now.is_before(expiry_us):
             return None
         reason = Reason("former-leader", self._client, (former,), partition.names, configs, evidence=(election,))

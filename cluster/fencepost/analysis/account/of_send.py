@@ -5,12 +5,13 @@ from __future__ import annotations
 from typing import Any, NamedTuple
 
 from fencepost.analysis.account import faults
+from fencepost.analysis.account.backlog import Backlog
 from fencepost.analysis.account.of_partition import Partition
 from fencepost.analysis.account.of_request import Requests, coordinator_wait
 from fencepost.analysis.account.reason import Now, Reason, between, time_of
 from fencepost.base.ids import TRANSACTION_TOPIC
 from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted
-from fencepost.base.trace.events import Traced
+from fencepost.base.trace.events import RecordAcknowledged, Traced
 from fencepost.base.trace.transactions import TransactionDecided
 
 _ALL_REPLICAS = -1
@@ -30,6 +31,7 @@ class SendWait:
     def __init__(self, partition: Partition, producer: str, start_us: int, end_us: int) -> None:
         self._run, self._partition, self._producer, self._start_us = partition.run, partition, producer, start_us
         self._requests = Requests(partition, producer, start_us)
+        self._backlog = Backlog(partition, (producer,), (RecordAcknowledged,), start_us)
         self._workload = self._run.workload(producer, start_us)
         self._attempts = sorted(self._find_attempts(end_us), key=time_of)
         batches = self._run.of(ProduceCompleted, client=producer)
@@ -56,6 +58,10 @@ class SendWait:
 
     def __call__(self, now: Now) -> Reason | None:
         """Return what the send waits for at a moment, or None if the trace does not show that."""
+        reason = self._wait(now)
+        return reason.because(self._backlog.causes(has_quota=True)) if reason and reason.kind == "quota" else reason
+
+    def _wait(self, now: Now) -> Reason | None:
         run, requests = self._run, self._requests
         if absent := faults.absence(run, now, self._producer):
             return Reason("client-away", self._producer, evidence=absent[0].evidence).because(absent)

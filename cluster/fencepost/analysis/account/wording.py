@@ -47,7 +47,7 @@ _EVENTS = {
     "left": "{subject} leaves group {parties}",
     "shut-down": "{subject} shuts down, and leaves group {parties}",
     "evicted": "{subject} has not polled in time, and leaves group {parties}",
-    "failed": "{subject} {detail}, and leaves group {parties}",
+    "failed": "{subject} leaves group {parties}, because it {detail}",
     "removed": "{subject} is removed from group {parties}",
     "assigned": "{moves}",
     "deleted": "{subject} deletes records of {partitions} that {parties} has not read",

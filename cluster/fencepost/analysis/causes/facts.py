@@ -8,11 +8,42 @@ To add a kind of cause, put its reason in `contract`, a class for each new fact 
 
 from __future__ import annotations
 
+from abc import abstractmethod
+
 from fencepost.analysis.cluster.wording import listed
 from fencepost.base.ids import TopicPartition
 from fencepost.base.plain_text import shown
-from fencepost.base.trace.facts import Fact as Fact  # noqa: PLC0414
+from fencepost.base.trace.facts import Fact as TracedFact
 from fencepost.base.trace.facts import Reference as Reference  # noqa: PLC0414
+
+
+class Fact(TracedFact, frozen=True):
+    """A fact of a cause. `Cause:` states it with its time, and an account beside its time."""
+
+    @property
+    def text(self) -> str:
+        return self._clause(f" {self.when}")
+
+    @property
+    def sentence(self) -> str:
+        """The fact without its time or a full stop. A name keeps its case."""
+        clause = self._clause("")
+        return clause if self._begins_with_name() else clause[0].upper() + clause[1:]
+
+    @abstractmethod
+    def _clause(self, at: str) -> str:
+        """State the fact. `at` is its time after a space, or empty."""
+
+    def _begins_with_name(self) -> bool:
+        return True
+
+
+class _UnnamedFact(Fact, frozen=True):
+    """A fact that begins with an ordinary word."""
+
+    def _begins_with_name(self) -> bool:
+        return False
+
 
 # --- logs ------------------------------------------------------------------------------------------
 
@@ -23,9 +54,8 @@ class TookOver(Fact, frozen=True):
     partition: TopicPartition
     offset: int
 
-    @property
-    def text(self) -> str:
-        return f"{self.when.node} became leader of {self.partition} {self.when} without offset {self.offset}"
+    def _clause(self, at: str) -> str:
+        return f"{self.when.node} became leader of {self.partition}{at} without offset {self.offset}"
 
 
 class ElectedUncleanly(Fact, frozen=True):
@@ -33,22 +63,20 @@ class ElectedUncleanly(Fact, frozen=True):
 
     leader: str
 
-    @property
-    def text(self) -> str:
-        return f"{self.leader} was elected from outside the ISR {self.when}"
+    def _clause(self, at: str) -> str:
+        return f"{self.leader} was elected from outside the ISR{at}"
 
 
-class DisksFaulted(Fact, frozen=True):
+class DisksFaulted(_UnnamedFact, frozen=True):
     """A fault took data from the disks of some nodes, or from one log directory of each."""
 
     action: str
     nodes: tuple[str, ...]
     directory: str = ""
 
-    @property
-    def text(self) -> str:
+    def _clause(self, at: str) -> str:
         part = f"{shown(self.directory)} on " if self.directory else ""
-        return f"{self.action} of {part}{listed(self.nodes)} {self.when}"
+        return f"{self.action} of {part}{listed(self.nodes)}{at}"
 
 
 class LogDeleted(Fact, frozen=True):
@@ -58,9 +86,8 @@ class LogDeleted(Fact, frozen=True):
     partition: TopicPartition
     below: int
 
-    @property
-    def text(self) -> str:
-        return f"{self.by} deleted {self.partition} below offset {self.below} {self.when}"
+    def _clause(self, at: str) -> str:
+        return f"{self.by} deleted {self.partition} below offset {self.below}{at}"
 
 
 class TopicRemoved(Fact, frozen=True):
@@ -68,9 +95,8 @@ class TopicRemoved(Fact, frozen=True):
 
     topic: str
 
-    @property
-    def text(self) -> str:
-        return f"{self.topic} was deleted {self.when}"
+    def _clause(self, at: str) -> str:
+        return f"{self.topic} was deleted{at}"
 
 
 # --- producers -------------------------------------------------------------------------------------
@@ -81,9 +107,8 @@ class SentWithoutAcks(Fact, frozen=True):
 
     value: str
 
-    @property
-    def text(self) -> str:
-        return f"{self.when.node} sent {self.value} {self.when}, and no broker acknowledged it"
+    def _clause(self, at: str) -> str:
+        return f"{self.when.node} sent {self.value}{at}, and no broker acknowledged it"
 
 
 class Rejected(Fact, frozen=True):
@@ -93,9 +118,8 @@ class Rejected(Fact, frozen=True):
     client: str
     error: str
 
-    @property
-    def text(self) -> str:
-        return f"{self.when.node} rejected {self.role} from {shown(self.client)} with {self.error} {self.when}"
+    def _clause(self, at: str) -> str:
+        return f"{self.when.node} rejected {self.role} from {shown(self.client)} with {self.error}{at}"
 
 
 class Resent(Fact, frozen=True):
@@ -104,10 +128,9 @@ class Resent(Fact, frozen=True):
     client: str
     age_ms: int | None = None
 
-    @property
-    def text(self) -> str:
+    def _clause(self, at: str) -> str:
         what = "it" if self.age_ms is None else f"a batch that was {self.age_ms:,} ms old"
-        return f"{shown(self.client)} resent {what} to {self.when.node} {self.when}"
+        return f"{shown(self.client)} resent {what} to {self.when.node}{at}"
 
 
 class Reloaded(Fact, frozen=True):
@@ -115,17 +138,15 @@ class Reloaded(Fact, frozen=True):
 
     node: str
 
-    @property
-    def text(self) -> str:
-        return f"{self.node} reloaded the log {self.when}"
+    def _clause(self, at: str) -> str:
+        return f"{self.node} reloaded the log{at}"
 
 
 class RetryRejected(Fact, frozen=True):
     """A leader took the retry of a stored batch for one that is out of order."""
 
-    @property
-    def text(self) -> str:
-        return f"{self.when.node} rejected a retry with OUT_OF_ORDER_SEQUENCE_NUMBER {self.when}"
+    def _clause(self, at: str) -> str:
+        return f"{self.when.node} rejected a retry with OUT_OF_ORDER_SEQUENCE_NUMBER{at}"
 
 
 class Appended(Fact, frozen=True):
@@ -135,17 +156,15 @@ class Appended(Fact, frozen=True):
     client: str
     offset: int
 
-    @property
-    def text(self) -> str:
-        return f"{self.when.node} appended {self.role} from {shown(self.client)} at offset {self.offset} {self.when}"
+    def _clause(self, at: str) -> str:
+        return f"{self.when.node} appended {self.role} from {shown(self.client)} at offset {self.offset}{at}"
 
 
-class TakenForRetry(Fact, frozen=True):
+class TakenForRetry(_UnnamedFact, frozen=True):
     """A leader acknowledged a new batch without appending it, because it had an earlier batch's sequence."""
 
-    @property
-    def text(self) -> str:
-        return f"a new producer got its predecessor's epoch, so its records were taken for retries {self.when}"
+    def _clause(self, at: str) -> str:
+        return f"a new producer got its predecessor's epoch, so its records were taken for retries{at}"
 
 
 class ErrorSent(Fact, frozen=True):
@@ -155,9 +174,8 @@ class ErrorSent(Fact, frozen=True):
     api: str
     error: str
 
-    @property
-    def text(self) -> str:
-        return f"{self.when.node} responded to {self.api} from {shown(self.client)} with {self.error} {self.when}"
+    def _clause(self, at: str) -> str:
+        return f"{self.when.node} responded to {self.api} from {shown(self.client)} with {self.error}{at}"
 
 
 # --- transactions ----------------------------------------------------------------------------------
@@ -169,24 +187,18 @@ class LeftOpen(Fact, frozen=True):
     transactional_id: str
     offset: int
 
-    @property
-    def text(self) -> str:
-        return (
-            f"{shown(self.transactional_id)} wrote offset {self.offset} {self.when} and has not ended its transaction"
-        )
+    def _clause(self, at: str) -> str:
+        return f"{shown(self.transactional_id)} wrote offset {self.offset}{at} and has not ended its transaction"
 
 
-class EndedByEarlierRequest(Fact, frozen=True):
+class EndedByEarlierRequest(_UnnamedFact, frozen=True):
     """A marker ended a transaction whose producer had not requested that yet."""
 
     client: str
     is_commit: bool
 
-    @property
-    def text(self) -> str:
-        return (
-            f"an earlier request of {shown(self.client)} {'committed' if self.is_commit else 'aborted'} it {self.when}"
-        )
+    def _clause(self, at: str) -> str:
+        return f"an earlier request of {shown(self.client)} {'committed' if self.is_commit else 'aborted'} it{at}"
 
 
 class AbortedByOperator(Fact, frozen=True):
@@ -195,9 +207,8 @@ class AbortedByOperator(Fact, frozen=True):
     partition: TopicPartition
     offset: int
 
-    @property
-    def text(self) -> str:
-        return f"{self.when.node} wrote the operator's abort marker at {self.partition}@{self.offset} {self.when}"
+    def _clause(self, at: str) -> str:
+        return f"{self.when.node} wrote the operator's abort marker at {self.partition}@{self.offset}{at}"
 
 
 class MarkerRemoved(Fact, frozen=True):
@@ -207,10 +218,9 @@ class MarkerRemoved(Fact, frozen=True):
     offset: int
     replica: str
 
-    @property
-    def text(self) -> str:
+    def _clause(self, at: str) -> str:
         marker = f"the marker at {self.partition}@{self.offset}"
-        return f"{self.when.node} removed {marker} {self.when}, before {self.replica} had copied it"
+        return f"{self.when.node} removed {marker}{at}, before {self.replica} had copied it"
 
 
 class Compacted(Fact, frozen=True):
@@ -219,9 +229,8 @@ class Compacted(Fact, frozen=True):
     partition: TopicPartition
     below: int
 
-    @property
-    def text(self) -> str:
-        return f"{self.when.node} compacted {self.partition} below offset {self.below} {self.when}"
+    def _clause(self, at: str) -> str:
+        return f"{self.when.node} compacted {self.partition} below offset {self.below}{at}"
 
 
 # --- consumers -------------------------------------------------------------------------------------
@@ -235,10 +244,9 @@ class Positioned(Fact, frozen=True):
     offset: int
     is_seek: bool
 
-    @property
-    def text(self) -> str:
+    def _clause(self, at: str) -> str:
         verb = "continued" if self.is_seek else "resumed"
-        return f"{shown(self.client)} {verb} {self.partition} at offset {self.offset} {self.when}"
+        return f"{shown(self.client)} {verb} {self.partition} at offset {self.offset}{at}"
 
 
 class Fetched(Fact, frozen=True):
@@ -248,9 +256,8 @@ class Fetched(Fact, frozen=True):
     partition: TopicPartition
     offset: int
 
-    @property
-    def text(self) -> str:
-        return f"{shown(self.client)} fetched {self.partition}@{self.offset} {self.when}"
+    def _clause(self, at: str) -> str:
+        return f"{shown(self.client)} fetched {self.partition}@{self.offset}{at}"
 
 
 class Processed(Fact, frozen=True):
@@ -259,9 +266,8 @@ class Processed(Fact, frozen=True):
     partition: TopicPartition
     offset: int
 
-    @property
-    def text(self) -> str:
-        return f"{self.partition}@{self.offset} was processed {self.when}"
+    def _clause(self, at: str) -> str:
+        return f"{self.partition}@{self.offset} was processed{at}"
 
 
 class Assigned(Fact, frozen=True):
@@ -270,9 +276,8 @@ class Assigned(Fact, frozen=True):
     client: str
     partition: TopicPartition
 
-    @property
-    def text(self) -> str:
-        return f"{self.partition} was assigned to {shown(self.client)} {self.when}"
+    def _clause(self, at: str) -> str:
+        return f"{self.partition} was assigned to {shown(self.client)}{at}"
 
 
 class Committed(Fact, frozen=True):
@@ -282,56 +287,54 @@ class Committed(Fact, frozen=True):
     client: str
     offset: int
 
-    @property
-    def text(self) -> str:
+    def _clause(self, at: str) -> str:
         committer = shown(self.client) if self.client else f"group {shown(self.group)}"
-        return f"{committer} committed offset {self.offset} {self.when}"
+        return f"{committer} committed offset {self.offset}{at}"
+
+    def _begins_with_name(self) -> bool:
+        return bool(self.client)
 
 
-class FoundNoOffset(Fact, frozen=True):
+class FoundNoOffset(_UnnamedFact, frozen=True):
     """A coordinator had no offset for a group that had never committed one in a partition."""
 
     group: str
     partition: TopicPartition
 
-    @property
-    def text(self) -> str:
-        return f"group {shown(self.group)} had not committed an offset for {self.partition} {self.when}"
+    def _clause(self, at: str) -> str:
+        return f"group {shown(self.group)} had not committed an offset for {self.partition}{at}"
 
 
-class StaleOffsetReturned(Fact, frozen=True):
+class StaleOffsetReturned(_UnnamedFact, frozen=True):
     """A coordinator that was still catching up, or had been replaced, returned an offset. -1 stands for none."""
 
     offset: int
 
-    @property
-    def text(self) -> str:
+    def _clause(self, at: str) -> str:
         returned = "no offset" if self.offset < 0 else f"offset {self.offset}"
-        return f"coordinator {self.when.node}, which was not up to date, returned {returned} {self.when}"
+        return f"coordinator {self.when.node}, which was not up to date, returned {returned}{at}"
 
 
-class RejectedByFollower(Fact, frozen=True):
+class RejectedByFollower(_UnnamedFact, frozen=True):
     """A follower responded to a consumer's fetch beyond its log end with OFFSET_OUT_OF_RANGE."""
 
     client: str
     position: int
     log_end_offset: int
 
-    @property
-    def text(self) -> str:
+    def _clause(self, at: str) -> str:
         rejected = f"rejected offset {self.position} from {shown(self.client)} with OFFSET_OUT_OF_RANGE"
-        return f"follower {self.when.node}, whose log ended at {self.log_end_offset}, {rejected} {self.when}"
+        return f"follower {self.when.node}, whose log ended at {self.log_end_offset}, {rejected}{at}"
 
 
-class OffsetGone(Fact, frozen=True):
+class OffsetGone(_UnnamedFact, frozen=True):
     """A coordinator removed a committed offset."""
 
     group: str
     has_expired: bool
 
-    @property
-    def text(self) -> str:
-        return f"the offset of group {shown(self.group)} {'expired' if self.has_expired else 'was deleted'} {self.when}"
+    def _clause(self, at: str) -> str:
+        return f"the offset of group {shown(self.group)} {'expired' if self.has_expired else 'was deleted'}{at}"
 
 
 class ResetByOperator(Fact, frozen=True):
@@ -340,9 +343,8 @@ class ResetByOperator(Fact, frozen=True):
     partition: TopicPartition
     offset: int
 
-    @property
-    def text(self) -> str:
-        return f"{self.partition} was reset to offset {self.offset} {self.when}"
+    def _clause(self, at: str) -> str:
+        return f"{self.partition} was reset to offset {self.offset}{at}"
 
 
 class LookedUp(Fact, frozen=True):
@@ -351,9 +353,8 @@ class LookedUp(Fact, frozen=True):
     client: str
     end: str
 
-    @property
-    def text(self) -> str:
-        return f"{shown(self.client)} looked up the {self.end} offset {self.when}"
+    def _clause(self, at: str) -> str:
+        return f"{shown(self.client)} looked up the {self.end} offset{at}"
 
 
 # --- histories -------------------------------------------------------------------------------------
@@ -365,9 +366,8 @@ class SendFailed(Fact, frozen=True):
     client: str
     error: str
 
-    @property
-    def text(self) -> str:
-        return f"{shown(self.client)} got {shown(self.error)} for its first send {self.when}"
+    def _clause(self, at: str) -> str:
+        return f"{shown(self.client)} got {shown(self.error)} for its first send{at}"
 
 
 class Polled(Fact, frozen=True):
@@ -377,9 +377,8 @@ class Polled(Fact, frozen=True):
     partition: TopicPartition
     offset: int
 
-    @property
-    def text(self) -> str:
-        return f"{shown(self.client)} polled {self.partition}@{self.offset} {self.when}"
+    def _clause(self, at: str) -> str:
+        return f"{shown(self.client)} polled {self.partition}@{self.offset}{at}"
 
 
 class Sought(Fact, frozen=True):
@@ -389,20 +388,18 @@ class Sought(Fact, frozen=True):
     partition: TopicPartition
     offset: int
 
-    @property
-    def text(self) -> str:
-        return f"{shown(self.client)} sought to {self.partition}@{self.offset} {self.when}"
+    def _clause(self, at: str) -> str:
+        return f"{shown(self.client)} sought to {self.partition}@{self.offset}{at}"
 
 
-class CommitFailed(Fact, frozen=True):
+class CommitFailed(_UnnamedFact, frozen=True):
     """The caller of a commit got an error."""
 
     client: str
     error: str
 
-    @property
-    def text(self) -> str:
-        return f"the commit of {shown(self.client)} failed with {shown(self.error)} {self.when}"
+    def _clause(self, at: str) -> str:
+        return f"the commit of {shown(self.client)} failed with {shown(self.error)}{at}"
 
 
 class BeganAborted(Fact, frozen=True):
@@ -410,15 +407,14 @@ class BeganAborted(Fact, frozen=True):
 
     client: str
 
-    @property
-    def text(self) -> str:
-        return f"{shown(self.client or self.when.node)} began the transaction {self.when}"
+    def _clause(self, at: str) -> str:
+        return f"{shown(self.client or self.when.node)} began the transaction{at}"
 
 
 # --- share groups ----------------------------------------------------------------------------------
 
 
-class Delivered(Fact, frozen=True):
+class Delivered(_UnnamedFact, frozen=True):
     """A leader acquired a record for a member of a share group, for the `attempt`th time."""
 
     partition: TopicPartition
@@ -426,42 +422,38 @@ class Delivered(Fact, frozen=True):
     attempt: int
     limit: int
 
-    @property
-    def text(self) -> str:
+    def _clause(self, at: str) -> str:
         attempt = f"attempt {self.attempt} of {self.limit}"
-        return f"a member acquired {self.partition}@{self.offset} {self.when} ({attempt})"
+        return f"a member acquired {self.partition}@{self.offset}{at} ({attempt})"
 
 
-class Locked(Fact, frozen=True):
+class Locked(_UnnamedFact, frozen=True):
     """A leader locked a record for a member, which did not acknowledge it in time."""
 
     partition: TopicPartition
     offset: int
     lock_ms: int
 
-    @property
-    def text(self) -> str:
-        return f"a member acquired {self.partition}@{self.offset} {self.when} with a lock of {self.lock_ms:,} ms"
+    def _clause(self, at: str) -> str:
+        return f"a member acquired {self.partition}@{self.offset}{at} with a lock of {self.lock_ms:,} ms"
 
 
-class Acknowledged(Fact, frozen=True):
+class Acknowledged(_UnnamedFact, frozen=True):
     """A leader applied a member's decision about a record. `verb` is `accepted` or `released`."""
 
     partition: TopicPartition
     offset: int
     verb: str
 
-    @property
-    def text(self) -> str:
-        return f"a member {self.verb} {self.partition}@{self.offset} {self.when}"
+    def _clause(self, at: str) -> str:
+        return f"a member {self.verb} {self.partition}@{self.offset}{at}"
 
 
-class SessionClosed(Fact, frozen=True):
+class SessionClosed(_UnnamedFact, frozen=True):
     """A leader released the locks of a member whose share session had ended."""
 
-    @property
-    def text(self) -> str:
-        return f"the member's session at {self.when.node} ended {self.when}"
+    def _clause(self, at: str) -> str:
+        return f"the member's session at {self.when.node} ended{at}"
 
 
 class ShareStateLoaded(Fact, frozen=True):
@@ -469,27 +461,24 @@ class ShareStateLoaded(Fact, frozen=True):
 
     partition: TopicPartition
 
-    @property
-    def text(self) -> str:
-        return f"{self.when.node} loaded the group's state of {self.partition} {self.when}"
+    def _clause(self, at: str) -> str:
+        return f"{self.when.node} loaded the group's state of {self.partition}{at}"
 
 
-class ShareReset(Fact, frozen=True):
+class ShareReset(_UnnamedFact, frozen=True):
     """An administrator moved or deleted a share group's start offset."""
 
     partition: TopicPartition
 
-    @property
-    def text(self) -> str:
-        return f"the group's state of {self.partition} was reset {self.when}"
+    def _clause(self, at: str) -> str:
+        return f"the group's state of {self.partition} was reset{at}"
 
 
-class StartOffsetMoved(Fact, frozen=True):
+class StartOffsetMoved(_UnnamedFact, frozen=True):
     """A share group's start offset was stored, or chosen by a leader."""
 
     partition: TopicPartition
     offset: int
 
-    @property
-    def text(self) -> str:
-        return f"the group's start offset in {self.partition} became {self.offset} {self.when}"
+    def _clause(self, at: str) -> str:
+        return f"the group's start offset in {self.partition} became {self.offset}{at}"

@@ -29,10 +29,30 @@ def accounts_of(result: RunResult, run: Run, end_us: int) -> tuple[Account, ...]
         account = _account(result, run, harm, end_us)
         distinct.setdefault((account.title, account.links), account)
     accounts = list(distinct.values())
+    if not result.failed_checks:
+        accounts = _longer_wait_first(accounts)
     if overtaken := list(overtaken_readers(run)):
         leading = 1 if result.failed_checks or result.lost else 0
         accounts[leading:leading] = overtaken
     return tuple(accounts or [what_happened(run, end_us)])
+
+
+def _longer_wait_first(accounts: list[Account]) -> list[Account]:
+    """A send that was merely in progress when its producer exited needs less explaining than a much longer wait."""
+    if not accounts or not _has_ended_with_producer(accounts[0]):
+        return accounts
+    longest = max(accounts, key=lambda account: account.wait_s or 0)
+    if (longest.wait_s or 0) <= 2 * (accounts[0].wait_s or 0):
+        return accounts
+    return [longest, *(account for account in accounts if account is not longest)]
+
+
+def _has_ended_with_producer(account: Account) -> bool:
+    harm = account.harm
+    if harm is None or harm.kind != "failed-send":
+        return False
+    exits = (link for link in account.links if link.kind in ("killed", "stopped", "powered-off"))
+    return any(harm.client in link.parties for link in exits)
 
 
 def _account(result: RunResult, run: Run, harm: Harm, end_us: int) -> Account:
@@ -65,7 +85,7 @@ def _of_record(result: RunResult, run: Run, harm: Harm) -> Account | None:
     ]
     told = [row for link in links for row in link.events]
     facts = [fact for fact in (anomaly.proof if anomaly else ()) if not any(row in told for row in fact.events)]
-    links += (proven_link(run, fact.kind, fact.at_s, fact.text, fact.events) for fact in facts)
+    links += (proven_link(run, fact.kind, fact.at_s, fact.sentence, fact.events) for fact in facts)
     if not links:
         return None
     if anomaly and anomaly.group:

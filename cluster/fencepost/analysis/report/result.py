@@ -113,6 +113,8 @@ class ProvenFact:
     text: str
     at_s: float
     events: tuple[dict[str, Any], ...] = field(hash=False)
+    sentence: str = ""
+    """Its text in an account, which has the time beside it."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -273,11 +273,11 @@ class _StoryBuilder:
             if not (kind.spares_processes or kind.damages_disk):
                 return
             text = self._fault_texts[event.step] = step_text(event)
-            entry = self._entry(traced, "fault", traced.node, f"fault begins: {text}")
+            entry = self._entry(traced, "fault", traced.node, f"Fault begins: {text}")
             if kind.spares_processes:
                 self._active_faults[event.step] = entry
         elif self._active_faults.pop(event.step, None):
-            entry = self._entry(traced, "healed", traced.node, f"fault ends: {self._fault_texts[event.step]}")
+            entry = self._entry(traced, "healed", traced.node, f"Fault ends: {self._fault_texts[event.step]}")
         else:
             return
         if self._entries:
@@ -298,5 +298,5 @@ class _StoryBuilder:
         ):
             verb = "begins" if event.is_reassigning else "ends"
             self._entries.append(
-                self._entry(traced, "fault", traced.node, f"a reassignment of {self._partition} {verb}")
+                self._entry(traced, "fault", traced.node, f"A reassignment of {self._partition} {verb}")
             )

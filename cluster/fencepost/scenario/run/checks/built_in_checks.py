@@ -91,7 +91,7 @@ def anomalies_of(summaries: Iterable[AnomalySummary], trace: Sequence[Traced]) -
 
     def proven(fact: Fact) -> ProvenFact:
         events = tuple(traced.to_json() for traced in fact.when.find(trace))
-        return ProvenFact(type(fact).__name__, fact.text, round(fact.when.at_s, 6), events)
+        return ProvenFact(type(fact).__name__, fact.text, round(fact.when.at_s, 6), events, fact.sentence)
 
     return tuple(
         Anomaly(
