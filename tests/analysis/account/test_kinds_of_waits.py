@@ -270,3 +270,14 @@ def test_fact_in_an_account_has_no_time_and_capitalizes_only_a_word():
     assert delivered.sentence == "A member acquired orders-0@7 (attempt 2 of 5)"
     assert facts.Committed(when, "g", "worker", 7).sentence == "worker committed offset 7"
     assert facts.Committed(when, "g", "", 7).sentence == "Group g committed offset 7"
+
+
+@pytest.mark.thorough
+def test_polled_group_waits_for_the_session_of_the_last_reader():
+    run = simulated(members("session.timeout.ms: 7000"), "{id: root, at: 12s, pause: w2}", "{partitions: 4}")
+    zero_us = next(traced.time_us for traced in run.trace if traced.event == PhaseBegan("faults"))
+    kinds = "RecordSent", "RecordAcknowledged", "RecordConsumed", "WorkloadStarted", "GroupStateChanged"
+    polled = [traced for traced in run.trace if traced.event.kind in (*kinds, "StepFired", "ClientFaulted")]
+    account = account_of_wait(Run(polled, zero_us, is_traced=False), run.result.accounts[0].harm)
+    assert main_parts(account) == ["member-session", "rebalance"]
+    assert account.steps == ("root",)

@@ -22,6 +22,7 @@ from fencepost.base.trace.shares import ShareMemberAssigned, ShareRecordProcesse
 from fencepost.base.trace.waits import WorkloadFailed, WorkloadStarted
 
 _ASSIGNMENTS = (groups.GroupAssigned, groups.ConsumerAssigned)
+_REBALANCING = ("PreparingRebalance", "CompletingRebalance")
 _SLACK_US = 250_000
 """For the requests between a timer and its effect, such as a commit before a member rejoins."""
 _EXIT_US = 1_500_000
@@ -198,7 +199,7 @@ class GroupWait:
         if removal is None and not self._is_certain_member(now, client, gone[0].time_us):
             return None
         state = now.last(self._states)
-        is_rebalancing = state is not None and state.event.state in ("PreparingRebalance", "CompletingRebalance")
+        is_rebalancing = state is not None and state.event.state in _REBALANCING
         kind = "member-away"
         configs: tuple[Config, ...] = ()
         if removal and removal.event.reason == "session":
@@ -240,18 +241,38 @@ class GroupWait:
     def _without_owner(self, now: Now) -> Reason | None:
         run, state = self._run, now.last(self._states)
         if not run.is_traced:
-            return self._without_members(now) if self._are_all_away(now) else None
+            return self._without_members(now) if self._are_all_away(now) else self._polled_wait(now)
         if stuck := coordinator_wait(run, now, OFFSETS_TOPIC, self._group):
             return stuck
         if state is None or not state.event.members:
             return self._without_members(now)
-        if state.event.state in ("PreparingRebalance", "CompletingRebalance"):
-            reason = self._rebalance_wait(now)
-        else:
-            reason = self._handover_wait(now)
+        reason = self._rebalance_wait(now) if state.event.state in _REBALANCING else self._handover_wait(now)
         previous = now.last(self._owners)  # a cooperative group takes a partition away in the rebalance before
         earlier = self._trigger(Now(previous.time_us, 0)) if previous else ()
         return reason and reason.because(earlier, self._trigger(now))
+
+    def _polled_wait(self, now: Now) -> Reason | None:
+        """Apache Kafka shows no owners. A partition's last reader in a stable group is its owner."""
+        run, state = self._run, now.last(self._states)
+        members = run.members(self._group)
+        reads = now.past(run.of(RecordConsumed, partition=TopicPartition.parse(self._partition)))
+        read = next((read for read in reversed(reads) if read.node in members), None)
+        if state is None or read is None or not (gone := faults.absence(run, now, read.node)):
+            return None
+        if state.event.state in _REBALANCING:
+            return Reason("rebalance", self._group, evidence=(state,)).because(gone)
+        is_owner = state.event.state == "Stable" and state.time_us <= read.time_us
+        if not is_owner or gone[0].kind == "stopped":
+            return None
+        following = now.next(self._states)
+        has_shrunk = following is not None and len(following.event.members) < len(state.event.members)
+        has_expired = has_shrunk and following and self._is_only_absentee(read.node, following.time_us)
+        kind = "member-session" if has_expired else "member-away"
+        return Reason(kind, read.node, (self._group,), (self._partition,), evidence=(read,)).because(gone)
+
+    def _is_only_absentee(self, client: str, time_us: int) -> bool:
+        members = self._run.members(self._group)
+        return [name for name in members if faults.absence(self._run, Now(time_us, 0), name)] == [client]
 
     def _are_all_away(self, now: Now) -> bool:
         members = self._run.members(self._group)

@@ -179,3 +179,4 @@ def _old_session(run: Run, start: Traced[events.NodeFaulted]) -> Iterator[Reason
     for session in run.broker_configs(active.node, start.time_us, "broker.session.timeout.ms"):
         if start.time_us - ended_us < 1000 * int(session.value) // 2:
             yield Reason("old-session", broker, configs=(session,), evidence=(start,))
+            yield Reason("ready", broker, evidence=(ready,))

@@ -24,6 +24,7 @@ PROCESS_STATES = {
 _EVENTS = {
     **PROCESS_STATES,
     "exited": "{subject} exits: {detail}",
+    "ready": "{subject} is back in service",
     "disk-full": "The disk of {subject} is full",
     "disk-error": "The disk of {subject} returns an error",
     "processed": "{subject} processes it",
@@ -111,6 +112,7 @@ _PARTS = {
     "member-kept": "The group waits for {subject}, which stays a member{with_partitions} while its session lasts",
     "member-restarting": "{subject} has yet to join again",
     "member-session": "The group waits for the session of {subject} to expire{keeps_partitions}",
+    "rebalance": "Group {subject} is rebalancing",
     "rebalance-timeout": "The rebalance waits for {subject}'s old membership until the rebalance timeout",
     "initial-delay": "The first rebalance of the empty group waits for more members",
     "heartbeat": "The rebalance waits for the next heartbeat of {parties}",

@@ -54,10 +54,9 @@ class Change(NamedTuple):
 
 
 class Moment(NamedTuple):
-    """The changes that happened together, with the role of the most important one."""
+    """The changes that happened together."""
 
     at_s: float
-    role: Role
     text: str
 
 

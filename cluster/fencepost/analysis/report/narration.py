@@ -107,7 +107,7 @@ def _moment(changes: Sequence[Change]) -> Moment:
     role = min(change.wording.role for change in changes)
     if role is Role.REACTION and len(described(changes)) > WIDTH - _TIME_WIDTH:
         changes = [change for change in changes if change.wording.role is not Role.DETAIL]
-    return Moment(round(changes[0].at_s, 3), role, shown(described(changes), _TEXT_LENGTH_MAX))
+    return Moment(round(changes[0].at_s, 3), shown(described(changes), _TEXT_LENGTH_MAX))
 
 
 def _with_repeats(repeats: Sequence[Moment]) -> Moment:
