@@ -7,7 +7,7 @@ from itertools import product
 
 from fencepost.analysis.account import faults
 from fencepost.analysis.account.of_partition import Partition
-from fencepost.analysis.account.reason import Now, Reason, last_by
+from fencepost.analysis.account.reason import Now, Reason, between, last_by
 from fencepost.analysis.account.run import Run
 from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.base.trace.events import RecordSent, TraceEvent
@@ -66,4 +66,7 @@ def _interruptions(partition: Partition, clients: Sequence[str], since_us: int, 
     causes = [event for name in (*clients, *leaders) for event in faults.last_absence(run, then, name, since_us)]
     for peer, leader in product((*clients, *producers, *in_sync), leaders):
         causes += faults.past_faults(run, then, peer, leader, since_us)
+    for change in between(partition.states, since_us, until_us):
+        if blocked := partition.min_isr_wait(Now(change.time_us, 0)):
+            causes += blocked.causes
     return causes
