@@ -49,8 +49,9 @@ class Rebalances:
         """Return the figures, or None if no partition has had an owner."""
         if not self._last_owners:
             return None
-        counts = (self._completed, self._moved) if self._is_known else (None, None)
-        return GroupChanges(group, *counts, len(self._last_owners))
+        if not self._is_known:
+            return GroupChanges(group, None, None, len(self._last_owners))
+        return GroupChanges(group, self._completed, self._moved, len(self._last_owners))
 
     def reset(self, *, has_members: bool) -> None:
         """Count from now on. A group without members has its start-up ahead of it."""
