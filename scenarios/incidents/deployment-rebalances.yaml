@@ -20,20 +20,14 @@ cluster:
   topics: {orders: {partitions: 3}}
 clients:
   p1: {produce: orders, rate: 6/s}
-  w1: &worker {consume: orders, group: g1, commit: after, config: {auto.offset.reset: earliest, heartbeat.interval.ms: 500}}
-  w2: *worker
-  w3: *worker
+  worker: {consume: orders, group: g1, instances: 3, commit: after, config: {auto.offset.reset: earliest, heartbeat.interval.ms: 500}}
 steps:
-  - {id: deploy, at: 10s, rolling-restart: [w1, w2, w3], down: 3s, up: 3s}
+  - {id: deploy, at: 10s, rolling-restart: worker, down: 3s, up: 3s}
 expect:
   - {id: group-undisturbed, always: group-state(g1) == Stable, within: 22s, of: deploy, verdict: violated}
   - {id: none-skipped, finally: worked-at-least-once}
   - {id: metric, sometimes: metric(group-completed-rebalance-count) >= 7, optional: true}
 variants:
   fix:
-    patch:
-      clients:
-        w1: {config: {group.instance.id: w1}}
-        w2: {config: {group.instance.id: w2}}
-        w3: {config: {group.instance.id: w3}}
+    patch: {clients: {worker: {config: {group.instance.id: worker}}}}
     verdicts: {group-undisturbed: holds, metric: violated}

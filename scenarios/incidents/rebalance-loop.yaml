@@ -18,13 +18,12 @@ cluster:
     offsets.topic.num.partitions: 1
   topics: {orders: {partitions: 2, records: 60}}
 clients:
-  w1: &worker {consume: orders, group: g1, commit: after, work: 250ms, config: {auto.offset.reset: earliest, max.poll.interval.ms: 4000, heartbeat.interval.ms: 1000}}
-  w2: *worker
+  worker: {consume: orders, group: g1, instances: 2, commit: after, work: 250ms, config: {auto.offset.reset: earliest, max.poll.interval.ms: 4000, heartbeat.interval.ms: 1000}}
 expect:
   - {id: backlog-cleared, sometimes: "lag(group:g1) == 0", verdict: violated}
   - {id: workers-recover, finally: clients-recover, verdict: violated}
   - {id: metric, sometimes: metric(group-completed-rebalance-count) > 2, optional: true}
 variants:
   fix:
-    patch: {clients: {w1: {config: {max.poll.records: 4}}, w2: {config: {max.poll.records: 4}}}}
+    patch: {clients: {worker: {config: {max.poll.records: 4}}}}
     verdicts: {backlog-cleared: holds, workers-recover: holds, metric: violated}

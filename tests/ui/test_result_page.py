@@ -181,7 +181,7 @@ def test_downloaded_comparison_has_the_same_headline_and_figures(visit, tmp_path
 
 def test_messages_open_on_the_failed_check(visit):
     page = visit("scenario=deployment-rebalances&set=duration=34s")  # changed, so that it has no chart
-    expect(page.locator("#moment")).to_contain_text("w2")
+    expect(page.locator("#moment")).to_contain_text("worker-")
     click(page, "Follow the messages")
     page.wait_for_selector(".sequence-picture")
     expect(page.locator("#headline")).to_contain_text("Check group-undisturbed failed at 10.0s")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 PROGRAM_KEYS = ("run", "processes", "compose")
@@ -19,6 +19,37 @@ def is_program(client: object) -> bool:
 def default_library(scenario: Mapping[str, Any]) -> str:
     """Return the library of the workloads that name none."""
     return "java" if scenario.get("lab") == "v2" else "aiokafka"
+
+
+def instance_count(name: str, stated: int, steps: Iterable[Mapping[str, Any]]) -> int:
+    """Return how many instances of a client the steps may need. Each surge replaces all of them under new names."""
+    most, generations = stated, 1
+    for step in steps:
+        if step.get("scale") == name:
+            most = max(most, int(step["to"]))
+        targets = step.get("rolling-restart") or ""
+        names = targets.split(",") if isinstance(targets, str) else targets
+        if step.get("surge") and name in map(str.strip, names):
+            generations += int(step["every"]["count"]) if step.get("every") else 1
+    return most * generations
+
+
+def instance_names(name: str, count: int) -> tuple[str, ...]:
+    """Return the names of a client's first instances."""
+    return tuple(f"{name}-{number}" for number in range(1, count + 1))
+
+
+def expanded_clients(scenario: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the keys of a valid document's clients, with each built-in instance under its own name."""
+    clients = {}
+    for name, client in (scenario.get("clients") or {}).items():
+        if is_program(client) or client.get("instances") is None:
+            clients[name] = client
+            continue
+        stated = int(client["instances"])
+        for index, instance in enumerate(instance_names(name, instance_count(name, stated, scenario.get("steps", ())))):
+            clients[instance] = client if index < stated else {**client, "joins-later": True}
+    return clients
 
 
 def with_counts(topic: Any) -> Any:

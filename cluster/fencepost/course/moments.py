@@ -61,7 +61,7 @@ class MomentLocator:
             node_ids=spec.node_ids,
             brokers=[broker.name for broker in spec.brokers],
             controllers=spec.controllers,
-            clients=plan.scenario.client_names,
+            clients=plan.expansion.names,
             racks=spec.racks,
             passing=[step.id for step in plan.steps if step.verb == "produce"],
         )

@@ -114,7 +114,7 @@ def _message_problems(path: str, query: str, conversation: Conversation) -> Iter
 
 
 def _final_state(plan: Plan, trace: Sequence[Traced]) -> ClusterState:
-    state = ClusterState(node_ids=plan.cluster.node_ids, clients=plan.scenario.client_names)
+    state = ClusterState(node_ids=plan.cluster.node_ids, clients=plan.expansion.names)
     for traced in trace:
         state.apply(traced)
     return state
@@ -187,7 +187,7 @@ def _definition_problems(plan: Plan, exercise: Exercise) -> Iterator[str]:
             yield f"lesson/exercise/yours: {path}: {problem}"
     for key, names, allowed in (
         ("verbs", exercise.verbs, ACTIONS),
-        ("protected", exercise.protected or (), plan.scenario.client_names),
+        ("protected", exercise.protected or (), (*plan.expansion.names, *plan.stated_clients)),
     ):
         for name in names:
             if name not in allowed:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from difflib import get_close_matches
+from functools import partial
 from typing import Protocol
 
 from msgspec import Struct
@@ -276,25 +277,28 @@ def resolve(
     rng: Rng,
     bindings: Bindings | None = None,
     rest: Sequence[str] | None = None,
+    instances: Bindings | None = None,
 ) -> tuple[str, ...]:
     """Return the distinct names that a selector currently matches, which may be none.
 
     `rest` holds the names that are on no other side of a partition. A `$name` that is not bound yet matches nothing.
+    `instances` has the names that stand for several clients.
     Raises SelectorError for a variable where there are no bindings, for `rest` outside a partition, and for an unknown
     name.
     """
+    resolve_part = partial(resolve, facts=facts, rng=rng, bindings=bindings, rest=rest, instances=instances)
     match selector:
+        case Name(text) if instances and text in instances:
+            return instances[text]
         case Variable(name):
             if bindings is None:
                 raise SelectorError(f"${name} is only valid in a scenario")
             return bindings.get(name, ())
         case SetDifference(left, right):
-            taken = resolve(right, facts, rng=rng, bindings=bindings, rest=rest)
-            return tuple(
-                name for name in resolve(left, facts, rng=rng, bindings=bindings, rest=rest) if name not in taken
-            )
+            taken = resolve_part(right)
+            return tuple(name for name in resolve_part(left) if name not in taken)
         case Pick(how, among):
-            names = resolve(among, facts, rng=rng, bindings=bindings, rest=rest)
+            names = resolve_part(among)
             if how != "one" and _is_of_controllers(among):  # observers do not count towards a quorum's majority
                 names = tuple(name for name in names if name in facts.voters())
             return _pick(how, names, rng)

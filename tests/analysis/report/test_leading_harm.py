@@ -30,7 +30,7 @@ def result_of(name, variant=None):
         ("reordered-retries", None, "1 record out of order"),
         ("late-end-txn", None, "6 of its 8 records can be read"),
         ("topic-recreated", None, "needs consumed(r1) == 50, but consumed(r1) was 0 to 30"),
-        ("rebalance-loop", None, "w1 did not recover"),
+        ("rebalance-loop", None, "worker-1 did not recover"),
         ("poison-record", None, "Reads had not resumed"),
         ("election-timeouts", None, "no election"),
         ("election-timeouts", "crash", "no active controller for"),

@@ -95,7 +95,7 @@ INCIDENTS = {
     "one-directory-fills": ("reassign", "its disk is full", "waits for b2, its only replica"),
     "poison-record": ("has not processed orders-0@40", "crashes on the poison record"),
     "quota-grows-lag": ("consumer-byte-rate", "throttles worker"),
-    "rebalance-loop": ("w1 is busy", "max.poll.interval.ms"),
+    "rebalance-loop": ("worker-1 is busy", "max.poll.interval.ms"),
     "recovery-restart-loop": ("kill b3", "waits for b3"),
     "reordered-retries": ("is sent before", "NOT_ENOUGH_REPLICAS"),
     "replica-catch-up": ("wipe b3", "at the limit of its capacity (outbound)"),

@@ -25,7 +25,7 @@ def ending(name: str, capsys: pytest.CaptureFixture[str]) -> tuple[str, str]:
     [
         (
             "deployment-rebalances",
-            [f"w{number}: group.instance.id=w{number}" for number in (1, 2, 3)],
+            ["worker: group.instance.id=worker"],
             ["7 at the end", "0.3 s"],
             ["1 at the end", "3.0 s"],
         ),

@@ -78,7 +78,7 @@ def interrupting_steps(run: Run, name: str, time_us: int) -> tuple[str, ...]:
 def added_load(run: Run, now: Now) -> list[Reason]:
     """Return the events that may have given the brokers more work: lost brokers, moved replicas and new load."""
     absences = [event for name in run.names.values() for event in last_absence(run, now, name)]
-    actions = "reassign", "reconfigure", "start", "add-broker", "reset-offsets"
+    actions = "reassign", "reconfigure", "scale", "start", "add-broker", "reset-offsets"
     return [*absences, *(step for action in actions for step in operations(run, now.time_us, action))]
 
 

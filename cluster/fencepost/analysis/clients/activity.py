@@ -34,7 +34,7 @@ class Clients:
         """
         view = state or ClusterView()
         self.on = Subscribers()
-        self.workloads = Workloads(self.on, lambda name: name in view.observed, keeps_details=keeps_details)
+        self.workloads = Workloads(self.on, view, keeps_details=keeps_details)
         self.histories = Histories(self.on, keeps_details=keeps_details)
         self.requests = Requests(self.on, view, self.workloads, writes, keeps_details=keeps_details)
         self.failures: list[Send] = []
@@ -54,9 +54,8 @@ class Clients:
                 dispatch(handlers, traced)
 
     def named(self, name: str) -> Iterator[Client]:
-        """Yield the workload and the recorded instances that a name means."""
-        if name in self.workloads.clients:
-            yield self.workloads.clients[name]
+        """Yield the workloads and the recorded instances that a name means."""
+        yield from (client for client in self.workloads.clients.values() if name in client.names)
         yield from (client for client in self.histories.instances.values() if name in client.names)
 
     def errors(self, *, of_probes: bool = False) -> Iterator[Send]:

@@ -8,7 +8,8 @@ clients are measured at the brokers. A client that has not been seen has no valu
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Sequence
+from typing import TypeVar
 
 from fencepost.analysis.clients.activity import Clients
 from fencepost.analysis.clients.model import Client
@@ -17,6 +18,8 @@ from fencepost.analysis.cluster.meters import RATE_WINDOW_US, Timer, quantile_ms
 from fencepost.analysis.cluster.observed_clients import RECORD_COUNTS, ObservedClient
 from fencepost.analysis.cluster.state import ClusterState
 
+_Number = TypeVar("_Number", int, float)
+
 _RECORDED_LATENCY_MS_MIN = 1000
 """Below this, brokers' times are used even with a history. On real brokers, a history's events may be traced late."""
 
@@ -24,7 +27,8 @@ _RECORDED_LATENCY_MS_MIN = 1000
 def _observed(state: ClusterState, name: str) -> list[ObservedClient]:
     """Return what brokers saw of the client IDs that a name means, except for those of earlier tests."""
     present = (client for client in state.observed.values() if client.is_current or client.connections)
-    return [client for client in present if client.name == name or name in client.owners]
+    names = {name, *state.setting.instances(name)}
+    return [client for client in present if client.name in names or name in client.owners]
 
 
 def _counted(state: ClusterState, name: str) -> list[ObservedClient]:
@@ -38,6 +42,8 @@ def _counted(state: ClusterState, name: str) -> list[ObservedClient]:
 
 def _sources(state: ClusterState, name: str) -> Sequence[WorkloadReport | ObservedClient]:
     """Return the counts to use for a name: a workload's own report, or else those of the brokers."""
+    if instances := state.setting.instances(name):
+        return [source for instance in instances for source in _sources(state, instance)]
     return [state.client(name)] if state.reports_itself(name) else _counted(state, name)
 
 
@@ -45,6 +51,12 @@ def count(state: ClusterState, name: str, counter: str) -> int | None:
     """Return a client's sent, acked, failed, unknown or consumed records, or its `size_bytes` or `batches`."""
     sources = _counted(state, name) if counter == "batches" else _sources(state, name)
     return sum(getattr(source, counter) for source in sources) if sources else None
+
+
+def _sum_of_known(values: Iterable[_Number | None]) -> _Number | None:
+    """Add up the values of an application's instances. One that has not started has none."""
+    known = [value for value in values if value is not None]
+    return sum(known) if known else None
 
 
 def _workloads(state: ClusterState) -> list[WorkloadReport]:
@@ -115,6 +127,8 @@ def rate(state: ClusterState, name: str, counter: str, now_us: int) -> float | N
     `counter` is `acked` or `consumed`. A built-in client reports the time of each record itself. For any other client,
     the rate is that of the brokers' acknowledgements or fetch responses.
     """
+    if instances := state.setting.instances(name):
+        return _sum_of_known(rate(state, instance, counter, now_us) for instance in instances)
     if state.reports_itself(name):
         own = state.client(name)
         times = own.ack_times_us if counter == "acked" else own.consume_times_us
@@ -132,6 +146,9 @@ def latency_ms(
     application's producer recorded its own calls, and their quantile shows a long wait, that is therefore the result.
     Otherwise the brokers' times are used. A workload (one of Fencepost's built-in clients) reports its own times.
     """
+    if instances := state.setting.instances(name):
+        of_each = (latency_ms(state, clients, each, fraction, now_us, window_us=window_us) for each in instances)
+        return max((value for value in of_each if value is not None), default=None)
     since_us = None if window_us is None else now_us - window_us
     named = [] if clients is None else list(clients.named(name))
     recorded = [client for client in named if client.role == "producer"]
@@ -177,6 +194,8 @@ def errors(state: ClusterState, name: str, wanted: Collection[str]) -> int | Non
 
 def assigned(state: ClusterState, name: str) -> int | None:
     """Return the number of partitions assigned to a consumer, by its groups or else manually."""
+    if instances := state.setting.instances(name):
+        return _sum_of_known(assigned(state, instance) for instance in instances)
     clients = _observed(state, name)
     if any(client.groups for client in clients):
         return sum(
@@ -193,6 +212,8 @@ def assigned(state: ClusterState, name: str) -> int | None:
 
 def lag(state: ClusterState, name: str) -> int | None:
     """Return the committed records that a consumer has not received; None before its first record."""
+    if instances := state.setting.instances(name):
+        return _sum_of_known(lag(state, instance) for instance in instances)
     if state.reports_itself(name):
         return state.consumer_lag(name)
     lags = [state.fetch_lag(client) for client in _observed(state, name) if client.positions]

@@ -55,6 +55,8 @@ class Client(Struct, eq=False):
     host: str = ""
     """Its machine, if it has a history in the simulator."""
     group: str = ""
+    application: str = ""
+    """The name of the built-in client of which it is an instance."""
     transactional_id: str = ""
     reset_policy: str = ""
     closed_us: int | None = None
@@ -81,7 +83,7 @@ class Client(Struct, eq=False):
     @property
     def names(self) -> set[str]:
         """The names that mean this client in a condition."""
-        return {self.name, self.client_id, self.stated_id, self.host} - {""}
+        return {self.name, self.client_id, self.stated_id, self.host, self.application} - {""}
 
     @property
     def is_simulated(self) -> bool:

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict, deque
-from collections.abc import Callable
 
 from fencepost.analysis.clients.model import ANY_PARTITION, Client, Delivery, Send, SendStage
 from fencepost.analysis.clients.subscribers import Subscribers
+from fencepost.analysis.cluster.cluster_view import ClusterView
 from fencepost.analysis.cluster.handlers import Handlers
 from fencepost.analysis.cluster.ranges import Ranges
 from fencepost.base.ids import TopicPartition, partition_key
@@ -38,11 +38,9 @@ _CANCELLED = "cancelled"
 class Workloads:
     """`is_seen_by_brokers` tells whether brokers trace a client's requests. Apache Kafka's do not."""
 
-    def __init__(
-        self, subscribers: Subscribers, is_seen_by_brokers: Callable[[str], bool], *, keeps_details: bool
-    ) -> None:
+    def __init__(self, subscribers: Subscribers, view: ClusterView, *, keeps_details: bool) -> None:
         self._subscribers = subscribers
-        self._is_seen_by_brokers = is_seen_by_brokers
+        self._view = view
         self._keeps_details = keeps_details
         self.clients: dict[str, Client] = {}
         """By name: the workloads, which are the producers and consumers that are built into Fencepost."""
@@ -84,7 +82,8 @@ class Workloads:
     def client(self, name: str, now_us: int) -> Client:
         """Return a workload. It stays the same client when its process restarts."""
         if name not in self.clients:
-            self.clients[name] = Client(name, "workload", now_us, client_id=name)
+            application = self._view.setting.client(name).application
+            self.clients[name] = Client(name, "workload", now_us, client_id=name, application=application)
         return self.clients[name]
 
     def on_response(self, time_us: int, response: ProduceCompleted) -> None:
@@ -157,7 +156,7 @@ class Workloads:
         if self._keeps_details:
             self._without_offset[event.value] = send
         if producer.transactional_id:  # its outcome comes with the transaction's end, so only brokers show its own wait
-            if self._is_seen_by_brokers(producer.name):
+            if producer.name in self._view.observed:
                 self._awaiting_response[producer.name, send.partition].append(send)
             else:
                 producer.hides_transaction_waits, send.waiting_us = True, None

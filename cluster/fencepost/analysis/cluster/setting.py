@@ -45,6 +45,8 @@ class ClientSetting:
     group: str = ""
     commit: str = "after"
     offset_reset: str = "earliest"
+    application: str = ""
+    """The name that it shares with the other instances of a built-in client."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -119,6 +121,10 @@ class Setting:
     def client(self, name: str) -> ClientSetting:
         """Return a client's setting by process name, or the default."""
         return self.clients.get(name, self.default_client)
+
+    def instances(self, name: str) -> list[str]:
+        """Return the built-in clients that are instances of an application."""
+        return [instance for instance, client in self.clients.items() if name and client.application == name]
 
     def topic(self, name: str) -> TopicSetting:
         """Return a topic's setting, or the default."""

@@ -17,11 +17,13 @@ class CheckScope:
     group: str = ""
     is_since_mark: bool = False
     """Whether a group's work on the records of earlier tests is left out."""
+    instances: tuple[str, ...] = ()
+    """The built-in clients that `client` stands for."""
 
     def includes(self, topic: str = "", clients: Collection[str] = (), group: str = "") -> bool:
         """Whether something is in scope. An attribute that is not given does not exclude it."""
         is_other_topic = bool(self.topic and topic) and topic != self.topic
-        is_other_client = bool(self.client and clients) and self.client not in clients
+        is_other_client = bool(self.client and clients) and {self.client, *self.instances}.isdisjoint(clients)
         is_other_group = bool(self.group and group) and group != self.group
         return not (is_other_topic or is_other_client or is_other_group)
 

@@ -18,7 +18,7 @@ from hashlib import blake2b
 from pathlib import Path
 from typing import Any
 
-from fencepost.analysis.scenario_defaults import default_library, is_program
+from fencepost.analysis.scenario_defaults import default_library, expanded_clients, is_program
 from fencepost.analysis.views.encoding import frame_messages
 from fencepost.analysis.views.frames import Frames, model_for_frames
 from fencepost.base.trace.events import Traced
@@ -68,7 +68,7 @@ def workloads_of(scenario: Mapping[str, Any]) -> dict[str, Any]:
             "library": client.get("library", default_library(scenario)),
             "config": {key: value for key, value in (client.get("config") or {}).items() if key in _CLIENT_CONFIGS},
         }
-        for name, client in (scenario.get("clients") or {}).items()
+        for name, client in expanded_clients(scenario).items()
         if not is_program(client)
     }
 

@@ -201,7 +201,13 @@ def _check_link(action: FaultAction, clients: Sequence[str]) -> None:
 
 
 def resolve_action(
-    action: FaultAction, facts: ClusterFacts, everyone: Sequence[str], rng: Rng, bindings: Bindings | None = None
+    action: FaultAction,
+    facts: ClusterFacts,
+    everyone: Sequence[str],
+    rng: Rng,
+    bindings: Bindings | None = None,
+    *,
+    instances: Bindings | None = None,
 ) -> ResolvedFault:
     """Name the current targets of a fault. Raises NothingSelected if a selector other than `rest` matches nothing."""
     kind = BY_VERB[action.verb]
@@ -212,7 +218,7 @@ def resolve_action(
         rest = [name for name in everyone if name not in placed]
         for side, selectors in action.groups.items():
             for selector in [selector for selector in selectors if (_REST in parts_of(selector)) == is_rest]:
-                matched = resolve(selector, facts, rng=rng, bindings=bindings, rest=rest)
+                matched = resolve(selector, facts, rng=rng, bindings=bindings, rest=rest, instances=instances)
                 names = [name for name in matched if kind.takes_clients or name not in facts.clients]
                 if kind.group == "network" and _has_unnamed_clients(selector) and ANY_CLIENT not in placed:
                     names.append(ANY_CLIENT)

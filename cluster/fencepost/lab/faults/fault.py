@@ -10,6 +10,7 @@ from typing import Any
 from fencepost.base.fault_catalogue import BY_VERB, CATALOGUE
 from fencepost.base.fault_hits import Hits
 from fencepost.base.trace.faults import FaultHits
+from fencepost.lab.faults.instances import Rollout
 from fencepost.lab.faults.resolved_fault import ResolvedFault
 from fencepost.lab.faults.rules import Rules
 from fencepost.lab.targets import damage
@@ -39,6 +40,9 @@ class FaultRecord:
     """The targets whose process or files it has acted on, and whether that changed them."""
     out_of_sync: str = ""
     """The broker at which a rolling restart stopped, because it did not rejoin in time."""
+    rollout: Rollout = field(default_factory=Rollout)
+    replaced: list[str] = field(default_factory=list)
+    """The instances whose replacements a surge has started, and that it has yet to stop."""
     spent: asyncio.Event = field(default_factory=asyncio.Event)
     flips: dict[str, tuple[damage.Flip, ...]] = field(default_factory=dict)
     origin: Mapping[str, Any] = field(default_factory=dict)

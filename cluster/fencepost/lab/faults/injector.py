@@ -40,6 +40,7 @@ from fencepost.lab.errors import USAGE, LabError, sentence
 from fencepost.lab.faults.clients import ClientControl
 from fencepost.lab.faults.fault import DOWN, NEED_EFFECT, NEED_RUNNING_NODE, FaultRecord
 from fencepost.lab.faults.files import with_files
+from fencepost.lab.faults.instances import Rollout
 from fencepost.lab.faults.offline_directories import OfflineDirectories
 from fencepost.lab.faults.processes import PRECONDITIONS, ProcessControl
 from fencepost.lab.faults.resolved_fault import ResolvedFault
@@ -81,6 +82,7 @@ class FaultInjector:
         self._clients = tuple(clients)
         self._rng = rng
         self._processes = ProcessControl(target, rng, restarts_crashed=restarts_crashed)
+        self.instances = self._processes.instances
         self._faults: dict[str, FaultRecord] = {}
         self._failed_disks = dict.fromkeys(broker.name for broker in target.spec.brokers if broker.disk_bytes)
         self._is_healing_all = False
@@ -264,12 +266,21 @@ class FaultInjector:
         order = replace(order, clients=(*self._clients, *order.clients))
         return FaultRecord(fault_id, order, order.targets, (*self._target.node_names, LAB, OPERATOR))
 
-    async def break_(self, fault_id: str, order: ResolvedFault, lasts_us: int | None = None) -> FaultRecord:
+    async def break_(
+        self, fault_id: str, order: ResolvedFault, lasts_us: int | None = None, rollout: Rollout | None = None
+    ) -> FaultRecord:
         """Check, prepare and inject a fault that the caller heals after `lasts_us`. Raises LabError."""
         self.check(order)
         if self._attached is not None:
             self._attached.set_end(fault_id, None if lasts_us is None else time.time() + lasts_us / US_PER_SECOND)
-        return await self.inject(self.prepare(fault_id, order))
+        fault = self.prepare(fault_id, order)
+        fault.rollout = rollout or fault.rollout
+        return await self.inject(fault)
+
+    async def scale(self, added: Sequence[str], retired: Sequence[str]) -> None:
+        """Start and gracefully stop instances. This is no fault, so there is nothing to heal."""
+        starts = (self._processes.apply("start", name) for name in added)
+        await asyncio.gather(*starts, *(self._processes.apply("stop", name) for name in retired))
 
     async def inject(self, fault: FaultRecord) -> FaultRecord:
         """Inject a fault. Raises LabError if that fails; the part that took effect can still be healed."""
@@ -486,17 +497,39 @@ class FaultInjector:
             await asyncio.sleep(fault.order.seconds("up"))
 
     async def _roll(self, fault: FaultRecord) -> None:
+        await (self._replace_in_turn if fault.rollout.surge else self._restart_in_turn)(fault)
+        self._target.emit(LAB, fault.report(final=True))
+        self._end(fault.fault_id)
+        await self.store()
+
+    async def _replace_in_turn(self, fault: FaultRecord) -> None:
+        """Start each replacement, give it the time `up` to become ready, and then stop the old instance."""
+        surge = fault.rollout.surge
+        for first in range(0, len(fault.targets), surge):
+            for name in fault.targets[first : first + surge]:
+                fault.reached[name] = self.instances.is_staying(name)  # another step may have removed it
+                if fault.reached[name]:
+                    fault.replaced.append(name)
+                    await self._processes.apply("start", self.instances.replace(name))
+            await asyncio.sleep(fault.order.seconds("up"))
+            await self._retire_replaced(fault)
+
+    async def _retire_replaced(self, fault: FaultRecord) -> None:
+        names, fault.replaced = fault.replaced, []
+        for name in names:
+            self.instances.retire(name)
+        await self.scale((), names)
+
+    async def _restart_in_turn(self, fault: FaultRecord) -> None:
         for name in fault.targets:
             await self._apply_to_target(fault, "stop", name)
             await asyncio.sleep(fault.order.seconds("down"))
+            fault.rollout.configure(name)
             await self._processes.apply("start", name, is_undo=True, settings=fault.order.settings)
             if "rejoin" in fault.order.settings and not await self._has_rejoined(name, fault.order.seconds("rejoin")):
                 fault.out_of_sync = name
                 break
             await asyncio.sleep(fault.order.seconds("up"))
-        self._target.emit(LAB, fault.report(final=True))
-        self._end(fault.fault_id)
-        await self.store()
 
     async def _has_rejoined(self, broker: str, within_s: float) -> bool:
         from fencepost.lab.faults.rejoining import has_rejoined
@@ -535,6 +568,8 @@ class FaultInjector:
                     await self._target.reconnect(name)
         for name, flips in fault.flips.items():
             await with_files(self._target, name, partial(damage.restore, flips=flips))
+        if fault.replaced:
+            await self._retire_replaced(fault)
         await self._restore_processes(fault)
         self._end(fault.fault_id)
         if failure is not None:

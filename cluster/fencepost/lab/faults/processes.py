@@ -14,6 +14,7 @@ from fencepost.lab.errors import LabError
 from fencepost.lab.faults.clients import ClientControl
 from fencepost.lab.faults.fault import DOWN
 from fencepost.lab.faults.files import with_files
+from fencepost.lab.faults.instances import Instances
 from fencepost.lab.targets import damage
 from fencepost.lab.targets.interface import (
     LAB,
@@ -61,6 +62,7 @@ class ProcessControl:
     """
 
     def __init__(self, target: Target, rng: Random, *, restarts_crashed: bool) -> None:
+        self.instances = Instances()
         self._target = target
         self._rng = rng
         self._restarts_crashed = restarts_crashed
@@ -176,8 +178,10 @@ class ProcessControl:
             return await self._change("start" if verb in ("restart", "add-broker") else verb, name, settings)
 
     async def _change_client(self, verb: str, name: str, *, is_undo: bool) -> bool:
-        if is_undo and verb == "start" and name not in self._clients_down:
+        if is_undo and verb == "start" and (name not in self._clients_down or name in self.instances.retired):
             return False
+        if verb in ("start", "restart"):  # a step that names a retired instance brings it back
+            self.instances.retired.discard(name)
         control, has_changed = self._controls[name], False
         for change in {"stop": ("resume", "stop"), "restart": ("resume", "stop", "start")}.get(verb, (verb,)):
             states, traced = _CLIENT_CHANGES[change]

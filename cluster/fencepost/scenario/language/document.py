@@ -28,7 +28,9 @@ NESTING_MAX = 64
 NODES_MAX = 100_000
 """The maximum number of scalars, lists and mappings in a document, with aliases expanded."""
 
-_ITEM_KINDS = (*BY_VERB, "heal", "reconfigure", "when", "always", "never", "sometimes", "eventually", "finally")
+_ITEM_KINDS = (
+    *BY_VERB, "heal", "reconfigure", "scale", "when", "always", "never", "sometimes", "eventually", "finally",
+)  # fmt: skip
 """A complete step or check has one of these keys."""
 
 _HIDDEN = re.compile("[\u00a0\u2000-\u200f\u202f\u2060\u3000\ufeff]")

@@ -54,7 +54,7 @@ def targeted_clients(steps: Iterable[Any], clients: Iterable[str]) -> set[str]:
             for key, value in step.items():
                 if key == "partition":
                     words |= _words(value) - {"rest"}  # here, `rest` is usually the healthy side
-                elif key in BY_VERB or key in ("clients", "reconfigure"):
+                elif key in BY_VERB or key in ("clients", "reconfigure", "scale"):
                     words |= _words(value)
     return set(clients) if words & {"clients", "rest"} else words.intersection(clients)
 

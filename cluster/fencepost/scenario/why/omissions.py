@@ -49,24 +49,25 @@ def without_steps(plan: Plan, steps: Sequence[str]) -> Change:
 def omitted_clients(plan: Plan) -> Iterator[Change]:
     """Yield the scenario without each group that has several members, and without each client."""
     members = defaultdict(list)
-    for name, client in plan.clients.items():
+    for name, client in plan.stated_clients.items():
         if group := client.group or client.share_group:
             members[group].append(name)
     parts = {f"group {shown(group)}": names for group, names in members.items() if len(names) > 1}
-    parts |= {f"client {shown(name)}": [name] for name in plan.clients}
+    parts |= {f"client {shown(name)}": [name] for name in plan.stated_clients}
     for label, names in parts.items():
-        if len(names) < len(plan.clients):  # a run without clients has nothing to measure
+        if len(names) < len(plan.stated_clients):  # a run without clients has nothing to measure
             yield _without_clients(plan, f"without {label}", names)
 
 
 def _without_clients(plan: Plan, label: str, names: Sequence[str]) -> Change:
-    kept = [client for name, client in plan.clients.items() if name not in names]
-    groups = {plan.clients[name].group for name in names} - {client.group for client in kept}
-    words = [*names, *(f"group:{group}" for group in groups if group)]
+    kept = [client for name, client in plan.stated_clients.items() if name not in names]
+    groups = {plan.stated_clients[name].group for name in names} - {client.group for client in kept}
+    instances = [name for name in plan.clients if plan.stated_name(name) in names]
+    words = [*names, *instances, *(f"group:{group}" for group in groups if group)]
     shortened: Document = {}
     dependents = []
     for step in plan.document.get("steps", ()):
-        lists = {key: rest for key, value in step.items() if (rest := _without_items(value, names))}
+        lists = {key: rest for key, value in step.items() if (rest := _without_items(value, [*names, *instances]))}
         if _mentions(step | lists, words):
             dependents.append(step["id"])
         elif lists:
@@ -148,7 +149,7 @@ def default_settings(plan: Plan) -> Iterator[Change]:
         for name in keys.get("config", {}):
             yield _default(f"with {name} of {topic} at its default", [("cluster", "topics", topic, "config", name)])
     sharing = defaultdict(list)
-    for name, client in plan.clients.items():
+    for name, client in plan.stated_clients.items():
         keys = plan.document["clients"][name]
         settings: dict[Path, Any] = {("config", key): value for key, value in keys.get("config", {}).items()}
         settings |= {(key,): keys[key] for key in _CLIENT_KEYS if key in keys}

@@ -58,7 +58,7 @@ def _clients(applies: Callable[[Client], object], keys: Mapping[str, Any]) -> Ca
         configs = {key for key in keys if "." in key}
         return {
             ("clients", name, *(["config"] if key in configs else []), key): name if value == "{}" else value
-            for name, client in plan.clients.items()
+            for name, client in plan.stated_clients.items()
             if applies(client) and configs <= accepted_configs(client, client.library)
             for key, value in keys.items()
         }
@@ -312,7 +312,7 @@ def _for_internal_topics(plan: Plan) -> Iterator[Remedy]:
 
 def _for_large_records(plan: Plan) -> Iterator[Remedy]:
     """Raise the producer's and the topic's size limits together, because a record must pass both."""
-    for name, client in plan.clients.items():
+    for name, client in plan.stated_clients.items():
         if (topic := plan.scenario.cluster.topics.get(client.produce or "")) is None:
             continue
         of_topic = broker_configs(plan).for_topic(topic.config).integer("message.max.bytes")

@@ -73,7 +73,7 @@ def _limits_throughput(plan: Plan) -> bool:
 def _lower_rates(plan: Plan) -> dict[str, int]:
     partitions = {topic.name: topic.partitions for topic in plan.cluster.topics}
     rates = {}
-    for name, client in plan.clients.items():
+    for name, client in plan.stated_clients.items():
         rate = max(_LOW_RATE, _LOW_RATE_PER_PARTITION * partitions.get(client.topic, 1))
         if client.produce and not client.count and _SAVING_MIN * rate <= client.rate:
             rates[name] = rate

@@ -62,11 +62,16 @@ _SLOW_TIMERS = ("metadata.max.age.ms", "connections.max.idle.ms")
 
 def tuned_settings(plan: Plan, harms: Sequence[Figure]) -> Iterator[Change]:
     """Yield the changes, some of which may be invalid. Clients of one role that share a value change together."""
-    harmed_readers = [
-        client for name, client in plan.clients.items() if client.read_topics and _kinds(name, client, harms)
+    clients = plan.stated_clients
+    harms = [
+        harm._replace(subject=plan.stated_name(harm.subject))
+        if harm.subject in plan.clients and harm.definition.subject != "topic"
+        else harm
+        for harm in harms
     ]
+    harmed_readers = [client for name, client in clients.items() if client.read_topics and _kinds(name, client, harms)]
     sharing = defaultdict(list)
-    for name, client in plan.clients.items():
+    for name, client in clients.items():
         kinds = _kinds(name, client, harms)
         if kinds or any(client.writes in reader.read_topics for reader in harmed_readers):
             role = client.writes, client.read_topics, client.group, client.share_group
@@ -135,7 +140,7 @@ def _within_limits(plan: Plan, config: str, value: int) -> int:
 
 
 def _change(plan: Plan, names: Sequence[str], config: str, value: int, trade_off: str) -> Change:
-    first = plan.clients[names[0]]
+    first = plan.stated_clients[names[0]]
     required = _required_with(first, config, value)
     edits: dict[Path, int] = {
         ("clients", name, "config", key): number

@@ -56,7 +56,7 @@ def _value(plan: Plan, path: Path) -> object:
         case ("cluster", "profile"):
             return plan.cluster.profile
         case ("clients", name, *_, key):
-            return _client_default(plan.clients[name], key)
+            return _client_default(plan.stated_clients[name], key)
     return None
 
 

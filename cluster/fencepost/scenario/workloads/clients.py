@@ -9,7 +9,7 @@ from functools import partial
 from fencepost.lab import Target
 from fencepost.runtime.sim.phases import seeded_phases
 from fencepost.scenario.language.keys.clients import Client
-from fencepost.scenario.language.keys.reconfiguration import Reconfiguration
+from fencepost.scenario.language.keys.reconfiguration import ClientSettings
 from fencepost.scenario.workloads.base import Workload
 from fencepost.scenario.workloads.group_consumers import longest_hold_up_s
 from fencepost.scenario.workloads.registry import kind_of
@@ -26,7 +26,7 @@ class Workloads:
             workload.was_deleted = was_deleted
             workload.meet(self.controls.values())
         self._initial = dict(clients)
-        self._changes: dict[object, Reconfiguration] = {}
+        self._changes: dict[object, tuple[str, ClientSettings]] = {}
         self._with_changed_rate: set[str] = set()
 
     def vary_phases(self) -> None:
@@ -41,19 +41,19 @@ class Workloads:
             if not workload.client.joins_later:
                 workload.launch()
 
-    def reconfigure(self, change: Reconfiguration) -> Callable[[], None]:
+    def reconfigure(self, name: str, change: ClientSettings) -> Callable[[], None]:
         """Change the settings of a client. Return a function that undoes this change and keeps all others."""
-        workload, key = self.controls[change.client], object()
-        self._changes[key] = change
+        workload, key = self.controls[name], object()
+        self._changes[key] = name, change
         if change.rate is not None:
-            self._with_changed_rate.add(change.client)
+            self._with_changed_rate.add(name)
         workload.reconfigure(change.applied_to(workload.client))
 
         def undo() -> None:
             del self._changes[key]
-            client = self._initial[change.client]
-            for other in self._changes.values():
-                if other.client == change.client:
+            client = self._initial[name]
+            for changed, other in self._changes.values():
+                if changed == name:
                     client = other.applied_to(client)
             workload.reconfigure(client)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Container, Sequence
 from contextlib import AsyncExitStack, suppress
 from dataclasses import replace
 from functools import partial
@@ -42,7 +42,9 @@ class Control:
         instances: Sequence[Instance],
         client_ids: Callable[[], Sequence[str]] = tuple,
         killed_members: KilledMembers | None = None,
+        retired: Container[str] = (),
     ) -> None:
+        self._retired = retired
         self._instances = instances
         self._client_ids = client_ids
         self._killed_members = killed_members
@@ -58,10 +60,10 @@ class Control:
         return min((instance.state for instance in self._instances), key=("running", "paused", "down").index)
 
     async def start(self) -> None:
-        """Start the instances that are down."""
+        """Start the instances that are down, unless they are retired."""
         if self._killed_members is not None:
             await self._killed_members.remove()
-        await asyncio.gather(*map(Instance.start, self._instances))
+        await asyncio.gather(*(instance.start() for instance in self._instances if instance.name not in self._retired))
 
     async def stop(self) -> None:
         """Stop the instances gracefully."""

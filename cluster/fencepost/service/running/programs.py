@@ -246,7 +246,9 @@ class Programs:
                     target, self._faults, self._activities[name], deployment.instances, deployment.local_ports
                 )
             client_ids, killed_members = partial(self._client_ids, name), self._killed_members.get(name)
-            self._faults.add_client(name, Control(deployment.instances, client_ids, killed_members))
+            retired = self._faults.instances.retired
+            await Control(deployment.instances[self._plan.expansion.applications[name].initial :]).kill()  # until added
+            self._faults.add_client(name, Control(deployment.instances, client_ids, killed_members, retired))
             for instance in deployment.instances:
                 self._faults.add_client(instance.name, Control([instance], client_ids, killed_members))
             self._activities[name].dependencies.update(program.proxy_names)

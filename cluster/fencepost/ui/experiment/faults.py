@@ -23,6 +23,7 @@ _NOT_OFFERED = ("ring", "duplicate", "reorder", "expire-timer", "expire-certific
 _ROLES = {
     r"one\(followers\(([^()]+)\)\)": r"one follower of \1",
     r"\b(leader|followers)\(([^()]+)\)": r"the \1 of \2",
+    r"^one\(([a-z][\w.-]*)\)$": r"one of \1",
     r"active-controller": "the active controller",
     r"^brokers\b": "all brokers",
     r" -> rest$": "",
@@ -49,7 +50,9 @@ def fault_targets(plan: Plan) -> list[dict[str, Any]]:
     ]
     targets = dict.fromkeys(brokers, kinds)
     targets["active-controller"] = [kind for kind in kinds if kind.group != "requests" and kind.verb != "readdress"]
-    targets |= {client: [kind for kind in kinds if kind.takes_clients] for client in plan.scenario.clients}
+    for name, client in plan.stated_clients.items():
+        selectors = [f"one({name})", name] if client.instances else [name]
+        targets |= {selector: [kind for kind in kinds if kind.takes_clients] for selector in selectors}
     return [
         {"target": target, "title": _in_words(target, plan), "faults": {kind.verb: kind.text for kind in offered}}
         for target, offered in targets.items()

@@ -93,7 +93,7 @@ def _measured(plan: Plan, folder: Path) -> tuple[RunResult, ChartRecorder | None
         plan.cluster,
         setting_of(plan),
         (),
-        clients=plan.scenario.client_names,
+        clients=plan.expansion.names,
         steps=plan.steps,
         sees_inside=any(isinstance(traced.event, NodeStarted) for traced in trace),
         sees_disks=False,

@@ -31,6 +31,7 @@ _LASTING_OPERATIONS = (
     "delete-topic",
     "remove-controller",
     "reconfigure",
+    "scale",
 )
 """Steps that take an instant, and whose change stays."""
 
@@ -76,7 +77,7 @@ def steps_of(trace: Sequence[Traced]) -> list[StepPeriod]:
     steps = []
     for execution in recorded_steps.executions.values():
         event, name = execution.event, base_step(execution.event.step)
-        if event.action in (*BY_VERB, "reconfigure"):  # BY_VERB has the actions of the fault catalogue
+        if event.action in (*BY_VERB, "reconfigure", "scale"):  # BY_VERB has the actions of the fault catalogue
             text = shown(f"{step_text(event)} {arguments.get(event.step, event.options)}".strip(" →"), _TEXT_LENGTH_MAX)
             is_rejected = name in recorded_steps.refused
             text = f"rejected: {text}" if is_rejected else text

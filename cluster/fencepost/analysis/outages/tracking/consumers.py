@@ -276,7 +276,7 @@ class ConsumerOutages:
         self._workload_settings[name] = event
         self._running_workloads.add(name)
         reader.members.setdefault(name, now_us)
-        reader.names.add(name)
+        reader.names |= self._clients.workloads.clients[name].names
         reader.is_built_in, reader.ended_us = True, None
         reader.is_share_group = reader.finishes_out_of_order = event.is_share_group
         reader.reads_committed = setting.isolation == "read_committed" or event.is_share_group

@@ -30,7 +30,7 @@ _HARMLESS_STEPS = ("start", "produce", "create-topic")
 
 def is_fault(action: str) -> bool:
     """Whether a step's action can disturb the cluster or a client."""
-    return action in (*BY_VERB, "reconfigure") and action not in _HARMLESS_STEPS
+    return action in (*BY_VERB, "reconfigure", "scale") and action not in _HARMLESS_STEPS
 
 
 def _identity(period: Period) -> tuple[object, ...]:

@@ -40,6 +40,7 @@ from fencepost.analysis.report.result import Anomaly, RunResult, ViolationLocati
 from fencepost.analysis.report.run_clock import RunClock
 from fencepost.analysis.report.time_axis import TimeAxis, load_lanes, overtime_from_s
 from fencepost.analysis.report.timeline import StepLane
+from fencepost.analysis.scenario_defaults import expanded_clients
 from fencepost.analysis.sequence.conversation import Conversation
 from fencepost.analysis.sequence.stored_names import StoredNames
 from fencepost.base.fault_catalogue import kind_of
@@ -126,7 +127,7 @@ def summarize_run(
     for heading, about, location in subjects[:DIAGRAMS_MAX]:
         if not messages:
             focus = _subject(trace, clock, location, partitions)
-            inferred = draw_second(trace, clock, focus, tuple(scenario.get("clients", ())), names)
+            inferred = draw_second(trace, clock, focus, tuple(expanded_clients(scenario)), names)
             diagrams.append(place_diagram(inferred, heading, _INFERRED.format(about)))
         elif any(check.sightings for check in result.checks):
             diagrams.append(violation_diagram(conversation, heading, location))

@@ -223,7 +223,7 @@ class PartitionMonitor:
     def _on_quorum_event(self, traced: Traced, event: Any) -> None:
         self.quorum = self._current_quorum()
         if isinstance(event, events.StepFired):
-            is_change = event.action in BY_VERB or event.action == "reconfigure"
+            is_change = event.action in BY_VERB or event.action in ("reconfigure", "scale")
             if is_change and event.action not in _REPAIRS:
                 self._last_fault_us = traced.time_us
 

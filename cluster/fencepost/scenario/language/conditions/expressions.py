@@ -28,6 +28,7 @@ from fencepost.analysis.outages.wait_times import WHOLE_RUN, Window
 from fencepost.base.log_dirs import LogDirs
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.faults.api_names import kafka_names
+from fencepost.lab.faults.instances import Application
 from fencepost.lab.quantities import DURATION, parse_duration_us, parse_offset_us
 from fencepost.lab.selectors import (
     Bindings,
@@ -131,6 +132,13 @@ class Vocabulary:
     """The controllers, if their quorum is dynamic."""
     dedicated_controllers: tuple[str, ...] = ()
     """The nodes that are not brokers."""
+    applications: Mapping[str, Application] = field(default_factory=dict)
+    """The clients that have instances. `clients` has their names, and those of the instances."""
+
+    def instances_of(self, client: str) -> tuple[str, ...]:
+        """Return all built-in instances that a name may stand for during a run, or else the name itself."""
+        application = self.applications.get(client)
+        return (client,) if application is None or application.is_program else application.names
 
 
 Limit = Literal["lower", "upper", ""]
@@ -789,10 +797,11 @@ class _Parser:
         if function == "latency":
             return self._latency(client, options)
         is_program = any(program in (client, client.rpartition("-")[0]) for program in self.vocabulary.programs)
+        first = self.vocabulary.instances_of(client)[0]
 
         def reading(read: Callable[[Scope], Value]) -> Callable[[Scope], Value]:
             """Default to 0 for a built-in workload that has not started. Other clients' values stay unknown."""
-            return lambda scope: (read(scope) or 0) if client in scope.view.declared and not is_program else read(scope)
+            return lambda scope: (read(scope) or 0) if first in scope.view.declared and not is_program else read(scope)
 
         if function == "errors":
             _check_error_filter(options)

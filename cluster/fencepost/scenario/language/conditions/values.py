@@ -302,7 +302,9 @@ UNNOTICED: dict[tuple[Argument, str], Unnoticed] = {
     (_PARTITION, "isr"): unnoticed.in_isr,
     (_KEY, "group-state"): unnoticed.in_group,
     (_KEY, "members"): unnoticed.in_group,
-    (_CLIENT, "assigned"): lambda view, client: unnoticed.in_any_group(view) & {client},
+    (_CLIENT, "assigned"): lambda view, client: unnoticed.in_any_group(view).intersection(
+        view.setting.instances(client) or [client]
+    ),
 }
 """The values that show a failure only after a timeout. A node's `view` is meant to be out of date."""
 

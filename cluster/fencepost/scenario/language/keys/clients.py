@@ -25,6 +25,8 @@ from fencepost.scenario.language.keys.field_types import (
 
 ValueFormat = Literal["text", "json", "avro", "protobuf"]
 
+INSTANCES_MAX = 500
+INSTANCE_ID = "group.instance.id"
 MAX_RATE = "max"
 DEFAULT_COMPRESSION_RATIO = 5.0
 """About what gzip and zstd achieve on a batch of JSON records."""
@@ -79,6 +81,9 @@ class Client(Strict):
     )
     version: KafkaVersion | None = Field(
         default=None, description="The Kafka release whose default configs this Java client has."
+    )
+    instances: int | None = Field(
+        default=None, ge=1, le=INSTANCES_MAX, description="Run this many copies, named NAME-1, NAME-2 and so on."
     )
     rack: ConfigText = ""
     starts: DurationUs = 0
@@ -207,6 +212,18 @@ class Client(Strict):
         for key in keys.split():
             if key in self.model_fields_set and getattr(self, key) is not None:
                 raise ValueError(f"{key.replace('_', '-')} is for {purpose}")
+
+    def instance(self, number: int) -> Client:
+        """Return one of the instances as an ordinary client. One beyond the stated number waits for a step."""
+        assert self.instances is not None
+        changes: dict[str, object] = {"instances": None}
+        if stated := self.config.get(INSTANCE_ID):
+            changes["config"] = self.config | {INSTANCE_ID: f"{stated}-{number}"}
+        if self.transactional_id is not None:
+            changes["transactional_id"] = f"{self.transactional_id}-{number}"
+        if number > self.instances:
+            changes |= {"joins_later": True, "starts": 0}
+        return self.model_copy(update=changes)
 
     @property
     def topic(self) -> str:

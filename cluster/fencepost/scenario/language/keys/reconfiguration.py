@@ -13,22 +13,15 @@ from fencepost.scenario.language.keys.clients import Acks, Client, Keys
 from fencepost.scenario.language.keys.field_types import DurationUs, PerSecond, Strict
 
 
-class Reconfiguration(Strict):
-    """New settings for a client. Those that are left out stay as they are."""
+class ClientSettings(Strict):
+    """The settings that a client can change without a restart."""
 
-    client: str
     acks: Acks | None = None
     rate: PerSecond | None = None
     partition: Annotated[int, Field(ge=0)] | Literal["all"] | None = None
     keys: Literal["none"] | Keys | None = None
     work: DurationUs | None = None
     commit: Literal["auto", "before", "after"] | None = None
-
-    @model_validator(mode="after")
-    def _changes_something(self) -> Self:
-        if not (self._is_for_producer or self._is_for_consumer):
-            raise ValueError("reconfigure needs acks, rate, partition or keys, or else work or commit")
-        return self
 
     @property
     def _is_for_producer(self) -> bool:
@@ -40,7 +33,9 @@ class Reconfiguration(Strict):
 
     def applied_to(self, client: Client) -> Client:
         """Return a client with these settings."""
-        changes: dict[str, Any] = {name: value for name, value in self if name != "client" and value is not None}
+        changes: dict[str, Any] = {
+            name: value for name, value in self if name in ClientSettings.model_fields and value is not None
+        }
         if self.partition == "all":
             changes["partition"] = None
         if self.keys == "none":
@@ -50,6 +45,32 @@ class Reconfiguration(Strict):
             changes["commit"] = "after" if is_automatic else self.commit
             changes["config"] = {**client.config, "enable.auto.commit": str(is_automatic).lower()}
         return client.model_copy(update=changes)
+
+    def check_for(self, name: str, client: Client, topics: Mapping[str, int]) -> None:
+        """Raise ValueError unless a client can have these settings."""
+        if self._is_for_producer and (client.produce is None or client.is_transactional):
+            raise ValueError(f"this change is for producers without transactions, and {name} is not one")
+        if self._is_for_consumer and (client.consume is None or client.group is None):
+            raise ValueError(f"work and commit are for consumers in a group, and {name} is not one")
+        if (self.acks is not None or self.commit is not None) and client.library != "java":
+            raise ValueError("changing acks or commit needs library: java, the default of lab: v2")
+        if client.partitioner == "sticky" and (self.partition not in (None, "all") or self.keys not in (None, "none")):
+            raise ValueError(f"{name} has partitioner: sticky, which chooses the partition")
+        if self.keys == "none" and (client.tombstones or None in client.values):
+            raise ValueError(f"{name} sends tombstones, which need keys")
+        check_client(self.applied_to(client), topics)
+
+
+class Reconfiguration(ClientSettings):
+    """New settings for a client. Those that are left out stay as they are."""
+
+    client: str
+
+    @model_validator(mode="after")
+    def _changes_something(self) -> Self:
+        if not (self._is_for_producer or self._is_for_consumer):
+            raise ValueError("reconfigure needs acks, rate, partition or keys, or else work or commit")
+        return self
 
     @property
     def temporary_values(self) -> str:
@@ -66,14 +87,4 @@ class Reconfiguration(Strict):
         client = clients.get(self.client)
         if client is None:
             raise ValueError(f"there is no built-in client {self.client!r}{did_you_mean(self.client, clients)}")
-        if self._is_for_producer and (client.produce is None or client.is_transactional):
-            raise ValueError(f"this change is for producers without transactions, and {self.client} is not one")
-        if self._is_for_consumer and (client.consume is None or client.group is None):
-            raise ValueError(f"work and commit are for consumers in a group, and {self.client} is not one")
-        if (self.acks is not None or self.commit is not None) and client.library != "java":
-            raise ValueError("changing acks or commit needs library: java, the default of lab: v2")
-        if client.partitioner == "sticky" and (self.partition not in (None, "all") or self.keys not in (None, "none")):
-            raise ValueError(f"{self.client} has partitioner: sticky, which chooses the partition")
-        if self.keys == "none" and (client.tombstones or None in client.values):
-            raise ValueError(f"{self.client} sends tombstones, which need keys")
-        check_client(self.applied_to(client), topics)
+        self.check_for(self.client, client, topics)

@@ -14,10 +14,12 @@ from fencepost.lab.faults.actions import join_selectors, name_sides
 from fencepost.lab.faults.options import check_option_names, check_settings, parse_option
 from fencepost.lab.operations.models import OPERATIONS, TAKES_NAME_ALONE
 from fencepost.lab.strict_models import BuiltOnUse
+from fencepost.scenario.language.keys.clients import INSTANCES_MAX
 from fencepost.scenario.language.keys.field_types import IDENTIFIER, DurationUs, Identifier, Strict, TextList
 from fencepost.scenario.language.keys.reconfiguration import Reconfiguration
+from fencepost.scenario.language.keys.rollout import RestartSettings
 
-ACTIONS = (*BY_VERB, "heal", "reconfigure")
+ACTIONS = (*BY_VERB, "heal", "reconfigure", "scale")
 
 
 _WRITTEN_AS: Mapping[str, Any] = {
@@ -73,6 +75,12 @@ class Step(Strict):
     timeout: DurationUs = 30_000_000
     heal: str | None = None
     reconfigure: Reconfiguration | None = None
+    scale: str | None = Field(None, description="start or gracefully stop the highest instances of this client")
+    to: int | None = Field(None, ge=0, le=INSTANCES_MAX, description="with scale: the new number of instances")
+    surge: int | None = Field(
+        None, ge=1, description="with rolling-restart: start this many replacements before the old instances stop"
+    )
+    set_: RestartSettings | None = Field(None, description="with rolling-restart: keys for the restarted clients")
     for_: DurationUs | None = None
     as_: Identifier | None = None
     optional: bool = Field(False, description="whether the run can pass if this step has no effect")
@@ -103,7 +111,18 @@ class Step(Strict):
                 "a step needs an action (kill, partition, slow, ...: `fencepost faults --catalogue`), a when or a note"
             )
         self._check_options()
+        self._check_instance_keys()
         return self
+
+    def _check_instance_keys(self) -> None:
+        if (self.scale is None) != (self.to is None):
+            raise ValueError("scale: CLIENT and to: NUMBER must be used together")
+        if "rolling-restart" not in self.actions and (self.surge is not None or self.set_ is not None):
+            raise ValueError("surge and set are for rolling-restart")
+        if self.surge is not None and "down" in self.settings:
+            raise ValueError("with surge, no instance is down: leave down out, and set up to how long both run")
+        if self.surge is not None and self.every is not None and self.every.count is None:
+            raise ValueError("each surge needs new names: limit it, as in every: {period: 30s, count: 3}")
 
     def _check_trigger(self) -> None:
         if self.at is None and self.after is None and self.when is None and self.every is None:

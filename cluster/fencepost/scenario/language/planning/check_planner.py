@@ -44,7 +44,8 @@ def plan_check(
         between=None if check.between is None else _window(*check.between, steps),
         expected=expected or check.verdict,
         is_optional=check.optional,
-        scope=_scope(check, statement),
+        scope=_scope(check, statement, steps),
+        instances={name: each.names for name, each in steps.vocabulary.applications.items()},
     )
 
 
@@ -60,8 +61,9 @@ def _window(since: str, until: str, steps: StepPlanner) -> tuple[StepTime, StepT
     return start, end
 
 
-def _scope(check: Check, statement: str) -> CheckScope:
-    scope = CheckScope(check.topic, check.client, check.group)
+def _scope(check: Check, statement: str, steps: StepPlanner) -> CheckScope:
+    application = steps.vocabulary.applications.get(check.client)
+    scope = CheckScope(check.topic, check.client, check.group, instances=application.names if application else ())
     for key in scope.fields:
         if statement not in INVARIANTS or key not in INVARIANTS[statement].scopes:
             names = [name for name, invariant in INVARIANTS.items() if key in invariant.scopes]

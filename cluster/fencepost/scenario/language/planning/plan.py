@@ -15,7 +15,9 @@ from fencepost.scenario.language.conditions.expressions import Expression
 from fencepost.scenario.language.document import Document, told_patch
 from fencepost.scenario.language.keys.field_types import VerdictWord
 from fencepost.scenario.language.keys.reconfiguration import Reconfiguration
+from fencepost.scenario.language.keys.rollout import RestartSettings
 from fencepost.scenario.language.keys.scenario import Client, Scenario
+from fencepost.scenario.language.planning.instances import Expansion
 from fencepost.scenario.language.programs.program import Execution, Program
 from fencepost.scenario.language.programs.secret_values import saved_override
 
@@ -45,7 +47,15 @@ class OperationAction:
     operation: Operation
 
 
-Action = FaultAction | HealAction | OperationAction | Reconfiguration
+@dataclass(frozen=True, slots=True)
+class ScaleAction:
+    """Sets the number of a client's instances."""
+
+    client: str
+    count: int
+
+
+Action = FaultAction | HealAction | OperationAction | Reconfiguration | ScaleAction
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,6 +83,9 @@ class PlannedStep:
     remember: str | None
     is_optional: bool
     note: str
+    surge: int = 0
+    restart_settings: Mapping[str, RestartSettings] = field(default_factory=dict)
+    """What a rolling restart sets, for each client that it may start."""
 
     @property
     def ends_by_itself(self) -> bool:
@@ -103,6 +116,8 @@ class PlannedCheck:
     scope: CheckScope = field(default_factory=CheckScope)
     repeats: str = ""
     """The ID of the stated check that this one repeats for a later firing of its step."""
+    instances: Mapping[str, tuple[str, ...]] = field(default_factory=dict, compare=False)
+    """The instances of each client that has some."""
 
     @property
     def moments(self) -> tuple[StepTime, ...]:
@@ -122,6 +137,7 @@ class Plan:
     steps: tuple[PlannedStep, ...]
     checks: tuple[PlannedCheck, ...]
     document: Document
+    expansion: Expansion
     script: Callable[[Any], Awaitable[None]] | None = None
     """A Python function that injects faults through a `Lab`, in place of the steps."""
     execution: Execution | None = None
@@ -150,13 +166,25 @@ class Plan:
 
     @property
     def programs(self) -> Mapping[str, Program]:
-        """The external programs by name."""
-        return self.scenario.programs
+        """The external programs by name. Their `instances` include those that the steps may add."""
+        return {
+            name: program.model_copy(update={"instances": len(self.expansion.applications[name].names)})
+            for name, program in self.scenario.programs.items()
+        }
 
     @property
     def clients(self) -> Mapping[str, Client]:
-        """The built-in workloads by client ID."""
+        """The built-in workloads by client ID, with one for each instance."""
+        return self.expansion.workloads
+
+    @property
+    def stated_clients(self) -> Mapping[str, Client]:
+        """The built-in workloads as the document has them. A patch must use these names."""
         return self.scenario.clients
+
+    def stated_name(self, client: str) -> str:
+        """Return a client's name in the document, such as `worker` for `worker-2`."""
+        return client if client in self.scenario.all_clients else client.rpartition("-")[0]
 
     @property
     def changes(self) -> tuple[str, ...]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from itertools import combinations
@@ -30,6 +31,7 @@ from fencepost.scenario.language.keys.field_types import IDENTIFIER, VerdictWord
 from fencepost.scenario.language.keys.legacy import legacy_properties
 from fencepost.scenario.language.keys.scenario import KEY_PLACES, Scenario, check_schema
 from fencepost.scenario.language.planning.check_planner import plan_check
+from fencepost.scenario.language.planning.instances import expand
 from fencepost.scenario.language.planning.keyed_records import compacted_topics
 from fencepost.scenario.language.planning.lesson_planner import guided_variants, lesson_problems, variant_problems
 from fencepost.scenario.language.planning.measuring import check_max_rate, check_window
@@ -115,11 +117,13 @@ def cluster_spec(scenario: Scenario) -> ClusterSpec:
     brokers += _added_brokers(scenario, [broker.name for broker in brokers])
     if wanted.version is not None:
         brokers = tuple(replace(broker, version=broker.version or wanted.version) for broker in brokers)
+    workloads = expand(scenario).workloads
+    users = () if wanted.security == "none" else (ADMIN, *workloads, *scenario.programs)
     spec = ClusterSpec(
         brokers=brokers,
         controllers=tuple(controllers),
         controller_racks={name: rack for name, rack in controllers.items() if rack},
-        client_racks={name: client.rack for name, client in scenario.clients.items() if client.rack},
+        client_racks={name: client.rack for name, client in workloads.items() if client.rack},
         combined=wanted.combined,
         profile=wanted.profile,
         properties={
@@ -141,7 +145,7 @@ def cluster_spec(scenario: Scenario) -> ClusterSpec:
         grace_us=wanted.restarts.grace,
         has_stable_bootstrap=wanted.network.stable_bootstrap,
         protocol=SECURITY.get(wanted.security, PLAINTEXT),
-        users={name: f"{name}-secret" for name in (ADMIN, *scenario.all_clients)} if wanted.security != "none" else {},
+        users={name: f"{name}-secret" for name in users},
     )
     spec = replace(spec, rack_latencies=_rack_latencies(wanted.network, spec))
     _check_cluster(spec)
@@ -236,9 +240,10 @@ def step_planner(scenario: Scenario, spec: ClusterSpec) -> StepPlanner:
     """Return a planner that knows every name that the scenario's steps and conditions may use."""
     topics = _all_topics(scenario) | internal_topics(scenario)
     racks = tuple(dict.fromkeys(spec.racks.values()))
+    clients = expand(scenario)
     words = Vocabulary(
         spec.node_names,
-        scenario.client_names,
+        tuple(dict.fromkeys((*clients.names, *clients.applications))),
         topics,
         racks,
         bool(spec.users),
@@ -247,9 +252,10 @@ def step_planner(scenario: Scenario, spec: ClusterSpec) -> StepPlanner:
         log_dirs=spec.log_dirs,
         dynamic_controllers=spec.controllers if spec.initial_voters else (),
         dedicated_controllers=() if spec.combined else spec.controllers,
+        applications=clients.applications,
     )
     step_ids = [step.id for step in scenario.steps]
-    return StepPlanner(words, step_ids, bound_names(scenario.steps), scenario.clients, spec.config_release)
+    return StepPlanner(words, step_ids, bound_names(scenario.steps), clients.workloads, spec.config_release)
 
 
 class _Planner:
@@ -264,6 +270,7 @@ class _Planner:
         self.verdicts = verdicts
         self.problems: list[str] = []
         self.spec = cluster_spec(scenario)
+        self.expansion = expand(scenario)
         self.topics = _all_topics(scenario)
         self.steps = step_planner(scenario, self.spec)
 
@@ -300,6 +307,7 @@ class _Planner:
             steps=tuple(step for step in steps if step is not None),
             checks=tuple(check for check in checks if check is not None),
             document=with_parsed_booleans(self.document, scenario),
+            expansion=self.expansion,
         )
 
     def _try(self, where: str, function: Callable[..., _T], *arguments: Any) -> _T | None:
@@ -366,19 +374,21 @@ class _Planner:
     def _check_identities(self) -> None:
         """Check that IDs are unique and not reserved, and that a variant's verdicts refer to existing checks."""
         check_ids = [check.id for check in self.scenario.expect]
-        for what, ids in (("step", self.steps.step_ids), ("check", check_ids), ("client", self.scenario.client_names)):
+        with_instances = [name for name, client in self.scenario.clients.items() if client.instances]
+        clients = (*self.expansion.names, *with_instances)
+        for what, ids in (("step", self.steps.step_ids), ("check", check_ids), ("client", clients)):
             self.problems += [
-                f"the {what} id {name!r} appears twice" for name in dict.fromkeys(ids) if ids.count(name) > 1
+                f"the {what} id {name!r} appears twice" for name, uses in Counter(ids).items() if uses > 1
             ]
         named = {
             "cluster": self.spec.node_names,
-            "clients": self.scenario.client_names,
+            "clients": clients,
             "steps": self._producing_steps(),
         }
         for section, names in named.items():
             reserved = (name for name in names if name in RESERVED_NAMES)
             self.problems += [f"{section}/{name}: Fencepost uses this name itself: choose another" for name in reserved]
-        for name in self.scenario.client_names:
+        for name in clients:
             if name in self.spec.node_names:
                 nodes = ", ".join(self.spec.node_names)
                 self.problems.append(f"clients/{name}: the nodes are called {nodes}: choose another name, such as r1")

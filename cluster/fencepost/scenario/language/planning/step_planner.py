@@ -21,6 +21,7 @@ from fencepost.lab.selectors import (
 )
 from fencepost.scenario.language.conditions.expressions import Expression, Vocabulary, parse_expression
 from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.language.keys.rollout import RestartSettings
 from fencepost.scenario.language.keys.steps import Step
 from fencepost.scenario.language.planning.plan import (
     Action,
@@ -28,6 +29,7 @@ from fencepost.scenario.language.planning.plan import (
     OperationAction,
     PlannedStep,
     Repetition,
+    ScaleAction,
     StepTime,
 )
 
@@ -71,7 +73,37 @@ class StepPlanner:
             remember=step.as_,
             is_optional=step.optional,
             note=step.note,
+            surge=self._surge(step),
+            restart_settings=self._restart_settings(step),
         )
+
+    def _surge(self, step: Step) -> int:
+        for name in _rolled_names(step) if step.surge else ():
+            self._check_application(name, "surge")
+        return step.surge or 0
+
+    def _check_application(self, name: str, key: str) -> None:
+        applications = self.vocabulary.applications
+        if name in self._workloads and name not in applications:
+            is_instance = name.rpartition("-")[0] in applications
+            remedy = f"name {name.rpartition('-')[0]}" if is_instance else f"give {name} instances: 1"
+            raise ValueError(f"{key} needs a client with instances: {remedy}")
+        if name not in applications:
+            raise ValueError(f"{key} needs a client with instances, not {name!r}{did_you_mean(name, applications)}")
+
+    def _restart_settings(self, step: Step) -> dict[str, RestartSettings]:
+        if step.set_ is None:
+            return {}
+        settings = {}
+        for target in _rolled_names(step):
+            for name in self.vocabulary.instances_of(target):
+                if name not in self._workloads:
+                    raise ValueError(f"set needs the names of built-in clients, and {target} is not one")
+                application, _, number = name.rpartition("-")
+                is_instance = name in self.vocabulary.instances_of(application)
+                settings[name] = step.set_.for_instance(int(number)) if is_instance else step.set_
+                settings[name].check_for(target, self._workloads[name], self.vocabulary.topics)
+        return settings
 
     def action(self, step: Step, verb: str) -> Action:
         """Parse and validate a step's action."""
@@ -81,12 +113,18 @@ class StepPlanner:
                 raise ValueError(f"there is no step {argument!r}{self._heal_hint(argument)}")
             return HealAction(argument)
         if step.reconfigure is not None:
-            step.reconfigure.check(self._workloads, self.vocabulary.topics)
+            client = step.reconfigure.client
+            first = self._workloads.get(self.vocabulary.instances_of(client)[0])
+            step.reconfigure.check(self._workloads if first is None else {client: first}, self.vocabulary.topics)
             return step.reconfigure
+        if step.to is not None:
+            self._check_application(argument, "scale")
+            return ScaleAction(argument, step.to)
         kind = BY_VERB[verb]
         words = self.vocabulary
         if kind.takes == "operation":
-            users = words.clients if words.is_secured else None
+            client_ids = [name for name in words.clients if words.instances_of(name) == (name,)]
+            users = client_ids if words.is_secured else None
             check_operation(argument, words.nodes, self._topics_for(step, argument), users, self._release)
             check_voter_change(argument, words.dynamic_controllers, "give the cluster voters: [c1, c2, c3]")
             if isinstance(argument, MoveReplica) and argument.broker in words.dedicated_controllers:
@@ -94,7 +132,7 @@ class StepPlanner:
             if isinstance(argument, ConfigChange) and argument.via is not None:
                 check_known(argument.via, words.dedicated_controllers, "dedicated controller")
             if isinstance(argument, Quota) and argument.client and not (words.any_client or words.programs):
-                check_known(argument.client, words.clients, "client")  # a misspelled ID would limit nothing
+                check_known(argument.client, client_ids, "client")  # a misspelled ID would limit nothing
             self.vocabulary = replace(words, topics=topics_after(argument, words.topics))
             return OperationAction(argument)
         if verb == "expire-certificate" and not words.uses_tls:
@@ -107,7 +145,10 @@ class StepPlanner:
                 check_known(topic, words.topics, "topic")
         if "directory" in step.settings:
             words.log_dirs.find(step.settings["directory"])
-        action = parse_action(verb, split_targets(kind, argument), step.settings)
+        settings = dict(step.settings)
+        if "clients" in settings:
+            settings["clients"] = tuple(name for client in settings["clients"] for name in words.instances_of(client))
+        action = parse_action(verb, split_targets(kind, argument), settings)
         try:
             check_action(action, words.nodes, words.clients, words.topics, words.racks)
         except SelectorError:
@@ -174,6 +215,10 @@ class StepPlanner:
     def _check_bound(self, name: str) -> None:
         if name not in self.bound:
             raise SelectorError(f"${name} is not set by any step's as:{did_you_mean(name, self.bound)}")
+
+
+def _rolled_names(step: Step) -> list[str]:
+    return [name.strip() for name in step.argument("rolling-restart").split(",")]
 
 
 def bound_names(steps: Sequence[Step]) -> tuple[str, ...]:

@@ -9,7 +9,7 @@ from typing import Annotated, Literal
 
 from pydantic import BeforeValidator, Field, ValidationInfo, field_validator, model_validator
 
-from fencepost.analysis.scenario_defaults import PROGRAM_KEYS
+from fencepost.analysis.scenario_defaults import PROGRAM_KEYS, instance_names
 from fencepost.base.addresses import (
     parse_address,
 )
@@ -48,6 +48,8 @@ Capability = Literal[
 ]
 Injection = Literal["aborted", "duplicate", "malformed", "dead-letter"]
 """Special input after the faults. `dead-letter` is a single malformed record during the first fault instead."""
+
+PROGRAM_INSTANCES_MAX = 32
 
 PROGRAM_VALUES = (
     "working",
@@ -390,7 +392,7 @@ class Program(Strict):
     setup: Command | None = None
     teardown: Command | None = None
     dependencies: dict[Identifier, str] = Field(default_factory=dict)
-    instances: int = Field(default=1, ge=1, le=32)
+    instances: int = Field(default=1, ge=1, le=PROGRAM_INSTANCES_MAX)
     env: dict[str, ConfigText] = Field(default_factory=dict)
     config_files: TextList = Field(default_factory=list)
     """Templates that are written to `{dir}` with their placeholders replaced."""
@@ -469,7 +471,7 @@ class Program(Strict):
 
     def instance_names(self, name: str) -> tuple[str, ...]:
         """Return the names by which steps address single instances."""
-        return tuple(f"{name}-{number}" for number in range(1, self.instances + 1))
+        return instance_names(name, self.instances)
 
 
 @dataclass(frozen=True, slots=True)

@@ -66,7 +66,8 @@ def step_problems(plan: Plan, target: AttachedTarget) -> Iterator[str]:
         if not isinstance(step.action, FaultAction):
             continue
         parts = [part for selector in step.action.selectors() for part in parts_of(selector)]
-        names_client = any(isinstance(part, Name) and part.text in plan.scenario.client_names for part in parts)
+        clients = (*plan.expansion.names, *plan.expansion.applications)
+        names_client = any(isinstance(part, Name) and part.text in clients for part in parts)
         try:
             target.check_fault(step.verb, () if names_client else target.node_names)
         except LabError as error:

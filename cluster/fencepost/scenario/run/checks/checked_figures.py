@@ -48,7 +48,12 @@ def with_window(result: CheckResult, check: PlannedCheck | None, evaluator: Chec
 def with_subjects(result: CheckResult, check: PlannedCheck) -> CheckResult:
     """Add the figures, the partition and the group that a check is about."""
     partition, group = _first_argument(check, _OF_REPLICAS), _first_argument(check, _OF_REBALANCES)
-    return replace(result, figures=_figures(check), partition=partition, group=group)
+    figures = tuple(
+        figure._replace(subject=subject)
+        for figure in _figures(check)
+        for subject in (figure.subject, *check.instances.get(figure.subject, ()))
+    )
+    return replace(result, figures=figures, partition=partition, group=group)
 
 
 def _first_argument(check: PlannedCheck, functions: tuple[str, ...]) -> str:

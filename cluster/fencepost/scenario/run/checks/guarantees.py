@@ -19,7 +19,7 @@ from fencepost.lab import ClusterSpec, TopicSpec
 from fencepost.lab.operations.models import ConfigChange, CreateTopic, DeleteTopic, Elect, Operation, Produce
 from fencepost.scenario.language.keys.cluster import PREFILL
 from fencepost.scenario.language.keys.legacy import SWITCHES
-from fencepost.scenario.language.keys.reconfiguration import Reconfiguration
+from fencepost.scenario.language.keys.reconfiguration import ClientSettings, Reconfiguration
 from fencepost.scenario.language.keys.scenario import Client
 from fencepost.scenario.language.planning.plan import OperationAction, Plan
 
@@ -48,7 +48,7 @@ def setting_of(plan: Plan) -> Setting:
     spec = plan.cluster
     operations = {step.id: step.action.operation for step in plan.steps if isinstance(step.action, OperationAction)}
     clients = {READER: ClientSetting(isolation="read_committed")}
-    clients |= {name: _client(_weakest_version(name, plan), plan) for name in plan.clients}
+    clients |= {name: _client(name, plan) for name in plan.clients}
     clients |= {
         name: ClientSetting(str(operation.acks), idempotence=False)
         for name, operation in operations.items()
@@ -115,7 +115,9 @@ def _weakest(settings: Sequence[TopicSetting]) -> TopicSetting:
 def _weakest_version(name: str, plan: Plan) -> Client:
     client = plan.clients[name]
     changes = [step.action for step in plan.steps if isinstance(step.action, Reconfiguration)]
-    versions = [client, *(change.applied_to(client) for change in changes if change.client == name)]
+    own: list[ClientSettings] = [change for change in changes if change.client in (name, plan.stated_name(name))]
+    own += [step.restart_settings[name] for step in plan.steps if name in step.restart_settings]
+    versions = [client, *(change.applied_to(client) for change in own)]
     return min(versions, key=lambda version: (ACKS.index(str(version.acks)), not version.commits_before_work))
 
 
@@ -125,7 +127,8 @@ def _commits_poison(client: Client, plan: Plan) -> bool:
     return has_poison and client.on_poison == "crash" and client.commits_automatically
 
 
-def _client(client: Client, plan: Plan) -> ClientSetting:
+def _client(name: str, plan: Plan) -> ClientSetting:
+    client, stated_name = _weakest_version(name, plan), plan.stated_name(name)
     return ClientSetting(
         acks="all" if client.is_transactional else str(client.acks),
         idempotence=client.is_idempotent,
@@ -134,4 +137,5 @@ def _client(client: Client, plan: Plan) -> ClientSetting:
         group=(client.group or "") if client.consume else "",  # a copier does not report the records that it reads
         commit="before" if client.commits_before_work or _commits_poison(client, plan) else "after",
         offset_reset=client.offset_reset,
+        application="" if stated_name == name else stated_name,
     )

@@ -52,20 +52,27 @@ from fencepost.lab.client.router import Rejected
 from fencepost.lab.faults.actions import FaultAction, bindings_of, join_selectors, resolve_action
 from fencepost.lab.faults.clients import ClientControl, CoroutineClient
 from fencepost.lab.faults.injector import HEALED, FaultInjector
+from fencepost.lab.faults.instances import Rollout
 from fencepost.lab.faults.parsing import check_client_ids
 from fencepost.lab.faults.resolved_fault import ResolvedFault, named
 from fencepost.lab.faults.verbs import FaultVerbs, scenario_keys
 from fencepost.lab.operations.models import Operation, Produce
 from fencepost.lab.operations.operator import Operator
 from fencepost.lab.quantities import parse_duration_us
-from fencepost.lab.selectors import NothingSelected, did_you_mean
+from fencepost.lab.selectors import Bindings, NothingSelected, Pick, SetDifference, did_you_mean
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.conditions.expressions import Expression, Scope
-from fencepost.scenario.language.keys.reconfiguration import Reconfiguration
+from fencepost.scenario.language.keys.reconfiguration import ClientSettings, Reconfiguration
 from fencepost.scenario.language.keys.scenario import Check
 from fencepost.scenario.language.keys.steps import FullStep
 from fencepost.scenario.language.planning.check_planner import plan_check
-from fencepost.scenario.language.planning.plan import HealAction, OperationAction, PlannedCheck, PlannedStep
+from fencepost.scenario.language.planning.plan import (
+    HealAction,
+    OperationAction,
+    PlannedCheck,
+    PlannedStep,
+    ScaleAction,
+)
 from fencepost.scenario.language.planning.step_planner import StepPlanner
 from fencepost.scenario.language.validation_errors import describe_error_detail
 from fencepost.scenario.run.checks.evaluation import evaluate_now
@@ -121,7 +128,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         planner: StepPlanner,
         expect: Callable[[PlannedCheck, int], None],
         *,
-        reconfigure: Callable[[Reconfiguration], Callable[[], None]],
+        reconfigure: Callable[[str, ClientSettings], Callable[[], None]],
         bindings: dict[str, tuple[str, ...]],
         seed: int,
         duration_us: int,
@@ -136,10 +143,11 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         self._observer = observer
         self.trace = observer.trace
         self.faults = faults
+        faults.instances.declare(planner.vocabulary.applications)
         self._planner = planner
         self._expect = expect
         self._reconfigure = reconfigure
-        self._temporary_changes: dict[str, Callable[[], None]] = {}  # how to undo each, by the ID of its firing
+        self._temporary_changes: dict[str, list[Callable[[], None]]] = {}  # how to undo each, by its firing's ID
         self._operator = Operator(
             target, faults, committed_topic_id=self._topic_id, obstacle_to_skip=self._obstacle_to_skip
         )
@@ -284,7 +292,8 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         for fault_id in [
             change_id for change_id in self._temporary_changes if what in ("all", change_id, base_step(change_id))
         ]:
-            self._temporary_changes.pop(fault_id)()
+            for undo in self._temporary_changes.pop(fault_id):
+                undo()
             self._target.emit(LAB, StepEnded(fault_id, HEALED))
 
     def active(self, what: str) -> bool:
@@ -436,13 +445,18 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
                 await self.heal(healed)
                 return ()
             case Reconfiguration() as change:
-                self._fire(
-                    step, fault_id, (change.client,), options="" if step.lasts_us is None else change.temporary_values
-                )
-                undo = self._reconfigure(change)
+                names = self._planner.vocabulary.instances_of(change.client)
+                current = tuple(name for name in names if name not in self.faults.instances.retired)
+                self._fire(step, fault_id, current, options="" if step.lasts_us is None else change.temporary_values)
+                undos = [self._reconfigure(name, change) for name in names]
                 if step.lasts_us is not None:
-                    self._temporary_changes[fault_id] = undo
-                return (change.client,)
+                    self._temporary_changes[fault_id] = undos
+                return current
+            case ScaleAction(client, instances):
+                added, retired = self.faults.instances.scale(client, instances)
+                self._fire(step, fault_id, (*added, *retired), options=f"to={instances}")
+                await self.faults.scale(added, retired)
+                return (*added, *retired)
             case OperationAction(operation):
                 self._fire(step, fault_id, ())
                 if not isinstance(operation, Produce):
@@ -499,10 +513,39 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
 
         def matches() -> bool:
             with suppress(NothingSelected):
-                resolved.append(resolve_action(action, self._observer.view, self.faults.everyone, rng, self.bindings))
+                view, everyone, instances = self._observer.view, self.faults.everyone, self._current_instances(action)
+                resolved.append(resolve_action(action, view, everyone, rng, self.bindings, instances=instances))
             return bool(resolved)
 
         return resolved[0] if await self._observer.until_true(matches, _ROLE_CHANGES, timeout_us) else None
+
+    def _current_instances(self, action: FaultAction) -> Bindings:
+        """Return the clients that the name of each application selects now.
+
+        A program is one target, whose instances get a signal together, unless the fault has to tell them apart.
+        """
+        instances, applications = self.faults.instances, self._planner.vocabulary.applications
+        has_pick = any(isinstance(selector, Pick | SetDifference) for selector in action.selectors())
+        needs_instances = has_pick or action.verb == "rolling-restart"
+        selected = {
+            name: instances.current(name)
+            for name, application in applications.items()
+            if not application.is_program or (needs_instances and len(application.names) > 1)
+        }
+        if instances.retired and BY_VERB[action.verb].group == "process":  # a network fault also covers later ones
+            selected["clients"] = tuple(name for name in self._observer.view.clients if name not in instances.retired)
+        return selected
+
+    def _rollout(self, step: PlannedStep) -> Rollout:
+        """Return how a step restarts clients. The instances that are added from now on have its settings too."""
+
+        def configure(name: str) -> None:
+            if name in step.restart_settings:
+                self._reconfigure(name, step.restart_settings[name])
+
+        for name in filter(self.faults.instances.retired.__contains__, step.restart_settings):
+            configure(name)
+        return Rollout(step.surge, configure)
 
     async def _break(
         self, step: PlannedStep, fault_id: str, action: FaultAction, order: ResolvedFault
@@ -533,7 +576,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
                 async with self._operator.decommissioning(fault_id, order.names):
                     await self.faults.break_(fault_id, order)
             return targets
-        fault = await self.faults.break_(fault_id, order, step.lasts_us)
+        fault = await self.faults.break_(fault_id, order, step.lasts_us, self._rollout(step))
         self.idle_steps.record(step, fault)
         if fault.hits is not None:
             self._hits[fault_id] = fault.hits

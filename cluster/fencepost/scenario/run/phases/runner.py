@@ -189,7 +189,7 @@ class _Runner:
             plan.cluster,
             setting_of(plan),
             checks if keeps_details else (),
-            clients=plan.scenario.client_names,
+            clients=plan.expansion.names,
             steps=plan.steps,
             sees_inside=sees_inside,
             sees_disks=self._target.sees_disks,
@@ -446,7 +446,10 @@ class _Runner:
 
     def _stalled(self) -> dict[str, str]:
         """Return the workloads that did not recover, each with its symptom and the error that it kept getting."""
-        return {name: self._stall_of(name).describe(symptom) for name, symptom in self._workloads.stalled().items()}
+        stalled, retired = self._workloads.stalled(), self._faults.instances.retired
+        return {
+            name: self._stall_of(name).describe(symptom) for name, symptom in stalled.items() if name not in retired
+        }
 
     def _stall_of(self, name: str) -> Stall:
         phases = self._observer.phases

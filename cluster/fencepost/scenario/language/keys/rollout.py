@@ -1,0 +1,29 @@
+"""The settings that a rolling restart gives to the built-in clients that it restarts."""
+
+from __future__ import annotations
+
+from pydantic import Field
+
+from fencepost.scenario.language.keys.clients import INSTANCE_ID, Client
+from fencepost.scenario.language.keys.cluster import KafkaVersion
+from fencepost.scenario.language.keys.field_types import ConfigText
+from fencepost.scenario.language.keys.reconfiguration import ClientSettings
+
+
+class RestartSettings(ClientSettings):
+    """The keys that restarted clients get. Those that are left out stay as they are."""
+
+    config: dict[str, ConfigText | None] = Field(default_factory=dict, description="null removes a config.")
+    version: KafkaVersion | None = None
+
+    def applied_to(self, client: Client) -> Client:
+        """Return a client with these settings."""
+        client = super().applied_to(client)
+        config = {name: value for name, value in (client.config | self.config).items() if value is not None}
+        return client.model_copy(update={"config": config, "version": self.version or client.version})
+
+    def for_instance(self, number: int) -> RestartSettings:
+        """Return the settings of one instance, whose static membership needs an ID of its own."""
+        if (stated := self.config.get(INSTANCE_ID)) is None:
+            return self
+        return self.model_copy(update={"config": self.config | {INSTANCE_ID: f"{stated}-{number}"}})

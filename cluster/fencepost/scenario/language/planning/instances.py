@@ -1,0 +1,58 @@
+"""Expands the clients that have `instances`, so that the runner sees ordinary clients."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from fencepost.analysis.scenario_defaults import instance_count, instance_names
+from fencepost.lab.faults.instances import Application
+from fencepost.scenario.errors import ScenarioError
+from fencepost.scenario.language.keys.scenario import Client, Scenario
+from fencepost.scenario.language.programs.program import PROGRAM_INSTANCES_MAX, Program
+
+_INSTANCE_NAMES_MAX = 2000
+
+
+class Expansion(NamedTuple):
+    """A scenario's clients, with every instance that its steps may need."""
+
+    applications: Mapping[str, Application]
+    """The programs, and the workloads that have `instances`."""
+    workloads: Mapping[str, Client]
+    names: tuple[str, ...]
+    """Every client that a fault can affect: workloads, programs, and their instances and dependencies."""
+
+
+def expand(scenario: Scenario) -> Expansion:
+    """Raises ScenarioError if a client may need too many instances."""
+    applications = _applications(scenario)
+    workloads: dict[str, Client] = {}
+    names: list[str] = []
+    for name, client in scenario.all_clients.items():
+        if isinstance(client, Program):
+            names.append(name)
+            continue
+        own = {name: client}
+        if client.instances is not None:
+            own = {each: client.instance(number) for number, each in enumerate(applications[name].names, start=1)}
+        workloads |= own
+        names += own
+    names += [instance for program in scenario.programs for instance in applications[program].names]
+    names += dict.fromkeys(proxy for program in scenario.programs.values() for proxy in program.proxy_names)
+    return Expansion(applications, workloads, tuple(names))
+
+
+def _applications(scenario: Scenario) -> dict[str, Application]:
+    keys = {"scale", "to", "rolling_restart", "surge", "every"}
+    steps = [step.model_dump(by_alias=True, include=keys) for step in scenario.steps if step.scale or step.surge]
+    applications = {}
+    for name, client in scenario.all_clients.items():
+        if client.instances is None:
+            continue
+        count, is_program = instance_count(name, client.instances, steps), isinstance(client, Program)
+        if count > (limit := PROGRAM_INSTANCES_MAX if is_program else _INSTANCE_NAMES_MAX):
+            problem = f"scale and surge may need {count} instances in all, and the limit is {limit}"
+            raise ScenarioError([f"clients/{name}: {problem}: use fewer instances or surges"])
+        applications[name] = Application(instance_names(name, count), client.instances, is_program)
+    return applications

@@ -1,0 +1,31 @@
+# Run it with: fencepost run rolling-deployment --all-variants
+lab: v2
+name: rolling-deployment
+description: "Experiment: what a rolling restart of six consumers costs with each way to assign partitions."
+duration: 100s
+cluster:
+  controllers: 1
+  topics: {orders: {partitions: 12, replication-factor: 3}}
+clients:
+  shop: {produce: orders, rate: 12/s}
+  worker:
+    consume: orders
+    group: billing
+    instances: 6
+    work: 20ms
+    config:
+      auto.offset.reset: earliest
+      partition.assignment.strategy: org.apache.kafka.clients.consumer.RangeAssignor
+steps:
+  - {id: deploy, at: 15s, rolling-restart: worker, down: 5s, up: 8s}
+expect:
+  - {id: complete, finally: worked-at-least-once}
+variants:
+  cooperative-sticky:
+    patch:
+      clients:
+        worker: {config: {partition.assignment.strategy: org.apache.kafka.clients.consumer.CooperativeStickyAssignor}}
+  static-members:
+    patch: {clients: {worker: {config: {group.instance.id: worker}}}}
+  new-protocol:
+    patch: {clients: {worker: {config: {group.protocol: consumer, partition.assignment.strategy: null}}}}

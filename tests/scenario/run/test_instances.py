@@ -1,0 +1,188 @@
+"""Clients with `instances`, and the steps that scale and replace them."""
+
+import pytest
+
+from fencepost.analysis.report.figures.measurement import figures_of
+from fencepost.analysis.report.player import workloads_of
+from fencepost.base.trace.events import StepFired
+from fencepost.base.trace.faults import ClientFaulted
+from fencepost.base.trace.waits import WorkloadStarted
+from fencepost.lab.faults.instances import Application, Instances
+from fencepost.scenario import ScenarioError, make_plan, read_document, run_in_simulation
+from fencepost.scenario.why.changes import runnable
+from fencepost.scenario.why.omissions import default_settings, omitted_clients
+
+HEAD = """
+lab: v2
+name: instances
+duration: 12s
+cluster:
+  brokers: 1
+  controllers: 1
+  config: {offsets.topic.num.partitions: 1, group.initial.rebalance.delay.ms: 0}
+  topics: {orders: {partitions: 4}}
+"""
+SHOP = "produce: orders, rate: 2/s"
+WORKER = "consume: orders, group: g, config: {auto.offset.reset: earliest, heartbeat.interval.ms: 500}"
+CLIENTS = f"shop: {{{SHOP}, instances: 2}}, worker: {{{WORKER}, instances: 2}}"
+
+
+def plan_of(steps="", expect="", clients=CLIENTS, overrides=()):
+    text = f"{HEAD}clients: {{{clients}}}\nsteps: [{steps}]\nexpect: [{expect}]"
+    return make_plan(read_document(text), None, overrides)
+
+
+def run_of(*arguments, **keywords):
+    return run_in_simulation(plan_of(*arguments, **keywords), 1, "")
+
+
+def events(run, kind):
+    return [traced.event for traced in run.trace if isinstance(traced.event, kind)]
+
+
+def changes(run):
+    return [f"{event.client} {event.state}" for event in events(run, ClientFaulted)]
+
+
+def test_each_instance_has_its_own_name_and_ids():
+    plan = plan_of(
+        clients="w: {consume: orders, group: g, instances: 2, config: {group.instance.id: pod}},"
+        "p: {produce: orders, instances: 1, transactional-id: job, transaction: 1s}"
+    )
+    assert list(plan.clients) == ["w-1", "w-2", "p-1"]
+    assert plan.clients["w-2"].config == {"group.instance.id": "pod-2"}
+    assert plan.clients["p-1"].transactional_id == "job-1"
+
+
+def test_instances_can_be_set_where_they_are_not_written():
+    assert list(plan_of(clients=f"w: {{{WORKER}}}", overrides=("w/instances=2",)).clients) == ["w-1", "w-2"]
+
+
+def test_views_have_the_instances_that_steps_add():
+    plan = plan_of("{at: 1s, scale: worker, to: 3}, {at: 2s, rolling-restart: [worker], surge: 1}")
+    assert list(workloads_of(plan.document)) == list(plan.clients)
+    assert [name for name, client in plan.clients.items() if not client.joins_later][-1] == "worker-2"
+
+
+@pytest.mark.parametrize(
+    ("step", "problem"),
+    [
+        ("scale: worker", "scale: CLIENT and to: NUMBER must be used together"),
+        ("scale: wroker, to: 2", "did you mean worker"),
+        ("scale: worker-1, to: 2", "scale needs a client with instances: name worker"),
+        ("scale: single, to: 2", "give single instances: 1"),
+        ("scale: worker, to: 501", "500"),
+        ("scale: worker, to: 3, for: 1s", "scale has no undo"),
+        ("kill: worker, surge: 1", "surge and set are for rolling-restart"),
+        ("kill: worker-3", "unknown selector 'worker-3'"),
+        ("rolling-restart: brokers, surge: 1", "surge needs a client with instances"),
+        ("rolling-restart: worker, surge: 1, down: 1s", "leave down out"),
+        ("rolling-restart: worker, surge: 1, every: 5s", "each surge needs new names"),
+        ("rolling-restart: worker, surge: 1, every: {period: 5s, count: 1000000000}", "the limit is 2000"),
+        ("rolling-restart: brokers, set: {work: 1ms}", "set needs the names of built-in clients"),
+        ("rolling-restart: worker, set: {config: {group.protocol: consumer}}", "heartbeat.interval.ms"),
+    ],
+)
+def test_invalid_step_is_rejected(step, problem):
+    with pytest.raises(ScenarioError, match=problem):
+        plan_of(f"{{at: 1s, {step}}}", clients=f"{CLIENTS}, single: {{{SHOP}}}")
+
+
+def test_instance_cannot_take_the_name_of_another_client():
+    with pytest.raises(ScenarioError, match="'worker-2' appears twice"):
+        plan_of(clients=f"{CLIENTS}, worker-2: {{{SHOP}}}")
+
+
+def test_scale_during_a_surge_does_not_count_the_instance_that_is_leaving():
+    instances = Instances()
+    instances.declare({"w": Application(("w-1", "w-2", "w-3", "w-4", "w-5", "w-6"), 2)})
+    assert instances.replace("w-1") == "w-3"
+    assert instances.scale("w", 3) == (["w-4"], [])
+    instances.retire("w-1")
+    assert instances.current("w") == ("w-2", "w-3", "w-4")
+
+
+@pytest.mark.thorough
+def test_why_changes_all_instances_together():
+    plan = plan_of("{at: 1s, kill: worker-1}")
+    tried = [*omitted_clients(plan), *default_settings(plan)]
+    assert {name for change in tried for name in change.patch.get("clients", ())} == {"shop", "worker"}
+    assert all(runnable(change, plan.document) for change in tried)
+
+
+@pytest.mark.thorough
+def test_instances_give_the_figures_of_the_clients_written_out():
+    roll = "{{id: roll, at: 3s, rolling-restart: {}, down: 2s, up: 2s}}"
+    clients = f"shop-1: {{{SHOP}}}, shop-2: {{{SHOP}}}, worker-1: {{{WORKER}}}, worker-2: {{{WORKER}}}"
+    short, written = run_of(roll.format("worker")), run_of(roll.format("[worker-1, worker-2]"), clients=clients)
+    assert changes(short) == ["worker-1 stopped", "worker-1 started", "worker-2 stopped", "worker-2 started"]
+    assert figures_of(short.result, short.trace) == figures_of(written.result, written.trace)
+    assert list(short.trace) == list(written.trace)
+
+
+@pytest.mark.thorough
+def test_conditions_take_the_sum_or_the_worst_of_the_instances():
+    outcomes = {
+        "finally: acked(shop) == acked": "holds",
+        "finally: acked(shop) == acked(shop-1)": "violated",
+        "finally: consumed(worker) == consumed": "holds",
+        "sometimes: assigned(worker) == 4": "holds",
+        "finally: outage(worker) < 10s": "holds",
+        "finally: delay(shop-1) < 2s": "holds",
+        "finally: delay(shop) < 2s": "violated",
+        "finally: 'latency(shop, p99) < 2s'": "violated",
+        "finally: no-duplicates, client: shop": "holds",
+    }
+    expect = ", ".join(f"{{{check}}}" for check in outcomes)
+    run = run_of("{at: 4s, partition: [[shop-2], [brokers]], for: 3s}", expect)
+    assert [check.outcome for check in run.result.checks[: len(outcomes)]] == list(outcomes.values())
+
+
+@pytest.mark.thorough
+def test_healing_neither_undoes_scale_nor_starts_a_retired_instance():
+    run = run_of(
+        "{at: 2s, scale: worker, to: 4}, {at: 4s, stop: worker-4, for: 2s}, {at: 5s, scale: worker, to: 1},"
+        "{at: 7s, heal: all}, {id: last, at: 8s, restart: worker}",
+        "{finally: clients-recover}",
+    )
+    assert changes(run)[:3] == ["worker-3 started", "worker-4 started", "worker-4 stopped"]
+    assert sorted(changes(run)[3:5]) == ["worker-2 stopped", "worker-3 stopped"]
+    assert changes(run)[5:] == ["worker-1 stopped", "worker-1 started"]
+    assert run.result.verdict == "as-expected"
+
+
+@pytest.mark.thorough
+def test_producer_that_is_retired_during_its_outage_need_not_recover():
+    clients = f"shop: {{{SHOP}, instances: 2, config: {{request.timeout.ms: 500, delivery.timeout.ms: 1000}}}}"
+    steps = "{at: 2s, partition: [[shop-2], [brokers]]}, {at: 6s, scale: shop, to: 1}"
+    assert run_of(steps, "{finally: clients-recover}", clients).result.verdict == "as-expected"
+
+
+@pytest.mark.thorough
+def test_surge_starts_each_replacement_first_and_later_instances_keep_its_settings():
+    run = run_of(
+        "{at: 2s, rolling-restart: worker, surge: 1, up: 2s, set: {work: 7ms}}, {at: 8s, scale: worker, to: 3},"
+        "{id: all, at: 10s, pause: worker, for: 100ms}"
+    )
+    expected = ["worker-3 started", "worker-1 stopped", "worker-4 started", "worker-2 stopped", "worker-5 started"]
+    assert changes(run)[:5] == expected
+    assert [event.work_us for event in events(run, WorkloadStarted) if event.group] == [0, 0, 7000, 7000, 7000]
+    paused = next(event.targets for event in events(run, StepFired) if event.step == "all")
+    assert paused == ("worker-3", "worker-4", "worker-5")
+
+
+@pytest.mark.thorough
+def test_healed_surge_stops_the_instance_that_it_has_replaced():
+    run = run_of("{at: 2s, rolling-restart: worker, surge: 1, up: 5s, for: 1s}")
+    assert changes(run) == ["worker-3 started", "worker-1 stopped"]
+
+
+@pytest.mark.thorough
+def test_set_changes_the_group_protocol_of_restarted_instances():
+    config = "{group.protocol: consumer, heartbeat.interval.ms: null, group.instance.id: pod}"
+    run = run_of(
+        f"{{id: roll, at: 2s, rolling-restart: worker, down: 1s, up: 1s, set: {{config: {config}}}}}",
+        "{sometimes: group-state(g) == Reconciling}, {sometimes: members(g) == 2, between: [roll.end, end]},"
+        "{finally: worked-at-least-once}",
+    )
+    assert run.result.verdict == "as-expected"
