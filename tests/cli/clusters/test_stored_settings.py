@@ -109,7 +109,8 @@ def test_moved_data_of_an_earlier_release_keeps_authentication(start, data):
     start("-n 1")
     (data / "settings.json").unlink()
     (data / "security").mkdir()
-    (data / "security" / "client.properties").write_text("security.protocol=SASL_SSL\n")
+    for name in ("client.properties", "librdkafka.properties"):
+        (data / "security" / name).write_text("security.protocol=SASL_SSL\n")
     assert start()[0].protocol == "SASL_SSL"
 
 
