@@ -1,4 +1,4 @@
-"""What the bundled experiments cost, a sweep beside as many runs under `--seeds`, and one with ten times the runs.
+"""What the bundled experiments and a range cost, a sweep beside `--seeds`, and a sweep with ten times the runs.
 
     python -m tests.bench.sweeps [SEEDS]
 
@@ -13,6 +13,7 @@ import sys
 import tempfile
 import time
 from contextlib import suppress
+from pathlib import Path
 from statistics import median
 from typing import NamedTuple
 
@@ -23,6 +24,19 @@ EXPERIMENTS = ("producer-tuning", "election-timeouts", "cost-of-durability")
 SWEEP = ("--vary", "r1/request.timeout.ms=29000,30000", "--vary", "p1/request.timeout.ms=29000,30000")
 COMBINATIONS = 4
 REPEATS = 6
+RANGE = ("--vary", "delivery.timeout.ms=4000..60000")
+FAILOVER = """
+lab: v2
+name: patient-producer
+duration: 26s
+cluster:
+  topics: {orders: {partitions: 1, replication-factor: 3, config: {min.insync.replicas: 2}}}
+clients:
+  shop: {produce: orders, rate: 5/s, config: {delivery.timeout.ms: 8000, request.timeout.ms: 3000}}
+steps:
+  - {id: crash, at: 3s, kill: leader(orders-0), for: 20s}
+expect: [{id: no-errors, finally: failed(shop) == 0}]
+"""
 
 
 class Usage(NamedTuple):
@@ -59,10 +73,21 @@ def print_experiments() -> None:
     print()
 
 
+def print_range() -> None:
+    """Print the time of a search for the delivery timeout that survives a failover."""
+    with tempfile.TemporaryDirectory() as folder:
+        file = Path(folder, "failover.yaml")
+        file.write_text(FAILOVER)
+        usage = measure(*RANGE, scenario=str(file))
+    print("| Range | time | target |\n| --- | ---: | ---: |")
+    print(f"| `{RANGE[1]}` | {usage.seconds:.0f} s | under 15 s |\n", flush=True)
+
+
 def main(seeds: int = 4) -> None:
     """Print the tables in Markdown."""
     measure(*SWEEP)  # the first command also pays for compiling and reading the modules
     print_experiments()
+    print_range()
     ratios = []
     commands = [f"--seeds={COMBINATIONS * seeds}"], [*SWEEP, f"--seeds={seeds}"]
     for repeat in range(REPEATS):

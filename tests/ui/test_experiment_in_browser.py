@@ -32,6 +32,14 @@ cluster: {brokers: 1, topics: {orders: {replication-factor: 1}}}
 clients: {shop: {produce: orders, rate: 2/s}}
 steps: [{at: 2s, kill: b1}]
 """
+LINGERING = """
+lab: v2
+name: lingering
+duration: 1s
+cluster: {brokers: 1, controllers: 1, profile: fast, topics: {orders: {replication-factor: 1}}}
+clients: {shop: {produce: orders, rate: 10/s, config: {linger.ms: 5}}}
+expect: [{id: quick, finally: delay(shop) < 250ms}]
+"""
 MARKUP = "<img src=x onerror=alert(1)>"
 _VIOLATIONS = """async () => (await axe.run({ resultTypes: ["violations"] })).violations
   .map(({ id, nodes }) => [id, nodes[0].html])"""
@@ -209,6 +217,16 @@ def test_large_sweep_waits_for_run_and_keeps_its_rows_when_cancelled(page: Page,
     expect(page.locator("#mistakes")).to_contain_text("the limit is")
     page.reload()
     expect(page.locator("#headline")).to_have_text("This experiment has not run yet.")
+
+
+def test_range_in_a_field_finds_and_marks_its_threshold(page: Page, home: str) -> None:
+    user = opened(page, f"{home}&{Source(text=LINGERING).query}")
+    user.enter("Producer shop: linger.ms", "100..400")
+    expect(page.locator("#run-experiment")).to_have_text("Find the threshold")
+    user.run_sweep()
+    expect(page.locator("#headline")).to_contain_text("Every check holds up to linger.ms=")
+    expect(page.locator(".sweep-plots .threshold").first).to_be_attached()
+    assert user.command.endswith("--vary linger.ms=100..400")
 
 
 def test_saved_sweep_opens_from_home_with_its_experiment(page: Page, home: str, folder: Path) -> None:

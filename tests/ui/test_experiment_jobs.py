@@ -92,6 +92,7 @@ def csv_of_command(command: str, folder: Path) -> str:
         ([typed("clients/p1/acks", "1")], "--set clients/p1/acks=1"),
         ([typed("clients/p1/acks", "1"), typed("clients/p1/acks", "all")], ""),
         ([typed("clients/p1/acks", "0, 1, all")], "--vary acks=0,1,all"),
+        ([typed("clients/p1/config/linger.ms", "1..50")], "--vary linger.ms=1..50"),
         ([typed("clients/p1/acks", "1"), typed("clients/p1/acks", "0", 1)], "--vary acks=1,0"),
         ([typed("clients/p1/acks", "0,1"), typed("clients/p1/acks", "")], "--set clients/p1/acks=1"),
         ([typed("clients/p1/config/linger.ms", "50", 1), {"seeds": "3"}], "--vary linger.ms=5,50 --seeds 3"),

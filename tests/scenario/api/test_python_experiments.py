@@ -45,6 +45,7 @@ def test_script_without_a_main_guard_runs_the_sweep_of_a_mapping(tmp_path):
     ("arguments", "error", "message"),
     [
         ({"vary": {"acks": "all"}}, TypeError, "must be a list"),
+        ({"vary": {"linger.ms": "9..1"}}, fencepost.ScenarioError, "from the lower value"),
         ({"vary": {"acks": []}}, fencepost.ScenarioError, "a value is missing"),
         ({"seeds": 0}, ValueError, "at least 1"),
         ({"variant": "slow"}, fencepost.ScenarioError, "unknown variant"),

@@ -20,7 +20,8 @@ from fencepost.runtime.worker import Worker
 from fencepost.scenario import read_document
 from fencepost.scenario.explore import dask_pool
 from fencepost.scenario.sweep.combinations import plan_sweep
-from fencepost.scenario.sweep.runs import simulate, simulate_all
+from fencepost.scenario.sweep.rounds import simulate_all
+from fencepost.scenario.sweep.runs import simulate
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 

@@ -86,7 +86,8 @@ def run(
         list[str] | None,
         typer.Option(
             metavar="PATH=A,B,...",
-            help="Run and plot every combination of these values, at most 1,000: --vary acks=1,all.",
+            help="Run and plot every combination of these values, at most 1,000: --vary acks=1,all. "
+            "A range finds the value from which the checks hold: --vary crash/for=1s..60s.",
         ),
     ] = None,
     sweep: Annotated[bool, typer.Option("--sweep", help="Run the sweep that the scenario states.")] = False,

@@ -7,6 +7,7 @@ import sys
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, replace
+from itertools import starmap
 from pathlib import Path
 
 import typer
@@ -26,8 +27,10 @@ from fencepost.scenario.explore.pools import open_pool
 from fencepost.scenario.explore.process_pool import worker_count
 from fencepost.scenario.sweep.combinations import Combination, StatedSweep, SweepPlan, plan_sweep, stated_sweep
 from fencepost.scenario.sweep.distribution import worst_harm_text
+from fencepost.scenario.sweep.one_table import fitted
 from fencepost.scenario.sweep.results import SweepResults
-from fencepost.scenario.sweep.runs import CRASHED, MeasuredRun, simulate_all
+from fencepost.scenario.sweep.rounds import run_all, simulate_all
+from fencepost.scenario.sweep.runs import CRASHED, MeasuredRun
 from fencepost.scenario.sweep.variations import parse_variation
 
 _REPLAYS_SHOWN_MAX = 4
@@ -58,10 +61,10 @@ class SweepRequest:
         results = SweepResults(sweep, self.request.backends[0], self._replay)
         try:
             with ExitStack() as stack:
-                draw_progress(0, sweep.run_count)
+                draw_progress(0, results.expected_count)
                 for run in self._runs(sweep, stack):
                     results.add(run)
-                    draw_progress(results.run_count, sweep.run_count)
+                    draw_progress(results.run_count, results.expected_count)
         finally:
             clear_progress()
             if results.run_count:
@@ -84,7 +87,7 @@ class SweepRequest:
 
     def _runs(self, sweep: SweepPlan, stack: ExitStack) -> Iterator[MeasuredRun]:
         if self.request.backends[0] != "sim":  # real clusters run one at a time, or they would slow each other down
-            return (self._run_in_real_time(combination, seed) for combination, seed in sweep.runs())
+            return run_all(sweep, lambda runs: starmap(self._run_in_real_time, runs))
         pool = open_pool(worker_count(sweep.run_count, self.request.jobs), self.scheduler)
         stack.push(pool)
         return simulate_all(sweep, pool)
@@ -113,7 +116,7 @@ class SweepRequest:
         finally:  # save the sweep even if the output pipe is closed
             if self.is_saved:
                 self._save(results)
-        is_incomplete = results.run_count < results.plan.run_count or any(run.error_code for run in results.runs())
+        is_incomplete = not results.is_complete or any(run.error_code for run in results.runs())
         if not is_for_script or is_incomplete:
             typer.echo(shown(results.closing_line()), err=is_for_script)
 
@@ -143,11 +146,13 @@ def _summary_lines(results: SweepResults, *, verbose: bool) -> Iterator[str]:
     headlines = results.headline().splitlines()
     for headline in headlines:
         yield from wrapped(headline, 0, 2 if len(headlines) > 1 else 0)
-    table = results.table()
-    yield from ("", *table_lines(table, with_medians=not results.plan.variations, widens=True), "")
+    lines, table = fitted(results.table(), results.plan)
+    yield from ("", *lines, "")
     if verbose:
         yield from (*table_lines(replace(table, columns=table.others)), "")
         table = replace(table, columns=[*table.columns, *table.others])
+    for footnote in results.footnotes():
+        yield from wrapped(footnote, 0, 2)
     yield from time_legend(table)
     for remark in _remarks(results, table.columns):
         yield from wrapped(remark, 0, 2)
@@ -162,6 +167,12 @@ def _remarks(results: SweepResults, printed: Sequence[Figure]) -> list[str]:
 def _replay_lines(results: SweepResults) -> Iterator[str]:
     """Describe the worst run, and then the first run with each other problem, crashes first."""
     by_problem: dict[str, MeasuredRun] = {}
+    nearest_failures = [run for result in results.ranges() if (run := result.nearest_failure)]
+    for run in nearest_failures[:_REPLAYS_SHOWN_MAX]:
+        yield from wrapped(f"Beyond the threshold ({plain_text.shown(run.problem)}):", 0)
+        yield REPLAY_PREFIX + results.replay(run)
+    if nearest_failures and not any(run.verdict == CRASHED for run in results.runs()):
+        return
     if (worst := results.worst_run()) is not None:
         if not results.plan.variations:
             yield f"The worst seed was {worst.seed} ({worst_harm_text(worst)})."

@@ -9,12 +9,12 @@ from typing import Any
 
 from fencepost.analysis.report import RunResult, terminal_text
 from fencepost.analysis.report.figures.measurement import Figures
-from fencepost.analysis.report.figures.text import table_lines
 from fencepost.analysis.report.html.overview import overview
 from fencepost.analysis.report.html.templates import environment
 from fencepost.analysis.report.remarks import sentences
 from fencepost.analysis.report.terminal import closing_line, counts_line
 from fencepost.scenario.run.output.records import RecordRow
+from fencepost.scenario.sweep.one_table import fitted
 from fencepost.scenario.sweep.page import notebook_html, save_sweep
 from fencepost.scenario.sweep.results import SweepResults
 
@@ -64,6 +64,8 @@ class Sweep:
         """One dict for each run, with the columns of `--csv`."""
         self.warnings: list[str] = results.warnings()
         """Each warning of any run, with the rows of the table that it concerns."""
+        self.thresholds: dict[str, str | None] = {each.label: each.threshold or None for each in results.ranges()}
+        """The last value of a range that works, or None, by the other settings, such as `acks=1` or an empty string."""
 
     def save(self, folder: str | PathLike[str]) -> Path:
         """Write the page, its plots as SVG and the rows as CSV, and return the path of the page."""
@@ -78,7 +80,8 @@ class Sweep:
     def __repr__(self) -> str:
         results = self._results
         ending = filter(None, (results.moments_hint(), results.closing_line()))
-        return "\n".join([results.headline(), *table_lines(results.table()), *results.remarks(), *ending])
+        lines = fitted(results.table(), results.plan).lines
+        return "\n".join([results.headline(), *lines, *results.footnotes(), *results.remarks(), *ending])
 
     def _repr_html_(self) -> str:
         return notebook_html(self._results)

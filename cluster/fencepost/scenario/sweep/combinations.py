@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
-from itertools import chain, combinations, product
+from itertools import chain, combinations, compress, product
 from math import prod
 
 from fencepost.analysis.outages.tracking.tracker import is_fault
@@ -18,9 +18,13 @@ from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.language.planning.step_jitter import movable_steps
 from fencepost.scenario.language.programs.secret_values import saved_labels
 from fencepost.scenario.language.setting_names import full_paths, with_setting
+from fencepost.scenario.language.setting_values import known_values, stated_value
 from fencepost.scenario.run.backends.launch import World, require_backend
 from fencepost.scenario.run.checks.checked_figures import compared_figures
-from fencepost.scenario.sweep.variations import Variation, override_warning, variations_of
+from fencepost.scenario.sweep.missing_check import missing_check_problem
+from fencepost.scenario.sweep.ranges import ValueRange, parse_range
+from fencepost.scenario.sweep.search import CONFIRMING_SEEDS_MIN
+from fencepost.scenario.sweep.variations import Variation, override_warning, value_text, variations_of
 
 COMBINATIONS_MAX = 1_000
 RUNS_MAX = 10_000
@@ -37,11 +41,15 @@ class Combination:
     """Those about the variations, which a single run does not have."""
     paths: tuple[str, ...] = ()
     """The settings that are varied."""
+    range_paths: tuple[str, ...] = ()
+    """Those of them that a range varies."""
+    own_value: str = ""
+    """The scenario's value of `range_paths`, if that is known."""
 
 
 @dataclass(frozen=True, slots=True)
 class SweepPlan:
-    """Every combination runs on every seed."""
+    """Every combination runs on every seed. With a range, the combinations are its ends, from which searches start."""
 
     document: Document
     variations: Sequence[Variation]
@@ -54,6 +62,15 @@ class SweepPlan:
     checked_figures: frozenset[Figure] = frozenset()
     has_faults: bool = True
     asks_for_throughput: bool = False
+    span: ValueRange | None = None
+    unchecked: Sequence[Combination] = ()
+    """The ends of a range for which the scenario has no check of its own."""
+    expects_violation: bool = False
+
+    @property
+    def range_index(self) -> int:
+        """The position of the range among the variations. Only for a sweep that has one."""
+        return [variation.has_range for variation in self.variations].index(True)
 
     @property
     def warnings(self) -> list[str]:
@@ -62,7 +79,7 @@ class SweepPlan:
 
     @property
     def run_count(self) -> int:
-        """The number of runs."""
+        """The number of runs, which is only an estimate for a range."""
         return len(self.combinations) * len(self.seeds)
 
     def runs(self) -> Iterator[tuple[Combination, int]]:
@@ -95,7 +112,9 @@ def check_stated_sweep(plan: Plan) -> None:
     """Raise ScenarioError if the scenario states a sweep that is invalid."""
     if plan.scenario.sweep is not None:
         stated = stated_sweep(plan)
-        plan_sweep(plan.document, stated.variations, range(stated.seeds), variants=stated.variants or [None])
+        sweep = plan_sweep(plan.document, stated.variations, range(stated.seeds), variants=stated.variants or [None])
+        if sweep.unchecked:
+            raise ScenarioError([f"sweep: {missing_check_problem(sweep.unchecked[0].variant)}"])
 
 
 def plan_sweep(
@@ -111,25 +130,37 @@ def plan_sweep(
     """Return a sweep whose combinations are all valid, on `backend` if that is given. Raises ScenarioError."""
     for variation in variations:
         _check_values(variation)
+    span = _only_range(variations)
+    labelled = [each if each.has_range else _labelled(each) for each in variations]
+    stated = labelled
+    is_ranged = [variation.has_range for variation in variations]
+    if span is not None:
+        seeds = range(seeds.start, max(seeds.stop, seeds.start + CONFIRMING_SEEDS_MIN))
+        variations, labelled = _with_ends(variations, span), _with_ends(labelled, span)
     if variations:
         check_size(len(variants) * prod(len(variation.values) for variation in variations), len(seeds))
     if seeds[SEEDS_MAX:]:
         raise ScenarioError([f"the limit is {SEEDS_MAX:,} seeds: use fewer"])
-    labelled = [replace(each, values=saved_labels(each.name, each.values)) for each in variations]
     combinations = []
+    unchecked = []
     checked: frozenset[Figure] = frozenset()
-    has_jitter = has_exact_steps = has_faults = asks_for_throughput = False
+    has_jitter = has_exact_steps = has_faults = asks_for_throughput = expects_violation = False
     for variant in variants:
         plan = make_plan(document, variant, overrides)
         path_lists = [full_paths(variation.name, plan.document) for variation in variations]
         paths = list(chain.from_iterable(path_lists))
         _check_paths(paths, list(_overridden_paths(document, variant, overrides)))
+        range_paths = tuple(chain.from_iterable(compress(path_lists, is_ranged)))
+        own_value = _own_value(plan, range_paths) if range_paths else ""
         for values, labels in zip(_value_lists(variations), _value_lists(labelled), strict=True):
             assignments = [f"{path}={value}" for own, value in zip(path_lists, values, strict=True) for path in own]
-            combination = Combination(variant, labels, (*overrides, *assignments))
+            combination = Combination(variant, labels, (*overrides, *assignments), (), (), range_paths, own_value)
             varied = _validated(document, combination, assignments, backend)
             warnings = tuple(filter(None, (override_warning(path, varied) for path in paths)))
             combinations.append(replace(combination, warnings=warnings, paths=tuple(paths)))
+            if span is not None and not varied.checks:
+                unchecked.append(combinations[-1])
+            expects_violation |= varied.expects_violation
             has_jitter |= varied.scenario.step_jitter > 0
             has_exact_steps |= _has_exact_steps(varied)
             has_faults |= any(is_fault(step.verb) for step in varied.steps)
@@ -137,8 +168,59 @@ def plan_sweep(
             checked = checked.union(*map(compared_figures, varied.checks))
     repeats_moments = len(seeds) > 1 and has_exact_steps and not has_jitter
     return SweepPlan(
-        document, labelled, combinations, seeds, repeats_moments, figures, checked, has_faults, asks_for_throughput
+        document,
+        stated,
+        combinations,
+        seeds,
+        repeats_moments=repeats_moments,
+        figures=figures,
+        checked_figures=checked,
+        has_faults=has_faults,
+        asks_for_throughput=asks_for_throughput,
+        span=span,
+        unchecked=[combination for combination in unchecked if combination.variant == unchecked[0].variant],
+        expects_violation=expects_violation,
     )
+
+
+def with_range_value(sweep: SweepPlan, combination: Combination, value: str) -> Combination:
+    """Return a combination with another value of the sweep's range. Raises ScenarioError if that is invalid."""
+    assignments = {path: f"{path}={value}" for path in combination.range_paths}
+    overrides = tuple(assignments.get(override.partition("=")[0], override) for override in combination.overrides)
+    values = list(combination.values)
+    values[sweep.range_index] = value
+    changed = replace(combination, values=tuple(values), overrides=overrides)
+    _validated(sweep.document, changed, list(assignments.values()), None)
+    return changed
+
+
+def _only_range(variations: Sequence[Variation]) -> ValueRange | None:
+    ranged = [variation for variation in variations if variation.has_range]
+    if not ranged:
+        return None
+    if len(ranged) > 1:
+        names = " and ".join(variation.name for variation in ranged)
+        raise ScenarioError([f"{names} each have a range, and a sweep can search only one: list the other's values"])
+    name, values = ranged[0].name, ranged[0].values
+    if len(values) > 1:
+        raise ScenarioError([f"{name}: write either one range or a list of values"])
+    return parse_range(name, values[0])
+
+
+def _with_ends(variations: Sequence[Variation], span: ValueRange) -> list[Variation]:
+    ends = span.text(span.low), span.text(span.high)
+    return [replace(variation, values=ends) if variation.has_range else variation for variation in variations]
+
+
+def _labelled(variation: Variation) -> Variation:
+    return replace(variation, values=saved_labels(variation.name, variation.values))
+
+
+def _own_value(plan: Plan, paths: Sequence[str]) -> str:
+    """Return the distinct values that a scenario has for some settings, stated or by default."""
+    defaults = known_values(plan)
+    values = [stated_value(plan.document, path, defaults.get(path)) for path in paths]
+    return " and ".join(dict.fromkeys(value_text(value) for value in values if value is not None))
 
 
 def _value_lists(variations: Sequence[Variation]) -> Iterator[tuple[str, ...]]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
+from typing import NamedTuple
 
 from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.outages.amount import Amount
@@ -22,6 +23,7 @@ _WAIT = Figure("wait")
 _INACTIVE = Figure("inactive")
 _ERRORS_SHOWN_MAX = 3
 _CONTRASTS_MAX = 2
+_SENTENCES_MAX = 2
 _SEEDS_MIN = 3
 """With two seeds, the ranges of two equivalent settings still lie apart in one sweep of three."""
 
@@ -51,16 +53,25 @@ class _Affected:
         return f"{statement}, {link} {listed(self.shared)}."
 
 
-def headline_of(table: Table, runs_by_row: _RunsByRow, *, has_faults: bool) -> str:
+class Headline(NamedTuple):
+    """`footnotes` are the sentences that did not fit into `text`, and that the table does not show either."""
+
+    text: str
+    footnotes: Sequence[str] = ()
+
+
+def headline_of(table: Table, runs_by_row: _RunsByRow, *, has_faults: bool) -> Headline:
     """Describe the harm in a sweep, and name the settings that made a difference. Seeds alone have no settings."""
     runs = [run for runs in runs_by_row for run in runs]
     harms = _harms(table, runs_by_row)
-    sentences = [*map(_harm_sentence, harms, harms.values()), _errors_text(runs), _unknown_loss_text(table)]
+    errors, caveats = _errors_text(runs), [_unknown_loss_text(table)]
     lost_later = _Affected.of(table, runs_by_row, lambda run: run.has_lost_in_overtime and not run.figures.harm(LOST))
     if lost_later.runs:
-        sentences.append(lost_later.sentence("lost probes that were sent after the duration"))
-    is_harmless = not any(sentences)
-    sentences.append(_recovery_text(table, runs_by_row, has_faults=has_faults))
+        caveats.append(lost_later.sentence("lost probes that were sent after the duration"))
+    is_harmless = not (harms or errors or any(caveats))
+    caveats.append(_recovery_text(table, runs_by_row, has_faults=has_faults))
+    sentences = list(map(_harm_sentence, harms, harms.values()))
+    sentences += caveats if table.headings else [errors, *caveats]
     named = [total for total, harmed in harms.items() if harmed.shared]
     failed = _Affected.of(table, runs_by_row, lambda run: run.verdict == FAIL.run)
     if failed.shared and failed not in harms.values():
@@ -77,8 +88,18 @@ def headline_of(table: Table, runs_by_row: _RunsByRow, *, has_faults: bool) -> s
         sentences.append(_no_loss_text(runs))
     seeds = min(map(len, filter(None, runs_by_row)), default=0)
     if (named or contrasts or failed.shared) and seeds < _SEEDS_MIN:
-        sentences.append(f"With only {count(seeds, 'seed')}, a difference can be chance.")
-    return " ".join(filter(None, sentences))
+        chance = f"With only {count(seeds, 'seed')}, a difference can be chance."
+    else:
+        chance = ""
+    if not table.headings:
+        return Headline(" ".join(filter(None, [*sentences, chance])))
+    leading = list(filter(None, [*sentences, errors, chance]))[:_SENTENCES_MAX]
+    return Headline(" ".join(leading), [text for text in (*caveats, errors, chance) if text and text not in leading])
+
+
+def range_footnotes(runs: Sequence[MeasuredRun]) -> list[str]:
+    """Return what the table of a range does not show."""
+    return list(filter(None, [_errors_text(runs)]))
 
 
 def _contrasts(table: Table, figures: Sequence[Figure]) -> list[str]:

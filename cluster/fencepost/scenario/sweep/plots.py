@@ -25,6 +25,7 @@ _CHARACTER_PX = 7
 _LABEL_LENGTH_MAX = 22
 _INTERVALS_MAX = 4
 _GAP_SHARE_MIN = 0.02
+_NOT_TO_SCALE = " (not to scale)"
 _QUANTITY = re.compile(r"(\d{1,19}(?:\.\d+)?)(\D*)")
 
 
@@ -70,6 +71,8 @@ class Plot:
     x_ticks: Sequence[tuple[float, str]]
     y_ticks: Sequence[tuple[float, str]]
     series: Sequence[Series]
+    thresholds: Sequence[tuple[float, str]] = ()
+    """The place and label of each threshold that a range found."""
 
     @property
     def title(self) -> str:
@@ -96,8 +99,15 @@ def plots_of(results: SweepResults, table: Table | None = None) -> list[Plot]:
 def plot_of(results: SweepResults, table: Table, figure: Figure) -> Plot:
     """Return the plot of a figure that was measured."""
     choices = [list(dict.fromkeys(labels)) for labels in zip(*(row.labels for row in table.rows), strict=True)]
-    axis = choices.index(max(choices, key=lambda values: (len(values), bool(_numbers(values)))))
-    places, note = _places(choices[axis])
+    ranges = results.ranges()
+    if ranges:
+        axis = results.range_column(table)
+        # A search crowds its values around the threshold, so they are spaced evenly.
+        tried = sorted({value for result in ranges for value in result.search.combinations})
+        places, note = _scaled(list(map(ranges[0].span.text, tried)), range(len(tried))), _NOT_TO_SCALE
+    else:
+        axis = choices.index(max(choices, key=lambda values: (len(values), bool(_numbers(values)))))
+        places, note = _places(choices[axis])
     ticks = _round_values(table.values(figure), is_count=figure.is_count)
     points: defaultdict[str, list[Point]] = defaultdict(list)
     for index, (row, runs) in enumerate(zip(table.rows, results.by_combination(), strict=True)):
@@ -117,7 +127,9 @@ def plot_of(results: SweepResults, table: Table, figure: Figure) -> Plot:
         points[", ".join(settings[:axis] + settings[axis + 1 :])].append(point)
     series = [Series(label, sorted(own, key=lambda point: point.x)) for label, own in points.items()]
     y_ticks = [(_height(value, ticks), f"{value:,.10g}") for value in ticks]
-    return Plot(figure, shown(table.headings[axis]) + note, _x_ticks(places), y_ticks, series)
+    found = {result.threshold: places[result.threshold] for result in ranges if result.threshold}
+    thresholds = [(place, value) for value, place in found.items()]
+    return Plot(figure, shown(table.headings[axis]) + note, _x_ticks(places), y_ticks, series, thresholds)
 
 
 def _median_run(row: Row, runs: Sequence[MeasuredRun], figure: Figure) -> MeasuredRun:
@@ -165,11 +177,14 @@ def _places(values: Sequence[str]) -> tuple[dict[str, float], str]:
         gaps = [high - low for low, high in pairwise(numbers)]
         is_crowded = min(gaps) <= _GAP_SHARE_MIN * max(gaps)
         if is_crowded:
-            numbers, note = [], " (not to scale)"
-    numbers = numbers or [*range(len(values))]
+            numbers, note = [], _NOT_TO_SCALE
+    return _scaled(values, numbers or range(len(values))), note
+
+
+def _scaled(values: Sequence[str], numbers: Sequence[float]) -> dict[str, float]:
     scale = (RIGHT - LEFT) / (numbers[-1] - numbers[0])
     places = [round(LEFT + (number - numbers[0]) * scale, 1) for number in numbers]
-    return dict(zip(values, places, strict=True)), note
+    return dict(zip(values, places, strict=True))
 
 
 def _x_ticks(places: dict[str, float]) -> list[tuple[float, str]]:

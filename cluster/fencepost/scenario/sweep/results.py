@@ -17,9 +17,11 @@ from fencepost.base.plain_text import shown
 from fencepost.scenario.language.document import read_value
 from fencepost.scenario.sweep.columns import with_main_columns
 from fencepost.scenario.sweep.combinations import Combination, SweepPlan
-from fencepost.scenario.sweep.distribution import headline_of
-from fencepost.scenario.sweep.remarks import with_rows
+from fencepost.scenario.sweep.distribution import headline_of, range_footnotes
+from fencepost.scenario.sweep.remarks import settings_of, with_rows
+from fencepost.scenario.sweep.rounds import Searches
 from fencepost.scenario.sweep.runs import CRASHED, MeasuredRun
+from fencepost.scenario.sweep.thresholds import RangeResult, conclusion_of
 
 _FIRST_FIGURES = tuple(map(Figure, ("acked", "failed", "unknown", "lost", "duplicates", "leaderless", "p50", "p99")))
 """Every row begins with these, whatever the scenario measures."""
@@ -35,7 +37,9 @@ class SweepResults:
         self.plan, self.backend, self._replay = plan, backend, replay
         self.run_count = 0
         self._table: Table | None = None
-        self._runs: dict[Combination, list[MeasuredRun]] = {combination: [] for combination in plan.combinations}
+        self._searches = None if plan.span is None else Searches(plan)
+        combinations = plan.combinations if self._searches is None else self._searches.combinations
+        self._runs: dict[Combination, list[MeasuredRun]] = {combination: [] for combination in combinations}
         self._figures: dict[Figure, Figure] = {}
         """Each run arrives with its own copies of the keys, which would be most of its memory."""
 
@@ -47,6 +51,41 @@ class SweepResults:
         self._runs[run.combination].append(replace(run, figures=replace(run.figures, values=values, harmful=harmful)))
         self.run_count += 1
         self._table = None
+        if self._searches is not None:
+            self._searches.add(run)
+            self._runs = {combination: self._runs.get(combination, []) for combination in self._searches.combinations}
+
+    @property
+    def combinations(self) -> list[Combination]:
+        """The combination of each row of the table."""
+        return list(self._runs)
+
+    @property
+    def expected_count(self) -> int:
+        """The number of runs of the whole sweep. Until a range has its answers, it is an estimate."""
+        return self.plan.run_count if self._searches is None else self.run_count + self._searches.remaining_runs
+
+    @property
+    def is_complete(self) -> bool:
+        """Whether all runs have finished."""
+        return self.run_count == self.expected_count
+
+    def range_column(self, table: Table) -> int:
+        """Return the position of the range among a table's headings, which may begin with the variant."""
+        return len(table.headings) - len(self.plan.variations) + self.plan.range_index
+
+    def ranges(self) -> list[RangeResult]:
+        """Return the result of each search, if the sweep has a range."""
+        if self._searches is None:
+            return []
+        table, results = self.table(), []
+        column, rows = self.range_column(table), dict(zip(self._runs, table.rows, strict=True))
+        for search in self._searches.all:
+            others = settings_of(table, rows[search.start])
+            del others[column]
+            name, label = table.headings[column], ", ".join(others)
+            results.append(RangeResult(name, label, self._searches.span, self.plan, search, self._runs))
+        return results
 
     def by_combination(self) -> list[list[MeasuredRun]]:
         """Return the runs of each row of the table, by seed."""
@@ -91,16 +130,26 @@ class SweepResults:
         return table_of(["variant", *headings] if shows_variant else headings, rows)
 
     def headline(self) -> str:
-        """Return how many runs had each harm. The seeds of each variant get a line."""
+        """Return how many runs had each harm. The seeds of each variant get a line, as does each search."""
+        if ranges := self.ranges():
+            return "\n".join(result.headline() for result in ranges)
         table, has_faults = self.table(), self.plan.has_faults
         if self.plan.variations:
-            return headline_of(table, self.by_combination(), has_faults=has_faults)
+            return headline_of(table, self.by_combination(), has_faults=has_faults).text
         lines = []
         for row, runs in zip(table.rows, self.by_combination(), strict=True):
             if runs:
                 label = f"{shown(row.labels[0])}: " if len(table.rows) > 1 else ""
-                lines.append(label + headline_of(Table((), [row], table.columns), [runs], has_faults=has_faults))
+                lines.append(label + headline_of(Table((), [row], table.columns), [runs], has_faults=has_faults).text)
         return "\n".join(lines)
+
+    def footnotes(self) -> Sequence[str]:
+        """Return the findings that neither the headline nor the table has."""
+        if self._searches is not None:
+            return range_footnotes(self.runs())
+        if not self.plan.variations or not self.run_count:
+            return []
+        return headline_of(self.table(), self.by_combination(), has_faults=self.plan.has_faults).footnotes
 
     def warnings(self) -> list[str]:
         """Return each warning of any run once, with the rows that it concerns."""
@@ -146,14 +195,19 @@ class SweepResults:
     @property
     def detail(self) -> str:
         """The backend and the size of the sweep."""
-        combinations, seeds = count(len(self.plan.combinations), "combination"), count(len(self.plan.seeds), "seed")
+        combinations, seeds = count(len(self._runs), "combination"), count(len(self.plan.seeds), "seed")
+        if self._searches is not None:
+            return f"{self.backend} · {combinations} · {count(self.run_count, 'run')}"
         return f"{self.backend} · {combinations} \N{MULTIPLICATION SIGN} {seeds}"
 
     @property
     def verdict(self) -> VerdictWords:
-        """The verdict of all runs. A sweep with a crashed or missing run does not pass."""
+        """The verdict of all runs, or of all searches. A sweep with a crashed or missing run does not pass."""
+        if ranges := self.ranges():
+            has_crashed = any(run.verdict == CRASHED for run in self.runs())
+            return INCONCLUSIVE if has_crashed else worst(result.verdict for result in ranges)
         verdicts = [INCONCLUSIVE if run.verdict == CRASHED else BY_NAME[run.verdict] for run in self.runs()]
-        return worst([*verdicts, PASS if self.run_count == self.plan.run_count else INCONCLUSIVE])
+        return worst([*verdicts, PASS if self.is_complete else INCONCLUSIVE])
 
     @property
     def exit_code(self) -> int:
@@ -162,17 +216,27 @@ class SweepResults:
 
     def closing_line(self) -> str:
         """Return the command's last line."""
-        runs = self.runs()
-        passed = sum(run.verdict == PASS.run for run in runs)
-        sentences = [f"{passed} of {count(self.plan.run_count, 'run')} ended as expected."]
+        runs, ranges = self.runs(), self.ranges()
+        if ranges:
+            passed = [run for result in ranges for run in result.working_runs]
+            sentences = [conclusion_of(ranges)]
+        else:
+            passed = [run for run in runs if run.verdict == PASS.run]
+            sentences = [f"{len(passed)} of {count(self.plan.run_count, 'run')} ended as expected."]
         if crashed := sum(run.verdict == CRASHED for run in runs):
             sentences.append(f"{crashed} crashed.")
-        if missing := self.plan.run_count - len(runs):
-            sentences.append(f"{missing} did not finish.")
-        with_loss = sum(not _LOSSES.isdisjoint(run.figures.harmful) for run in runs)
-        if with_loss and self.verdict is PASS:
-            sentences.append(f"{with_loss} of them lost or skipped records.")
-        return self.verdict.closing_line(" ".join(sentences))
+        if not ranges and not self.is_complete:
+            sentences.append(f"{self.expected_count - len(runs)} did not finish.")
+        if self.verdict is PASS:
+            sentences.append(_unchecked_harm(passed, "those runs" if ranges else "them"))
+        return self.verdict.closing_line(" ".join(filter(None, sentences)))
+
+
+def _unchecked_harm(passed: Sequence[MeasuredRun], subject: str) -> str:
+    """Return the sentence that must accompany a PASS if its checks permitted a loss or an outage."""
+    if with_loss := sum(not _LOSSES.isdisjoint(run.figures.harmful) for run in passed):
+        return f"{with_loss} of {subject} lost or skipped records."
+    return "No check limits outages." if any(run.has_unlimited_outage for run in passed) else ""
 
 
 def _notes(run: MeasuredRun) -> list[str]:

@@ -1,8 +1,7 @@
-"""Runs the combinations of a sweep, and keeps only the figures of each run."""
+"""Runs one combination of a sweep, and keeps only the figures of the run."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 
 from fencepost.analysis.report.fault_duration import is_among
@@ -13,12 +12,11 @@ from fencepost.analysis.verdicts import BY_NAME, PASS
 from fencepost.lab.errors import COULD_NOT_START, USAGE, LabError
 from fencepost.runtime.collector import is_out_of_memory
 from fencepost.scenario.errors import ScenarioError
-from fencepost.scenario.explore.pools import Pool
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.run.backends.launch import run_in_simulation
 from fencepost.scenario.run.phases.runner import Run
-from fencepost.scenario.sweep.combinations import Combination, SweepPlan
+from fencepost.scenario.sweep.combinations import Combination
 
 CRASHED = "crashed"
 _CHECKS_OF_MISSES = ("steps", "faults")
@@ -45,12 +43,16 @@ class MeasuredRun:
     had_backlog: bool = False
     """Whether a client caught up only after the load had stopped."""
     has_lost_in_overtime: bool = False
+    unexpected_checks: tuple[tuple[str, str], ...] = ()
+    """The ID and outcome of each check that was not as expected. The undecided ones are last."""
+    has_unlimited_outage: bool = False
 
     @classmethod
     def of(cls, combination: Combination, run: Run) -> MeasuredRun:
         """Measure a finished run. It does not pass if a varied value never applied."""
         result = run.result
-        problems = [f"check {check.id}: {check.outcome}" for check in result.checks if not check.is_as_expected]
+        unexpected = [(check.id, check.outcome) for check in result.checks if not check.is_as_expected]
+        problems = [f"check {name}: {outcome}" for name, outcome in unexpected]
         untried = [
             remark.text for remark in result.remarks if remark.untried and is_among(remark.untried, combination.paths)
         ]
@@ -71,6 +73,8 @@ class MeasuredRun:
             had_backlog=result.overtime is not None and result.overtime.backlog_s > 0,
             has_lost_in_overtime=result.overtime is not None and result.overtime.lost > 0,
             has_outlasted_timeouts=result.has_outlasted_timeouts,
+            unexpected_checks=tuple(sorted(unexpected, key=lambda check: check[1] == "unknown")),
+            has_unlimited_outage=bool(result.outages) and not any(check.may_limit_outage for check in result.checks),
         )
 
     @property
@@ -87,11 +91,6 @@ class MeasuredRun:
         if self.is_untried:
             return replace(figures, values={figure: value or None for figure, value in figures.values.items()})
         return figures
-
-
-def simulate_all(sweep: SweepPlan, pool: Pool) -> Iterator[MeasuredRun]:
-    """Yield the runs as they end."""
-    return pool.map_unordered(simulate, ((sweep.document, combination, seed) for combination, seed in sweep.runs()))
 
 
 def simulate(document: Document, combination: Combination, seed: int) -> MeasuredRun:

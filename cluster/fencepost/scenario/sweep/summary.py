@@ -27,7 +27,8 @@ def sweep_summary(results: SweepResults, titles: Collection[str] = ()) -> dict[s
     if chosen := [figure for figure in in_order([*table.columns, *table.others]) if figure.title in titles]:
         table = replace(table, columns=chosen)
     runs_by_row = [list(map(_run, sorted(runs, key=_severity, reverse=True))) for runs in results.by_combination()]
-    worst = max(results.runs(), key=_severity, default=None)
+    nearest_failures = [run for result in results.ranges() if (run := result.nearest_failure)]
+    worst = max(nearest_failures or results.runs(), key=_severity, default=None)
     shown = {(figure.kind, table.cells(figure)) for figure in table.columns}
     further = () if chosen else results.wide_table().columns
     minor = [figure for figure in further if (figure.kind, table.cells(figure)) not in shown]
@@ -37,13 +38,13 @@ def sweep_summary(results: SweepResults, titles: Collection[str] = ()) -> dict[s
         "legend": " ".join([summary["legend"], *(f"Note: {note}." for note in results.further_notes(minor))]),
         "name": plan.document.get("name", ""),
         "detail": results.detail,
-        "sentences": _headlines(results),
+        "sentences": [*_headlines(results), *results.footnotes()],
         "closing": results.closing_line(),
         "tone": TONES.get(results.verdict, ""),
         "warnings": list(filter(None, [*results.warnings(), results.moments_hint()])),
         "problems": list(with_rows(table, results.by_combination(), _problems))[:_PROBLEMS_MAX],
         "notes": results.notes(),
-        "worst_row": plan.combinations.index(worst.combination) if worst else 0,
+        "worst_row": results.combinations.index(worst.combination) if worst else 0,
         "plots": list(map(_plot, plots.plots_of(results, table))),
         "backend": results.backend,
         "rerun_note": "" if results.backend == "sim" else rerun_note(f"on {results.backend}"),
@@ -61,10 +62,12 @@ def _headlines(results: SweepResults) -> list[str]:
     if not results.run_count:
         return ["No run has finished."]
     lines = results.headline().splitlines()
+    if results.plan.span is not None:
+        return lines
     if len(lines) > 1 and (worst := results.worst_run()):
         finished = [runs[0].combination for runs in results.by_combination() if runs]
         lines.insert(0, lines.pop(finished.index(worst.combination)))
-    if results.run_count < results.plan.run_count:
+    if not results.is_complete:
         lines[0] = f"After {results.run_count:,} of {results.plan.run_count:,} runs: {lines[0]}"
     return lines
 
@@ -88,7 +91,7 @@ def _plot(plot: plots.Plot) -> dict[str, Any]:
     series = [with_all_fields(series) | {"path": series.path} for series in plot.series]
     area = {"left": plots.LEFT, "right": plots.RIGHT, "top": plots.TOP, "bottom": plots.BOTTOM}
     axes = {"x_title": plot.x_title, "x_ticks": plot.x_ticks, "y_ticks": plot.y_ticks}
-    return {"title": plot.title, "series": series, "area": area, **axes}
+    return {"title": plot.title, "series": series, "thresholds": plot.thresholds, "area": area, **axes}
 
 
 def _options(plan: SweepPlan) -> dict[str, Any]:

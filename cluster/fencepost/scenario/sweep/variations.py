@@ -10,16 +10,27 @@ from dataclasses import dataclass
 from fencepost.base.config.configs import TOPIC_DEFINITIONS
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.planning.plan import Plan
+from fencepost.scenario.sweep.ranges import is_range
 
 _TOKEN = re.compile(r""""(?:\\.|[^"\\])*"|'[^']*'|.""", re.DOTALL)
 
 
 @dataclass(frozen=True, slots=True)
 class Variation:
-    """`name` is what the user called the setting. Each value is YAML, as after `--set PATH=`."""
+    """`name` is what the user called the setting. Each value is YAML, as after `--set PATH=`, or a range."""
 
     name: str
     values: tuple[str, ...]
+
+    @property
+    def has_range(self) -> bool:
+        """Whether a value is written as `LOW..HIGH`."""
+        return any(map(is_range, self.values))
+
+    @property
+    def stated_values(self) -> list[str]:
+        """The values, with the two ends in place of a range."""
+        return [end for value in self.values for end in (value.split("..") if is_range(value) else [value])]
 
 
 def parse_variation(text: str) -> Variation:
@@ -38,8 +49,16 @@ def parse_variation(text: str) -> Variation:
 
 
 def variations_of(values_by_name: Mapping[str, Sequence[object]]) -> list[Variation]:
-    """Return the variations that a scenario or a Python caller states."""
-    return [Variation(name, tuple(map(value_text, values))) for name, values in values_by_name.items()]
+    """Return the variations that a scenario or a Python caller states. Raises ScenarioError."""
+    variations = []
+    for name, values in values_by_name.items():
+        if not isinstance(values, str):
+            variations.append(Variation(name, tuple(map(value_text, values))))
+        elif is_range(values):
+            variations.append(Variation(name, (values,)))
+        else:
+            raise ScenarioError([f"sweep/vary/{name}: write a list, such as [1, all], or a range, such as 1s..60s"])
+    return variations
 
 
 def value_text(value: object) -> str:

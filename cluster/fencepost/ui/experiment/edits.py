@@ -6,6 +6,7 @@ from collections.abc import Sequence
 
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.scenario.language.document import read_value
+from fencepost.scenario.sweep.ranges import is_range
 from fencepost.scenario.sweep.variations import Variation
 from fencepost.ui.experiment.draft import ExperimentDraft
 from fencepost.ui.experiment.faults import new_step
@@ -60,7 +61,7 @@ def _with_typed(draft: ExperimentDraft, path: str, index: int, typed: str) -> Ex
     name = next((name for name in variations if path in draft.paths_of(name)), "")
     paths = draft.paths_of(name) if name else [path]
     draft = draft.changed(changes=tuple(change for change in _whole_changes(draft) if _path(change) not in paths))
-    if len(values) > 1:
+    if len(values) > 1 or is_range(values[0]):
         name = name or _short_name(draft, path)
         return _with_variations(draft, list((variations | {name: Variation(name, tuple(values))}).values()))
     written = written_values(draft.document)
@@ -124,9 +125,8 @@ def _with_valid_base(draft: ExperimentDraft) -> ExperimentDraft:
     """
     if not draft.source.vary or valid_plan(draft) is not None:
         return draft
-    first = draft.changed(
-        changes=(*draft.source.changes, *(f"{variation.name}={variation.values[0]}" for variation in draft.variations))
-    )
+    firsts = [f"{variation.name}={variation.stated_values[0]}" for variation in draft.variations]
+    first = draft.changed(changes=(*draft.source.changes, *firsts))
     return first.as_file if valid_plan(first) is not None and not first.as_file.source.changes else draft
 
 

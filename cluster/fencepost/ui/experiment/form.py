@@ -110,7 +110,7 @@ def _common_defaults(draft: ExperimentDraft, plan: Plan) -> dict[str, str]:
     others += [
         draft.changed(changes=(*changes, f"{variation.name}={text}"))
         for variation in draft.variations
-        for text in variation.values
+        for text in variation.stated_values
     ]
     if len(others) > _COMPARED_PLANS_MAX:
         return dict.fromkeys(defaults, "")

@@ -21,7 +21,7 @@ from fencepost.scenario import ScenarioError, line_of, make_all_plans
 from fencepost.scenario.explore.process_pool import ProcessPool, worker_count
 from fencepost.scenario.sweep.combinations import check_stated_sweep
 from fencepost.scenario.sweep.results import SweepResults
-from fencepost.scenario.sweep.runs import simulate_all
+from fencepost.scenario.sweep.rounds import simulate_all
 from fencepost.scenario.sweep.summary import sweep_summary
 from fencepost.scenario.sweep.variations import override_warning
 from fencepost.ui.experiment.commands import command_of, replay_of
@@ -75,12 +75,12 @@ def run_sweep(arguments: Mapping[str, Any], emit: Emit) -> dict[str, Any]:
     if is_large and arguments.get("asked") is not True:
         return {"unasked": sweep.run_count}
     results = SweepResults(sweep, "sim", partial(replay_of, draft))
-    emit({"progress": {"done": 0, "total": sweep.run_count, "csv": ""}, "scenario": _fixed_scenario(draft)})
+    emit({"progress": {"done": 0, "total": results.expected_count, "csv": ""}, "scenario": _fixed_scenario(draft)})
     next_report_s = 0.0
     with ProcessPool(worker_count(sweep.run_count, None)) as pool:
         for run in simulate_all(sweep, pool):
             results.add(run)
-            if time.monotonic() >= next_report_s or results.run_count == sweep.run_count:
+            if time.monotonic() >= next_report_s or results.is_complete:
                 began_s = time.monotonic()
                 emit(_report(results))
                 next_report_s = began_s + (time.monotonic() - began_s) / _REPORTING_SHARE
@@ -90,7 +90,7 @@ def run_sweep(arguments: Mapping[str, Any], emit: Emit) -> dict[str, Any]:
 def _report(results: SweepResults) -> dict[str, Any]:
     csv = io.StringIO()
     write_csv(results.rows(), csv)
-    progress = {"done": results.run_count, "total": results.plan.run_count, "csv": csv.getvalue()}
+    progress = {"done": results.run_count, "total": results.expected_count, "csv": csv.getvalue()}
     return {"comparison": sweep_summary(results), "progress": progress}
 
 
@@ -123,6 +123,7 @@ def _form(draft: ExperimentDraft) -> dict[str, Any]:
         variants = draft.written.get("variants")
         form["known_variants"] = list(variants) if isinstance(variants, dict) else []
         form["combinations"] = draft.combination_count
+        form["has_range"] = any(variation.has_range for variation in draft.variations)
         form["groups"] = list(map(asdict, setting_groups(draft)))
         if (plan := valid_plan(draft)) is not None:
             form["has_programs"] = bool(plan.programs)

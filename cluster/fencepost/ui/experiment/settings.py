@@ -8,18 +8,15 @@ from pydantic import BaseModel
 from pydantic.fields import FieldInfo
 
 from fencepost.base.config.client_configs import BOOLEANS, WORDS, WORDS_IN_ANY_CASE
-from fencepost.base.config.configs import DEFINITIONS, TOPIC_DEFINITIONS, Configs
+from fencepost.base.config.configs import DEFINITIONS, TOPIC_DEFINITIONS
 from fencepost.base.config.types import Basis, ConfigDefinition
-from fencepost.base.features import VERSION_CONFIG
-from fencepost.base.kafka_releases import newest_release
-from fencepost.client.consumer.config import ConsumerConfig
-from fencepost.client.producer.config import ProducerConfig
 from fencepost.scenario import Plan
 from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.language.keys.cluster import ClusterSection, Topic
 from fencepost.scenario.language.keys.scenario import Scenario
 from fencepost.scenario.language.keys.steps import FullStep
 from fencepost.scenario.language.setting_names import setting_paths
+from fencepost.scenario.language.setting_values import known_values
 from fencepost.ui.experiment.scenario_text import one_value
 
 _MEANINGS = {
@@ -45,24 +42,10 @@ _MEANINGS = {
 
 def known_settings(plan: Plan) -> dict[str, str]:
     """Return the path of each setting that the search offers, with the value that applies if that is known."""
-    scenario, cluster = plan.scenario, plan.cluster
+    scenario = plan.scenario
     paths = ["step-jitter", "measure/from", "measure/until", *filter(_has_effect, setting_paths(scenario))]
     for section in ("network", "storage", "capacity", "restarts"):
         paths += [f"cluster/{section}/{key}" for key in _fields(type(getattr(scenario.cluster, section)))]
-    values: dict[str, Any] = {
-        "cluster/brokers": len(cluster.brokers),
-        "cluster/controllers": len(cluster.controllers),
-        "cluster/profile": cluster.profile,
-    }
-    configs = Configs.of(
-        {**cluster.presets, **cluster.properties, VERSION_CONFIG: newest_release(cluster.config_release)},
-        cluster.profile,
-    )
-    values |= {f"cluster/config/{name}": configs.text(name) for name in DEFINITIONS}
-    for name, topic in scenario.cluster.topics.items():
-        own: dict[str, Any] = {"partitions": topic.partitions, "replication-factor": topic.replication_factor}
-        own |= {f"config/{key}": configs.text(config.name) for key, config in TOPIC_DEFINITIONS.items()}
-        values |= {f"cluster/topics/{name}/{key}": value for key, value in own.items()}
     for name, client in plan.clients.items():
         keys = [
             "starts",
@@ -70,7 +53,7 @@ def known_settings(plan: Plan) -> dict[str, str]:
             *(["on-poison"] if client.consume and client.group else []),
         ]
         paths += [f"clients/{name}/{key}" for key in keys if name in scenario.clients]
-        values |= {f"clients/{name}/{key}": value for key, value in _client_values(client).items()}
+    values = known_values(plan)
     return {path: _default_text(values.get(path)) for path in paths}
 
 
@@ -93,18 +76,6 @@ def _default_text(value: Any) -> str:
     if value is None:
         return ""
     return one_value(value) if isinstance(value, bool) or "," in str(value) else str(value)
-
-
-def _client_values(client: Client) -> dict[str, Any]:
-    values = {"library": client.library, "acks": client.acks, "on-poison": client.on_poison}
-    if client.library != "java" or client.share_group or client.transact:
-        return values
-    config = (
-        ProducerConfig.from_properties(client.producer_properties)
-        if client.produce
-        else ConsumerConfig.from_properties(client.consumer_properties)
-    )
-    return values | {f"config/{name}": getattr(config, name.replace(".", "_")) for name in config.names()}
 
 
 def _has_effect(path: str) -> bool:

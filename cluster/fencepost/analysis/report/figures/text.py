@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import textwrap
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
@@ -17,6 +18,8 @@ from fencepost.base.plain_text import shown
 _GAP = 2
 _TITLE_LINES_MAX = 3
 _WORD_LENGTH_MAX = 40
+_LABEL_LENGTH_MAX = 24
+_PART_OF_SETTING = re.compile(r"[^./]*[./]|[^./]+")
 _LABELS_WIDTH_MIN, _LABELS_WIDTH_MAX = 20, 56
 """A longer label gets a line of its own. Labels without a heading do so sooner, to leave room for the columns."""
 
@@ -47,6 +50,39 @@ class _Column(NamedTuple):
 
 def table_lines(table: Table, *, with_medians: bool = False, widens: bool = False) -> list[str]:
     """Return a line for each row. `with_medians` adds one below each row whose runs differ."""
+    return grid_lines(table.headings, *_titles_and_rows(table, with_medians=with_medians), widens=widens)
+
+
+def single_block_lines(table: Table, *, with_medians: bool = False) -> list[str]:
+    """Like `table_lines`, with each row once. Headings wrap and labels are shortened, which may not suffice."""
+    titles, rows = _titles_and_rows(table, with_medians=with_medians)
+    headings = [shown(heading) for heading in table.headings]
+    lines = aligned([[*headings, *titles], *([*row.labels, *row.cells] for row in rows)])
+    if max(map(columns_of, lines)) <= WIDTH:
+        return lines
+    labels = list(zip(*(row.labels for row in rows), strict=True))
+    settings = [_column_of([heading], cells) for heading, cells in zip(headings, labels, strict=True)]
+    figures = [_column(title, [row.cells[index] for row in rows]) for index, title in enumerate(titles)]
+    if sum(column.width + _GAP for column in (*settings, *figures)) - _GAP > WIDTH:
+        settings = list(map(_narrow_setting, headings, labels))
+    return list(_block_lines([*settings, *figures], rows, has_remarks=False))
+
+
+def _narrow_setting(heading: str, labels: Sequence[str]) -> _Column:
+    """Break a setting's name after its dots and slashes, and shorten its values if they still differ then."""
+    short = [shortened(label, _LABEL_LENGTH_MAX, keeps_end=True) for label in labels]
+    cells = short if len(set(short)) == len(set(labels)) else labels
+    parts = _PART_OF_SETTING.findall(heading)
+    width = max(map(len, [*parts, *cells]))
+    lines = [""]
+    for part in parts:
+        if len(lines[-1] + part) > width:
+            lines.append("")
+        lines[-1] += part
+    return _column_of(lines, cells)
+
+
+def _titles_and_rows(table: Table, *, with_medians: bool) -> tuple[list[str], list[TextRow]]:
     verdict_heading = ["verdict"] if any(row.verdict for row in table.rows) else []
     rows = []
     for row in table.rows:
@@ -56,9 +92,7 @@ def table_lines(table: Table, *, with_medians: bool = False, widens: bool = Fals
         if with_medians and spread:
             medians = [row.median_text(figure) if figure in spread else "" for figure in table.columns]
             rows.append(TextRow(["  median"], [""] * len(verdict) + medians))
-    return grid_lines(
-        table.headings, [*verdict_heading, *(figure.title for figure in table.columns)], rows, widens=widens
-    )
+    return [*verdict_heading, *(figure.title for figure in table.columns)], rows
 
 
 def time_legend(table: Table, *, follows_lanes: bool = False) -> list[str]:
@@ -133,7 +167,11 @@ def _column(title: str, cells: Sequence[str]) -> _Column:
     width = max(map(len, [*words, *cells]))
     while len(lines := textwrap.wrap(" ".join(words), width, break_on_hyphens=False)) > _TITLE_LINES_MAX:
         width += 1
-    return _Column(lines, cells, max(map(columns_of, [*lines, *cells])))
+    return _column_of(lines, cells)
+
+
+def _column_of(title: Sequence[str], cells: Sequence[str]) -> _Column:
+    return _Column(title, cells, max(map(columns_of, [*title, *cells])))
 
 
 def _block_lines(columns: Sequence[_Column], rows: Sequence[TextRow], *, has_remarks: bool) -> Iterator[str]:

@@ -99,7 +99,7 @@ class Variant(Strict):
 class SweepSection(Strict):
     """What `run --sweep` runs: every combination of the values in `vary`, which are listed by path or short name."""
 
-    vary: dict[str, list[Any]] = Field(min_length=1)
+    vary: dict[str, list[Any] | str] = Field(min_length=1, description="A list of values, or a range such as 1s..60s.")
     seeds: int = Field(default=1, ge=1, le=SEEDS_MAX)
     variants: TextList = Field(default_factory=list, description="Run these, and not the scenario as written.")
     figures: TextList = Field(default_factory=list, description="The columns and plots, such as lost or wait_s.")

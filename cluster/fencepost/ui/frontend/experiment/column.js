@@ -10,7 +10,7 @@ import { sharing } from "./sharing.js";
 import { isSweep, sweep } from "./sweep.js";
 import { mistakes, overridesNotice, yamlEditor } from "./yaml-editor.js";
 
-const USUAL_HELP = "Give a setting several values to compare them: select its +, or type 0, 1, all.";
+const USUAL_HELP = "Give a setting several values to compare them: select its +, or type 0, 1, all. To search, type 1s..60s.";
 
 /** @type {ExperimentDraft | null} */ let current = null;
 
@@ -144,9 +144,9 @@ function runButton(draft) {
   // The second half of a double click on Run must not cancel it.
   if (sweep.cancel) return button("Cancel", ({ detail }) => detail < 2 && sweep.cancel?.(), "outline", props);
   if (!draft?.form) return null;
-  const { combinations, seeds, problems } = draft.form;
+  const { combinations, seeds, problems, has_range: hasRange } = draft.form;
   const size = [combinations > 1 && count(combinations, "combination"), seeds > 1 && count(seeds, "seed")];
-  const label = `Run ${size.filter(Boolean).join(" × ")}`.trim();
+  const label = hasRange ? "Find the threshold" : `Run ${size.filter(Boolean).join(" × ")}`.trim();
   const isBlocked = problems.length > 0 && !draft.pendingCount && !draft.typed.size && draft.typedText === null;
   return button(label, () => draft.run(), "primary", { ...props, "aria-disabled": String(isBlocked) });
 }

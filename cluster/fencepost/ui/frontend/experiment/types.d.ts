@@ -14,6 +14,7 @@ type ExperimentForm = {
   has_programs?: boolean;
   targets: FaultTarget[];
   combinations: number;
+  has_range?: boolean;
   seeds: number;
   variants: string[];
   known_variants: string[];

@@ -84,7 +84,7 @@ function plotPoint(
 }
 
 /** @param {Plot} plot @param {OpenRow} open */
-function plotFigure({ title, x_title: xTitle, x_ticks: xTicks, y_ticks: yTicks, series, area }, open) {
+function plotFigure({ title, x_title: xTitle, x_ticks: xTicks, y_ticks: yTicks, thresholds = [], series, area }, open) {
   const { left, right, top, bottom } = area;
   /** @param {number} i @param {string} d @param {Child} points */
   const line = (i, d, points = null) =>
@@ -109,6 +109,10 @@ function plotFigure({ title, x_title: xTitle, x_ticks: xTicks, y_ticks: yTicks, 
       ]),
       xTicks.map(([x, label]) => h("text.middle", { x, y: bottom + 28 }, label)),
       h("text.middle", { x: (left + right) / 2, y: bottom + 52 }, xTitle),
+      thresholds.map(([x, label]) => [
+        h("path.threshold", { d: `M${x} ${top - 8}V${bottom + 8}` }),
+        h("text.middle.bold", { x, y: top - 14 }, thresholds.length > 1 ? label : `threshold ${label}`),
+      ]),
       series.map(({ path, points }, i) =>
         line(
           i,

@@ -114,6 +114,7 @@ type Plot = {
   x_title: string;
   x_ticks: [number, string][];
   y_ticks: [number, string][];
+  thresholds?: [number, string][];
   area: Record<"left" | "right" | "top" | "bottom", number>;
   series: { label: string; path: string; points: PlotPoint[] }[];
 };

@@ -1,0 +1,60 @@
+"""The values that apply to a scenario's settings, whether or not it states them."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from fencepost.base.config.configs import DEFINITIONS, TOPIC_DEFINITIONS, Configs
+from fencepost.base.features import VERSION_CONFIG
+from fencepost.base.kafka_releases import newest_release
+from fencepost.client.consumer.config import ConsumerConfig
+from fencepost.client.producer.config import ProducerConfig
+from fencepost.scenario.language.document import Document
+from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.language.planning.plan import Plan
+
+
+def stated_value(document: Document, path: str, default: Any = None) -> Any:
+    """Return what a scenario states at a whole path. Steps and checks go by their IDs."""
+    value: Any = document
+    for part in path.split("/"):
+        if isinstance(value, list):
+            value = {item.get("id"): item for item in value if isinstance(item, dict)}
+        if not isinstance(value, dict) or part not in value:
+            return default
+        value = value[part]
+    return value
+
+
+def known_values(plan: Plan) -> dict[str, Any]:
+    """Return the values that are known, by path. A topic's configs are those that it would inherit."""
+    scenario, cluster = plan.scenario, plan.cluster
+    values: dict[str, Any] = {
+        "cluster/brokers": len(cluster.brokers),
+        "cluster/controllers": len(cluster.controllers),
+        "cluster/profile": cluster.profile,
+    }
+    configs = Configs.of(
+        {**cluster.presets, **cluster.properties, VERSION_CONFIG: newest_release(cluster.config_release)},
+        cluster.profile,
+    )
+    values |= {f"cluster/config/{name}": configs.text(name) for name in DEFINITIONS}
+    for name, topic in scenario.cluster.topics.items():
+        own: dict[str, Any] = {"partitions": topic.partitions, "replication-factor": topic.replication_factor}
+        own |= {f"config/{key}": configs.text(config.name) for key, config in TOPIC_DEFINITIONS.items()}
+        values |= {f"cluster/topics/{name}/{key}": value for key, value in own.items()}
+    for name, client in plan.clients.items():
+        values |= {f"clients/{name}/{key}": value for key, value in _client_values(client).items()}
+    return values
+
+
+def _client_values(client: Client) -> dict[str, Any]:
+    values = {"library": client.library, "acks": client.acks, "on-poison": client.on_poison}
+    if client.library != "java" or client.share_group or client.transact:
+        return values
+    config = (
+        ProducerConfig.from_properties(client.producer_properties)
+        if client.produce
+        else ConsumerConfig.from_properties(client.consumer_properties)
+    )
+    return values | {f"config/{name}": getattr(config, name.replace(".", "_")) for name in config.names()}

@@ -1,0 +1,87 @@
+"""Runs a sweep in rounds. A list of values needs one, and a range as many as its searches ask for."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass, field
+from decimal import Decimal
+
+from fencepost.analysis.verdicts import PASS
+from fencepost.scenario.errors import ScenarioError
+from fencepost.scenario.explore.pools import Pool
+from fencepost.scenario.sweep.combinations import Combination, SweepPlan, with_range_value
+from fencepost.scenario.sweep.missing_check import missing_check_problem
+from fencepost.scenario.sweep.runs import MeasuredRun, simulate
+from fencepost.scenario.sweep.search import Answer, next_step
+
+
+@dataclass
+class Search:
+    """The search of one combination of the other settings. `start` is that combination at the range's low end."""
+
+    start: Combination
+    combinations: dict[Decimal, Combination] = field(default_factory=dict)
+    outcomes: dict[Decimal, dict[int, bool]] = field(default_factory=dict)
+    answer: Answer | None = None
+
+
+class Searches:
+    """The state of a sweep with a range. The last run of a round schedules the next round."""
+
+    def __init__(self, plan: SweepPlan) -> None:
+        assert plan.span is not None
+        self._plan, self.span = plan, plan.span
+        low = self.span.text(self.span.low)
+        self.all = [Search(each) for each in plan.combinations if each.values[plan.range_index] == low]
+        self.pending: dict[tuple[Combination, int], tuple[Search, Decimal]] = {}
+        self._schedule()
+
+    def add(self, run: MeasuredRun) -> None:
+        """Record a pending run. Raises ScenarioError if a value of the next round is invalid."""
+        search, value = self.pending.pop((run.combination, run.seed))
+        search.outcomes.setdefault(value, {})[run.seed] = run.verdict == PASS.run
+        if not self.pending:
+            self._schedule()
+
+    @property
+    def combinations(self) -> list[Combination]:
+        """The rows of the table so far, with the values of each search in ascending order."""
+        return [search.combinations[value] for search in self.all for value in sorted(search.combinations)]
+
+    @property
+    def remaining_runs(self) -> int:
+        """An estimate, which is 0 only at the end."""
+        return max(len(self.pending), sum(len(self._plan.seeds) for search in self.all if search.answer is None))
+
+    def _schedule(self) -> None:
+        for search in self.all:
+            step = next_step(self.span, self._plan.seeds, search.outcomes)
+            if isinstance(step, Answer):
+                search.answer = step
+                continue
+            for value, seed in step:
+                if value not in search.combinations:
+                    search.combinations[value] = with_range_value(self._plan, search.start, self.span.text(value))
+                self.pending[search.combinations[value], seed] = search, value
+
+
+def run_all(
+    sweep: SweepPlan, run_round: Callable[[Iterable[tuple[Combination, int]]], Iterable[MeasuredRun]]
+) -> Iterator[MeasuredRun]:
+    """Yield the runs as they end. Raises ScenarioError for a range that no check can decide."""
+    if sweep.span is None:
+        yield from run_round(sweep.runs())
+        return
+    if sweep.unchecked:
+        samples = run_round((combination, sweep.seeds[0]) for combination in sweep.unchecked)
+        raise ScenarioError([missing_check_problem(sweep.unchecked[0].variant, [run.figures for run in samples])])
+    searches = Searches(sweep)
+    while searches.pending:
+        for run in run_round(list(searches.pending)):
+            yield run
+            searches.add(run)
+
+
+def simulate_all(sweep: SweepPlan, pool: Pool) -> Iterator[MeasuredRun]:
+    """Like `run_all`, in the simulator."""
+    return run_all(sweep, lambda runs: pool.map_unordered(simulate, ((sweep.document, *run) for run in runs)))
