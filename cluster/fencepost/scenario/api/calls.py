@@ -31,8 +31,9 @@ from fencepost.scenario.library import scenario_file
 from fencepost.scenario.run.backends.launch import World, replay_command, require_backend, run_in
 from fencepost.scenario.run.output.records import records_of
 from fencepost.scenario.sweep.combinations import Combination, StatedSweep, SweepPlan, plan_sweep, stated_sweep
+from fencepost.scenario.sweep.ranges import is_range
 from fencepost.scenario.sweep.results import SweepResults
-from fencepost.scenario.sweep.runs import simulate_all
+from fencepost.scenario.sweep.rounds import simulate_all
 from fencepost.scenario.sweep.variations import value_text, variations_of
 
 Source: TypeAlias = str | PathLike[str] | Mapping[str, Any]
@@ -72,6 +73,8 @@ def sweep(
 ) -> Sweep:
     """Simulate every combination of the values in `vary`, or the scenario's own sweep, on `seeds` seeds from `seed` on.
 
+    One setting may have a range in place of a list, such as `"1s..60s"`.
+
     After an interrupt or the loss of a Dask `scheduler`, it warns and returns the finished runs, and the sweep does not
     pass. Raises as `run` does.
     """
@@ -106,7 +109,7 @@ def sweep(
         if not results.run_count:
             raise
         cause = error.cause if isinstance(error, LabError) else "The sweep was interrupted."
-        warnings.warn(f"{cause} Only {results.run_count} of {planned.run_count} runs finished.", stacklevel=2)
+        warnings.warn(f"{cause} Only {results.run_count} of {results.expected_count} runs finished.", stacklevel=2)
     return Sweep(results)
 
 
@@ -130,10 +133,16 @@ def _planned(document: Document, variant: str | None, settings: Mapping[str, obj
 
 
 def _as_lists(vary: Mapping[str, Iterable[object]]) -> dict[str, list[object]]:
+    lists: dict[str, list[object]] = {}
     for name, values in vary.items():
-        if isinstance(values, str) or not isinstance(values, Iterable):
-            raise TypeError(f"the values of {name!r} must be a list, such as [1, 'all'], not {values!r}")
-    return {name: list(values) for name, values in vary.items()}
+        if isinstance(values, str) and is_range(values):
+            lists[name] = [values]
+        elif isinstance(values, Iterable) and not isinstance(values, str):
+            lists[name] = list(values)
+        else:
+            expected = "a list, such as [1, 'all'], or a range, such as '1s..60s'"
+            raise TypeError(f"the values of {name!r} must be {expected}, not {values!r}")
+    return lists
 
 
 def _replay(file: Path | None, on: World, combination: Combination, seed: int) -> str:
