@@ -203,7 +203,7 @@ def closing_line(results: Sequence[RunResult]) -> str:
     if len(results) != 1:
         return closing_line_of_several(verdicts, sum(bool(unchecked_loss(result)) for result in results))
     result, verdict = results[0], verdicts[0]
-    is_unlimited = verdict is PASS and result.outages and not any(check.may_limit_outage for check in result.checks)
+    is_unlimited = verdict is PASS and has_unlimited_outage(result)
     notes = [unchecked_loss(result), "None of them limits outages." if is_unlimited else ""]
     scope = _OWN_TOPICS_ONLY if verdict is PASS and result.checked_topics else ""
     return verdict.closing_line(f"{checks_text(result)}{scope}. {next(filter(None, notes), '')}".rstrip())
@@ -221,6 +221,11 @@ def unchecked_loss(result: RunResult) -> str:
     """Return the sentence that must accompany the PASS of a run that lost records, unless a check failed on purpose."""
     is_plain_pass = result.verdict == PASS.run and not fails_on_purpose(result)
     return harm.harms(result)[0] if is_plain_pass and harm.has_loss(result) else ""
+
+
+def has_unlimited_outage(result: RunResult) -> bool:
+    """Whether a run had an outage, and no check that one could violate."""
+    return bool(result.outages) and not any(check.may_limit_outage for check in result.checks)
 
 
 def fails_on_purpose(result: RunResult) -> bool:

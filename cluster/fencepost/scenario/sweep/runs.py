@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from fencepost.analysis.report.fault_duration import is_among
 from fencepost.analysis.report.figures.measurement import Figures, figures_of, waits_by_role, with_checked_terms
 from fencepost.analysis.report.remarks import Remark
+from fencepost.analysis.report.terminal import has_unlimited_outage
 from fencepost.analysis.report.variants import verdict_label
 from fencepost.analysis.verdicts import BY_NAME, PASS
 from fencepost.lab.errors import COULD_NOT_START, USAGE, LabError
@@ -74,7 +75,7 @@ class MeasuredRun:
             has_lost_in_overtime=result.overtime is not None and result.overtime.lost > 0,
             has_outlasted_timeouts=result.has_outlasted_timeouts,
             unexpected_checks=tuple(sorted(unexpected, key=lambda check: check[1] == "unknown")),
-            has_unlimited_outage=bool(result.outages) and not any(check.may_limit_outage for check in result.checks),
+            has_unlimited_outage=has_unlimited_outage(result),
         )
 
     @property
