@@ -10,7 +10,7 @@ import { sharing } from "./sharing.js";
 import { isSweep, sweep } from "./sweep.js";
 import { mistakes, overridesNotice, yamlEditor } from "./yaml-editor.js";
 
-const USUAL_HELP = "Give a setting several values to compare them: select its +, or type 0, 1, all. To search, type 1s..60s.";
+const USUAL_HELP = "Give a setting several values to compare them: select its +, or type 0, 1, all, or 1s..60s.";
 
 /** @type {ExperimentDraft | null} */ let current = null;
 
