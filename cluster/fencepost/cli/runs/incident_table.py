@@ -13,8 +13,8 @@ from fencepost.analysis.report.figures.text import TextRow, grid_lines, time_leg
 from fencepost.analysis.report.variants import compare
 from fencepost.base.plain_text import shown
 
-_ACKED = Figure("acked")
-"""It is no harm, and mirrors the sends that failed."""
+_OMITTED = ("acked", "rebalances", "moved")
+"""They only mirror the sends that failed and the waits of a group."""
 
 
 def incident_table(results: Sequence[RunResult]) -> str:
@@ -51,7 +51,7 @@ def _other_figures(table: Table, *, leads_with_time: bool) -> list[Figure]:
 
     One outage shows in many times, such as each client's wait, so the others would repeat these.
     """
-    figures = [figure for figure in table.columns if not figure.definition.is_secondary and figure != _ACKED]
+    figures = [figure for figure in table.columns if not figure.definition.is_secondary and figure.kind not in _OMITTED]
     counts = dict.fromkeys(Figure(figure.kind) for figure in figures if not figure.is_time)
     has_loss = any(table.values(LOST)) or any(row.has_unknown(LOST) for row in table.rows)
     chosen = [figure for figure in counts if table.differs(figure) or (figure == LOST and has_loss)]
