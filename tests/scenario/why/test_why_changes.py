@@ -1,5 +1,6 @@
 """Every change is a valid scenario that differs in one respect, and a difference within the seeds' spread is none."""
 
+import json
 from pathlib import Path
 
 import pytest
@@ -48,6 +49,50 @@ def plan_with(label):
 
 def actions(plan):
     return [step.id for step in plan.steps if step.action is not None]
+
+
+def group_remedies(worker, cluster=None, **others):
+    """Return the plan with each remedy for a backlog of a group that reads six partitions."""
+    clients = {"worker": {"consume": "orders", "group": "g", **worker}, **others}
+    cluster = {"topics": {"orders": {"partitions": 6}}, **(cluster or {})}
+    document = read_document(json.dumps({"lab": "v2", "name": "group", "cluster": cluster, "clients": clients}))
+    tried = remedies(make_plan(document), ["pending"])
+    return {change.label.removeprefix("with "): make_plan(change.applied_to(document)) for _, change in tried}
+
+
+def test_new_protocol_replaces_the_configs_of_the_classic_one():
+    plans = group_remedies({"instances": 2, "config": {"session.timeout.ms": 9000}})
+    assert plans["group.protocol=consumer"].clients["worker-2"].config == {"group.protocol": "consumer"}
+    assert plans["static membership"].clients["worker-2"].config["group.instance.id"] == "worker-2"
+    assert "partition.assignment.strategy=cooperative-sticky" in plans
+
+
+@pytest.mark.parametrize(
+    ("worker", "cluster"),
+    [
+        ({"config": {"group.protocol": "consumer"}}, {}),
+        ({"library": "aiokafka"}, {}),
+        ({}, {"version": "3.9"}),
+        ({}, {"config": {"group.coordinator.rebalance.protocols": "classic"}}),
+    ],
+)
+def test_new_protocol_is_tried_only_where_it_applies(worker, cluster):
+    assert "group.protocol=consumer" not in group_remedies(worker, cluster)
+
+
+@pytest.mark.parametrize(
+    ("worker", "others", "counts"),
+    [
+        ({"work": "1s"}, {}, [2, 6]),
+        ({"work": "1s", "instances": 4}, {}, [6]),
+        ({"work": "1s", "instances": 6}, {}, []),
+        ({"instances": 2}, {}, []),
+        ({"work": "1s"}, {"second": {"consume": "orders", "group": "g"}}, []),
+    ],
+)
+def test_more_instances_are_tried_up_to_the_partitions(worker, others, counts):
+    tried = [label for label in group_remedies(worker, **others) if "instances" in label]
+    assert tried == [f"worker/instances={count}" for count in counts]
 
 
 def test_step_after_the_end_of_an_omitted_one_keeps_its_time():

@@ -8,12 +8,15 @@ from math import ceil
 from typing import Any
 
 from fencepost.base.config.configs import TOPIC_DEFINITIONS
+from fencepost.base.config.initial_levels import initial_level
 from fencepost.base.config.presets import REPLICATION_FACTORS
+from fencepost.base.features import DEFAULT_VERSION, GROUP_FEATURE, GROUP_PROTOCOLS
+from fencepost.base.plain_text import shown
 from fencepost.client.consumer.config import assignor_names
 from fencepost.lab.faults.actions import FaultAction
 from fencepost.lab.operations.models import SkipTime
-from fencepost.scenario.language.keys.client_configs import ASSIGNORS, accepted_configs
-from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.language.keys.client_configs import ASSIGNORS, CLASSIC_ONLY, accepted_configs
+from fencepost.scenario.language.keys.clients import INSTANCES_MAX, Client
 from fencepost.scenario.language.planning.plan import OperationAction, Plan, PlannedStep
 from fencepost.scenario.why.changes import Change, Origin, Path, patch_of
 from fencepost.scenario.why.values import broker_configs, client_number
@@ -118,7 +121,23 @@ def _is_classic_member(client: Client) -> bool:
 
 def _rebalances_eagerly(client: Client) -> bool:
     is_cooperative = assignor_names(client.config.get(ASSIGNORS, "")) == ["cooperative-sticky"]
-    return _is_classic_member(client) and client.library == "java" and not is_cooperative
+    return _is_classic_member(client) and client.library != "aiokafka" and not is_cooperative
+
+
+def _new_protocol(plan: Plan) -> Edits:
+    """Move the classic members to KIP-848, in which the broker has their timeouts and their assignor."""
+    configs = broker_configs(plan)
+    has_feature = initial_level(configs, GROUP_FEATURE, plan.cluster.config_release or DEFAULT_VERSION) >= 1
+    if not has_feature or "consumer" not in configs.text(GROUP_PROTOCOLS).split(","):
+        return {}
+    edits = _clients(_is_classic_member, {"group.protocol": "consumer"})(plan)
+    names = [name for _, name, *_ in edits]
+    return edits | {
+        ("clients", name, "config", config): None
+        for name in names
+        for config in CLASSIC_ONLY
+        if config in plan.stated_clients[name].config
+    }
 
 
 def _five_records_outlast_a_poll(client: Client) -> bool:
@@ -219,6 +238,12 @@ REMEDIES = (
         _LAG,
         _clients(_rebalances_eagerly, {ASSIGNORS: "cooperative-sticky"}),
         trade_off="moving a partition takes two rebalances",
+    ),
+    Remedy(
+        "group.protocol=consumer",
+        _LAG,
+        _new_protocol,
+        trade_off="it needs Kafka 4.0, and the brokers set the session timeout",
     ),
     Remedy(
         "a commit after each batch",
@@ -326,6 +351,23 @@ def _for_large_records(plan: Plan) -> Iterator[Remedy]:
             yield Remedy(label, ("failed", "lost", "dropped"), _fixed(edits), trade_off="requests need more memory")
 
 
+def _for_backlogs(plan: Plan) -> Iterator[Remedy]:
+    """Give a consumer whose work takes time twice as many instances, and then one for each partition."""
+    partitions = {topic.name: topic.partitions for topic in plan.cluster.topics}
+    for name, client in plan.stated_clients.items():
+        if client.group is None or not client.work:
+            continue
+        members = sum(other.instances or 1 for other in plan.stated_clients.values() if other.group == client.group)
+        if client.instances is None and members > 1:
+            continue  # a fault on this one member would hit all of its instances
+        count = client.instances or 1
+        spare = sum(partitions.get(topic, 1) for topic in client.read_topics) - members
+        most = min(count + spare, INSTANCES_MAX)
+        for wanted in sorted({min(2 * count, most), most} if most > count else ()):
+            edits = _fixed({("clients", name, "instances"): wanted})
+            yield Remedy(f"{shown(name)}/instances={wanted}", _LAG, edits, trade_off="more processes to run")
+
+
 def _clock_jump_us(step: PlannedStep) -> int:
     match step.action:
         case OperationAction(SkipTime() as skip):
@@ -367,7 +409,8 @@ def _for_expiry(plan: Plan) -> Iterator[Remedy]:
 
 def remedies(plan: Plan, harms: Collection[str]) -> Iterator[tuple[Remedy, Change]]:
     """Yield the remedies for some kinds of harm that would change the scenario."""
-    for remedy in (*REMEDIES, *_for_internal_topics(plan), *_for_large_records(plan), *_for_expiry(plan)):
+    of_plan = (*_for_internal_topics(plan), *_for_large_records(plan), *_for_backlogs(plan), *_for_expiry(plan))
+    for remedy in (*REMEDIES, *of_plan):
         if not set(harms).isdisjoint(remedy.harms) and (edits := remedy.edits(plan)):
             change = Change(
                 "remedy",

@@ -167,6 +167,7 @@ _CONSUMED_CHANGES = (
 )
 _POSITION_CHANGES = (*_CONSUMED_CHANGES, ConsumerPlaced.kind)
 _GROUP_CHANGES = (GroupStateChanged.kind,)
+_GROUP_COUNTS = ("rebalances", "moved")
 
 COUNTERS = {
     "sent": _SENT_CHANGES,
@@ -216,6 +217,7 @@ VALUES = (
     _names("group-state", _KEY, partial(_of_group, field="state"), _GROUP_CHANGES),
     _number("generation", _KEY, partial(_of_group, field="generation"), _GROUP_CHANGES),
     _number("members", _KEY, lambda view, key: size_of(_of_group(view, key, "members")), MEMBER_CHANGES),
+    *(_number(name, _KEY, partial(group_values.changes, figure=name), MEMBER_CHANGES) for name in _GROUP_COUNTS),
     _number("committed", _KEY, group_values.committed, (*MEMBER_CHANGES, *OFFSET_CHANGES)),
     _number("lag", _KEY, group_values.lag, GROUP_LAG_CHANGES, of_running_clients=True),
     _names("txn-state", _KEY, ClusterState.transaction_state, (TransactionStateChanged.kind,), needs_insight=True),
@@ -272,7 +274,7 @@ _SOURCES: dict[Argument, dict[str, sources.Source | None]] = {
         **dict.fromkeys(("zombie-leader", "lag"), sources.replicas),
         **dict.fromkeys(("lso", "compacting", "moving", "compactions"), sources.brokers_history),
     },
-    _KEY: dict.fromkeys(VALUES_OF[_KEY], sources.brokers),
+    _KEY: dict.fromkeys(VALUES_OF[_KEY], sources.brokers) | dict.fromkeys(_GROUP_COUNTS, sources.brokers_history),
     _RACK: {"rack": None},
     _CLIENT: {
         **dict.fromkeys((*COUNTERS, "bytes")),
@@ -302,6 +304,7 @@ UNNOTICED: dict[tuple[Argument, str], Unnoticed] = {
     (_PARTITION, "isr"): unnoticed.in_isr,
     (_KEY, "group-state"): unnoticed.in_group,
     (_KEY, "members"): unnoticed.in_group,
+    **{(_KEY, name): unnoticed.in_group for name in _GROUP_COUNTS},
     (_CLIENT, "assigned"): lambda view, client: unnoticed.in_any_group(view).intersection(
         view.setting.instances(client) or [client]
     ),

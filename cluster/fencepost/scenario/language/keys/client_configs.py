@@ -91,7 +91,7 @@ CLIENT_CONFIGS = _ANY_PRODUCER | _ANY_CONSUMER
 
 _MEMBERSHIP = {ASSIGNORS, "auto.commit.interval.ms", "group.instance.id", "group.protocol", "group.remote.assignor"}
 _FIXED_IN_A_COPY = {"auto.commit.interval.ms", "enable.auto.commit", "enable.idempotence"}
-_CLASSIC_ONLY = ("session.timeout.ms", "heartbeat.interval.ms", ASSIGNORS)
+CLASSIC_ONLY = ("session.timeout.ms", "heartbeat.interval.ms", ASSIGNORS)
 _SCENARIO_KEYS = {"acks": "acks", "group.id": "group", "transactional.id": "transactional-id"}
 _SET_BY_THE_SHARE_GROUP = {
     "auto.offset.reset": "group.share.auto.offset.reset",
@@ -207,7 +207,7 @@ def _name_problem(client: Client, name: str) -> str:
     if client.group is None and (name in _MEMBERSHIP or (name == "enable.auto.commit" and client.is_enabled(name))):
         return "needs a consumer group: add group: NAME"
     is_classic = client.config.get("group.protocol", "classic").lower() == "classic"
-    if name in _CLASSIC_ONLY and not is_classic:
+    if name in CLASSIC_ONLY and not is_classic:
         return "the broker sets this when group.protocol is consumer"
     return "needs group.protocol: consumer" if name == "group.remote.assignor" and is_classic else ""
 

@@ -29,7 +29,7 @@ _OF_INVARIANT = {
 _OF_GROUPS = ("skipped", "repeated", "aborted")
 _OF_TOPICS = ("lost", "duplicates", "blocked")
 _OF_REPLICAS = ("leader", "isr", "elr", "replicas")
-_OF_REBALANCES = ("group-state", "generation")
+_OF_REBALANCES = ("group-state", "generation", "rebalances", "moved")
 _SEND_ERRORS = ("failed", "unknown")
 
 
@@ -161,6 +161,8 @@ def _of_terms(condition: Expression) -> Iterator[Figure]:
         name, argument = term.function, term.subject
         if name in ("lost", "duplicates", "unknown"):
             yield Figure(name, argument)
+        elif name in ("rebalances", "moved"):
+            yield Figure(name, argument.removeprefix("group:"))
         elif name == "failed" or (name == "acked" and argument in condition.subjects_of("sent")):
             yield from (Figure(kind, argument) for kind in _SEND_ERRORS)
         elif name in ("leader", "all-partitions-led", "electable-partitions-led"):
