@@ -6,6 +6,8 @@ from fencepost.analysis.clients.group_values import changes
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.base.trace.events import PhaseBegan, Traced
 from fencepost.base.trace.groups import ConsumerAssigned, ConsumerGone, GroupAssigned, GroupStateChanged
+from fencepost.scenario import make_plan, read_document
+from fencepost.scenario.run.checks.evaluation import evaluate_trace
 
 BOTH = ("t-0", "t-1")
 
@@ -78,3 +80,12 @@ def test_a_static_member_of_the_new_protocol_is_the_same_owner():
 
 def test_unknown_without_the_epochs_of_the_group():
     assert counts(ConsumerAssigned("g", "a", 1, BOTH)) == (None, None)
+
+
+@pytest.mark.parametrize(
+    ("events", "outcome"), [(ALONE, "holds"), (ALONE[1:], "unknown")], ids=["with epochs", "as on Apache Kafka"]
+)
+def test_a_check_needs_the_epochs_of_the_group(events, outcome):
+    plan = make_plan(read_document("{lab: v2, name: n, expect: [{finally: rebalances(g) == 0}]}"))
+    result = evaluate_trace(plan.cluster, [Traced(1, "b1", event) for event in events], plan.checks)
+    assert result.checks[0].outcome == outcome

@@ -11,6 +11,7 @@ from fencepost.scenario import make_plan, read_document
 from fencepost.scenario.why import omissions
 from fencepost.scenario.why.changes import runnable
 from fencepost.scenario.why.comparison import Baseline
+from fencepost.scenario.why.guarantees import weakened
 from fencepost.scenario.why.remedies import remedies
 
 BUNDLED = Path(__file__).resolve().parents[3] / "scenarios"
@@ -93,6 +94,11 @@ def test_new_protocol_is_tried_only_where_it_applies(worker, cluster):
 def test_more_instances_are_tried_up_to_the_partitions(worker, others, counts):
     tried = [label for label in group_remedies(worker, **others) if "instances" in label]
     assert tried == [f"worker/instances={count}" for count in counts]
+
+
+def test_more_instances_weaken_no_guarantee():
+    plans = group_remedies({"work": "1s"})
+    assert weakened(plans["static membership"], plans["worker/instances=6"]) == ()
 
 
 def test_step_after_the_end_of_an_omitted_one_keeps_its_time():

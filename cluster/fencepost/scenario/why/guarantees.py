@@ -69,11 +69,11 @@ _RETRY_LIMITS = ("retries", "delivery.timeout.ms", "max.block.ms")
 def weakened(before: Plan, after: Plan) -> tuple[Weakening, ...]:
     """Return each way in which a plan with other settings guarantees less."""
     weakenings = [*_of_topics(before, after), *_of_brokers(before, after)]
-    for name, client in after.clients.items():
+    for name, client in after.stated_clients.items():
         if client.writes:
-            weakenings += _of_producer(before.clients[name], client)
+            weakenings += _of_producer(before.stated_clients[name], client)
         if client.read_topics:
-            weakenings += _of_reader(before.clients[name], client)
+            weakenings += _of_reader(before.stated_clients[name], client)
     return tuple(dict.fromkeys(weakenings))
 
 
@@ -81,8 +81,8 @@ def delays_discovery(before: Plan, after: Plan) -> bool:
     """Whether a client refreshes its metadata less often, and so finds the partitions that a step adds later."""
     if not any("add-partitions" in step for step in after.document.get("steps", ())):
         return False
-    for name, client in after.clients.items():
-        old, new = (client_number(version, "metadata.max.age.ms") for version in (before.clients[name], client))
+    for name, client in after.stated_clients.items():
+        old, new = (client_number(version, "metadata.max.age.ms") for version in (before.stated_clients[name], client))
         if old is not None and (new is None or new > old):  # a library's default is minutes
             return True
     return False

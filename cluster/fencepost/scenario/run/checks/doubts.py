@@ -10,6 +10,7 @@ from dataclasses import dataclass, field, replace
 from math import inf
 from typing import NamedTuple
 
+from fencepost.analysis.clients.group_values import has_unseen_rebalances
 from fencepost.analysis.cluster import unnoticed
 from fencepost.analysis.invariants.registry import INVARIANTS
 from fencepost.analysis.outages.queries.limits import unseen_latency_us
@@ -121,6 +122,14 @@ def missing_events(found: Found) -> Doubt:
 def trace_gap(found: Found) -> Doubt:
     """The check needs events that a node could not deliver."""
     return Doubt(found.gaps and f"the trace has a gap: {found.gaps}")
+
+
+def unseen_rebalances(found: Found) -> Doubt | None:
+    """Apache Kafka does not show when a group of the new protocol completes a rebalance."""
+    for group in found.condition.subjects_of("rebalances", "moved") if found.condition else ():
+        if has_unseen_rebalances(found.scope.view, group):
+            return Doubt(f"no evidence: this backend does not show the rebalances of {shown(group)}. Use --on sim")
+    return None
 
 
 def no_records(found: Found) -> Doubt | None:
@@ -291,6 +300,7 @@ def untried_fault(found: Found) -> Doubt | None:
 DOUBTS: Sequence[Callable[[Found], Doubt | None]] = (
     missing_events,
     trace_gap,
+    unseen_rebalances,
     no_records,
     uncertain_outage,
     skipped_time,
