@@ -31,10 +31,19 @@ def test_example_prints_the_documented_output(tmp_path: Path) -> None:
 @pytest.mark.live
 def test_sweep_has_the_documented_headline_table_and_plot(tmp_path: Path) -> None:
     (tmp_path / "orders.yaml").write_text("".join(blocks("tutorial.md", "yaml")))
-    ((command, shown),) = session(blocks("tutorial.md", "console")[-1])
+    ((command, shown),) = session(blocks("tutorial.md", "console")[-2])
     arguments = [sys.executable, "-m", *command.split(), "--report=sweep"]
     done = subprocess.run(arguments, cwd=tmp_path, capture_output=True, text=True, check=False)
     assert_shows(shown, done.stdout)
     medians = re.compile("<circle[^>]*>")
     drawn, documented = (tmp_path / "sweep/lost.svg").read_text(), (DOCS / "pictures/plots/lost.svg").read_text()
     assert medians.findall(drawn) == medians.findall(documented), "copy the tutorial's lost.svg to docs/pictures/plots"
+
+
+@pytest.mark.thorough
+@pytest.mark.live
+def test_range_has_the_documented_answer(tmp_path: Path) -> None:
+    (tmp_path / "orders.yaml").write_text("".join(blocks("tutorial.md", "yaml")))
+    ((command, shown),) = session(blocks("tutorial.md", "console")[-1])
+    arguments = [sys.executable, "-m", *command.split(), "--no-report"]
+    assert_shows(shown, subprocess.run(arguments, cwd=tmp_path, capture_output=True, text=True, check=False).stdout)
