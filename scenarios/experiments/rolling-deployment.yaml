@@ -21,11 +21,11 @@ steps:
 expect:
   - {id: complete, finally: worked-at-least-once}
 variants:
-  cooperative-sticky:
+  cooperative:
     patch:
       clients:
         worker: {config: {partition.assignment.strategy: org.apache.kafka.clients.consumer.CooperativeStickyAssignor}}
-  static-members:
+  static:
     patch: {clients: {worker: {config: {group.instance.id: worker}}}}
   new-protocol:
     patch: {clients: {worker: {config: {group.protocol: consumer, partition.assignment.strategy: null}}}}

@@ -4,6 +4,7 @@ import pytest
 
 from fencepost.analysis.report.figures.measurement import figures_of
 from fencepost.analysis.report.player import workloads_of
+from fencepost.analysis.report.variants import compare
 from fencepost.base.trace.events import StepFired
 from fencepost.base.trace.faults import ClientFaulted
 from fencepost.base.trace.waits import WorkloadStarted
@@ -159,6 +160,14 @@ def test_producer_that_is_retired_during_its_outage_need_not_recover():
 
 
 @pytest.mark.thorough
+@pytest.mark.parametrize(("step", "outcome"), [("scale: reader, to: 1", "holds"), ("stop: reader-2", "violated")])
+def test_records_do_not_wait_for_a_retired_consumer_without_a_group(step, outcome):
+    clients = f"shop: {{{SHOP}}}, reader: {{consume: orders, instances: 2}}"
+    run = run_of(f"{{at: 4s, {step}}}", "{finally: delay(reader) < 3s}", clients, overrides=("overtime=false",))
+    assert run.result.checks[0].outcome == outcome
+
+
+@pytest.mark.thorough
 def test_surge_starts_each_replacement_first_and_later_instances_keep_its_settings():
     run = run_of(
         "{at: 2s, rolling-restart: worker, surge: 1, up: 2s, set: {work: 7ms}}, {at: 8s, scale: worker, to: 3},"
@@ -169,6 +178,12 @@ def test_surge_starts_each_replacement_first_and_later_instances_keep_its_settin
     assert [event.work_us for event in events(run, WorkloadStarted) if event.group] == [0, 0, 7000, 7000, 7000]
     paused = next(event.targets for event in events(run, StepFired) if event.step == "all")
     assert paused == ("worker-3", "worker-4", "worker-5")
+
+
+@pytest.mark.thorough
+def test_variants_that_move_partitions_show_their_repeated_records():
+    results = [run_of(steps).result for steps in ("", "{at: 4s, rolling-restart: worker, down: 2s, up: 2s}")]
+    assert {"rebalances", "moved", "repeated"} <= {figure.kind for figure in compare(results).table.columns}
 
 
 @pytest.mark.thorough

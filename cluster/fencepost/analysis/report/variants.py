@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import NamedTuple
 
 from fencepost.analysis.outages.amount import Amount
@@ -10,7 +11,7 @@ from fencepost.analysis.outages.delay import Delay
 from fencepost.analysis.plurals import noun_for
 from fencepost.analysis.report.fault_duration import is_among
 from fencepost.analysis.report.figures.definitions import LOST, Figure
-from fencepost.analysis.report.figures.measurement import NOTABLE_WAIT_S, Figures, figures_of
+from fencepost.analysis.report.figures.measurement import NOTABLE_WAIT_S, Figures, figures_of, in_order
 from fencepost.analysis.report.figures.phrases import PREDICATES
 from fencepost.analysis.report.figures.table import Row, Table, table_of
 from fencepost.analysis.report.figures.text import lines_by_topic, table_lines, time_legend
@@ -89,8 +90,18 @@ def compare_runs(runs: Sequence[ComparedRun]) -> Comparison:
     has_targets = len({run.target for run in runs}) > 1
     names = [f"{run.name} on {run.target}" if has_targets else run.name for run in runs]
     rows = [Row([name], [run.figures], run.verdict_label) for name, run in zip(names, runs, strict=True)]
-    table, labels = table_of(["variant"], rows), _labels(runs, names)
+    table, labels = _with_cost_of_moves(table_of(["variant"], rows)), _labels(runs, names)
     return Comparison(table, labels, _headline(labels, table), _clients(table))
+
+
+def _with_cost_of_moves(table: Table) -> Table:
+    """If partitions moved, show the repeated records even if there are none, and no outage that equals its wait."""
+    if all(figure.kind != "moved" for figure in table.columns):
+        return table
+    waits = [table.cells(figure) for figure in table.columns if figure.kind == "wait"]
+    columns = {figure for figure in table.columns if figure.kind != "stall" or table.cells(figure) not in waits}
+    columns.update(figure for figure in table.others if figure.kind == "repeated")
+    return replace(table, columns=in_order(columns), others=in_order({*table.columns, *table.others} - columns))
 
 
 def name_of(result: RunResult) -> str:

@@ -37,6 +37,12 @@ class ClientFaulted(TraceEvent, frozen=True):
     state: str
 
 
+class ClientRetired(TraceEvent, frozen=True):
+    """`scale` or a surge has stopped an instance that is not meant to return."""
+
+    client: str
+
+
 class OffsetsReset(TraceEvent, frozen=True):
     """An operator step has set a group's committed offset."""
 

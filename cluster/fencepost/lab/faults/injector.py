@@ -33,7 +33,7 @@ from fencepost.base.log_dirs import TOP
 from fencepost.base.own_clients import OPERATOR
 from fencepost.base.security.tls import CertificateRule
 from fencepost.base.trace.events import StepEnded
-from fencepost.base.trace.faults import HealingBegan
+from fencepost.base.trace.faults import ClientRetired, HealingBegan
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.client.security import ClientSecurity
 from fencepost.lab.errors import USAGE, LabError, sentence
@@ -280,7 +280,12 @@ class FaultInjector:
     async def scale(self, added: Sequence[str], retired: Sequence[str]) -> None:
         """Start and gracefully stop instances. This is no fault, so there is nothing to heal."""
         starts = (self._processes.apply("start", name) for name in added)
-        await asyncio.gather(*starts, *(self._processes.apply("stop", name) for name in retired))
+        await asyncio.gather(*starts, *map(self._stop_retired, retired))
+
+    async def _stop_retired(self, name: str) -> None:
+        await self._processes.apply("stop", name)
+        if name in self.instances.retired:  # another step may have added it again meanwhile
+            self._target.emit(LAB, ClientRetired(name))
 
     async def inject(self, fault: FaultRecord) -> FaultRecord:
         """Inject a fault. Raises LabError if that fails; the part that took effect can still be healed."""

@@ -43,7 +43,7 @@ def known_values(plan: Plan) -> dict[str, Any]:
         own: dict[str, Any] = {"partitions": topic.partitions, "replication-factor": topic.replication_factor}
         own |= {f"config/{key}": configs.text(config.name) for key, config in TOPIC_DEFINITIONS.items()}
         values |= {f"cluster/topics/{name}/{key}": value for key, value in own.items()}
-    for name, client in plan.clients.items():
+    for name, client in plan.stated_clients.items():
         values |= {f"clients/{name}/{key}": value for key, value in _client_values(client).items()}
     return values
 

@@ -46,13 +46,13 @@ def known_settings(plan: Plan) -> dict[str, str]:
     paths = ["step-jitter", "measure/from", "measure/until", *filter(_has_effect, setting_paths(scenario))]
     for section in ("network", "storage", "capacity", "restarts"):
         paths += [f"cluster/{section}/{key}" for key in _fields(type(getattr(scenario.cluster, section)))]
-    for name, client in plan.clients.items():
+    for name, client in plan.stated_clients.items():
         keys = [
             "starts",
             *(["keys", "count"] if client.produce else []),
             *(["on-poison"] if client.consume and client.group else []),
         ]
-        paths += [f"clients/{name}/{key}" for key in keys if name in scenario.clients]
+        paths += [f"clients/{name}/{key}" for key in keys]
     values = known_values(plan)
     return {path: _default_text(values.get(path)) for path in paths}
 

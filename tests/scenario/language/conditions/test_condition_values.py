@@ -62,7 +62,7 @@ def test_values_change_only_on_their_declared_events() -> None:
         for value in VALUES
         for arguments in ([("group:g",), ("txn:t1",)] if value.name == "coordinator" else ARGUMENTS[value.argument])
     ]
-    state = ClusterState(plan.cluster.node_ids, ["b1", "b2", "b3"], ["c1", "c2"], plan.scenario.client_names)
+    state = ClusterState(plan.cluster.node_ids, ["b1", "b2", "b3"], ["c1", "c2"], plan.expansion.names)
     previous = [value.read(state, *arguments) for value, arguments in terms]
     changed, undeclared = set(), {}
     for traced in trace:
@@ -86,7 +86,7 @@ def test_overwritten_entries_change_only_on_their_declared_events() -> None:
     """The scenario above has too few voters to overwrite an entry."""
     (value,) = [value for value in VALUES if value.name == "overwritten-entries"]
     plan = make_plan(read_document((FOLDER / "lessons/47-log-repair.yaml").read_text()))
-    state = ClusterState(plan.cluster.node_ids, ["b1"], ["c1", "c2", "c3"], plan.scenario.client_names)
+    state = ClusterState(plan.cluster.node_ids, ["b1"], ["c1", "c2", "c3"], plan.expansion.names)
     changed_on = set()
     for traced in run_in_simulation(plan, 1, "", is_hashing=False).trace:
         before = value.read(state)

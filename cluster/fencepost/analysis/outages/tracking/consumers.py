@@ -25,7 +25,7 @@ from fencepost.base.own_clients import OWN_CLIENTS
 from fencepost.base.trace import events, groups, histories, shares, waits
 from fencepost.base.trace.clients import OffsetListed, RecordsFetched
 from fencepost.base.trace.event import Traced
-from fencepost.base.trace.faults import OffsetsReset
+from fencepost.base.trace.faults import ClientRetired, OffsetsReset
 
 _STAGES: tuple[DeliveryStage, ...] = ("processed", "polled", "fetched")
 
@@ -67,6 +67,7 @@ class ConsumerOutages:
         self.handlers: Handlers = {
             waits.WorkloadStarted.kind: self._on_workload_started,
             waits.WorkloadEnded.kind: self._on_workload_ended,
+            ClientRetired.kind: self._on_retired,
             events.ConsumerPlaced.kind: self._on_placed,
             shares.SharePartitionLoaded.kind: self._on_share_start,
             shares.ShareStartOffsetStored.kind: self._on_share_start,
@@ -313,6 +314,12 @@ class ConsumerOutages:
                 reader.member_exit_us[traced.node] = traced.time_us
             if self.is_run_ending and self._running_workloads.isdisjoint(reader.members):
                 reader.ended_us = traced.time_us
+
+    def _on_retired(self, traced: Traced, event: ClientRetired) -> None:
+        """End the measurement of a consumer without a group. A group's records still wait for its other members."""
+        reader = self._workloads.get(event.client)
+        if reader is not None and reader.kind != "group":
+            reader.ended_us = traced.time_us
 
     def _on_placed(self, traced: Traced, event: events.ConsumerPlaced) -> None:
         """Make a built-in consumer the owner of the partitions that it was assigned."""

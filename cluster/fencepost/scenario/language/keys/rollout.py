@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+
 from pydantic import Field
 
 from fencepost.scenario.language.keys.clients import INSTANCE_ID, Client
@@ -21,6 +23,12 @@ class RestartSettings(ClientSettings):
         client = super().applied_to(client)
         config = {name: value for name, value in (client.config | self.config).items() if value is not None}
         return client.model_copy(update={"config": config, "version": self.version or client.version})
+
+    def check_for(self, name: str, client: Client, topics: Mapping[str, int]) -> None:
+        """Raise ValueError unless a client can have these settings."""
+        if self.version is not None and client.library != "java":
+            raise ValueError("version needs library: java, the default of lab: v2")
+        super().check_for(name, client, topics)
 
     def for_instance(self, number: int) -> RestartSettings:
         """Return the settings of one instance, whose static membership needs an ID of its own."""

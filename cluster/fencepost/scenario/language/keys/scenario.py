@@ -164,7 +164,7 @@ class Scenario(Strict):
 
     @property
     def clients(self) -> dict[str, Client]:
-        """The built-in workloads by name."""
+        """The built-in workloads as they are written. `Plan.clients` has one for each instance."""
         return {name: client for name, client in self.all_clients.items() if isinstance(client, Client)}
 
     @property
@@ -176,13 +176,6 @@ class Scenario(Strict):
     def programs(self) -> dict[str, Program]:
         """The external programs by name."""
         return {name: client for name, client in self.all_clients.items() if isinstance(client, Program)}
-
-    @property
-    def client_names(self) -> tuple[str, ...]:
-        """Every client that a step can address: workloads, programs, and their instances and dependencies."""
-        instances = [instance for name, program in self.programs.items() for instance in program.instance_names(name)]
-        proxies = dict.fromkeys(name for program in self.programs.values() for name in program.proxy_names)
-        return (*self.all_clients, *instances, *proxies)
 
     @model_validator(mode="before")
     @classmethod
