@@ -8,8 +8,12 @@ import pytest
 import fencepost
 from fencepost.cli.runs.scenario_files import load
 from fencepost.lab.errors import LabError
-from fencepost.scenario import ScenarioError, make_plan
+from fencepost.scenario import ScenarioError, make_plan, read_document
+from fencepost.scenario.language.planning.keyed_records import name_of
+from fencepost.scenario.workloads.prefill import _traced
 from fencepost.scenario.workloads.topic_files import TopicFiles
+from fencepost.service.suite.catalogue import STANDARD_SUITE, schedule_text
+from fencepost.service.suite.schedules import parse_schedule
 from fencepost.ui.runs.plans import planned
 from fencepost.ui.runs.sources import Source
 
@@ -117,6 +121,19 @@ def test_paths_of_a_variant_are_relative_to_the_file(tmp_path):
     variants = {"more": {"patch": {"cluster": {"topics": {"orders": {"records": "more.jsonl"}}}}}}
     plan = make_plan(load(scenario(tmp_path, {}, variants=variants)), "more")
     assert plan.scenario.cluster.topics["orders"].records == str(tmp_path / "more.jsonl")
+
+
+def test_paths_of_a_schedule_are_relative_to_its_file(tmp_path):
+    document = read_document(schedule_text(next(STANDARD_SUITE.glob("*baseline.yaml"))))
+    document["cluster"]["topics"]["prices"] = {"records": "prices.jsonl"}
+    schedule = parse_schedule(tmp_path / "baseline.yaml", json.dumps(document))
+    assert schedule.document["cluster"]["topics"]["prices"]["records"] == str(tmp_path / "prices.jsonl")
+
+
+def test_run_leaves_a_header_called_name_to_the_application(tmp_path):
+    (record,) = _traced("orders", read(tmp_path, '{"value": 1, "headers": {"name": "OrderPlaced"}}'))
+    assert dict(record.headers)["name"] == b"OrderPlaced"
+    assert name_of(record) == record.event.value
 
 
 @pytest.mark.parametrize("key", ["records", "key-schema", "value-schema"])

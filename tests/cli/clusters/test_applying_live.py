@@ -67,6 +67,9 @@ def test_cluster_follows_its_file(project):
     )
     assert [len(row["isr"]) for row in shell.run_json("topic", "describe")] == [2, 2]
     assert project.changes(grown, 2, {"message.max.bytes": 5000}) == ([], {})
+    assert "other records" not in project.up(grown, 2, {"message.max.bytes": 5000}).stdout
+    project.write_records(1, 1, 2)
+    assert "orders was created with other records" in project.up(grown, 2, {"message.max.bytes": 5000}).stdout
 
     # The state that a start leaves when it is killed after two of these records.
     data = project.folder / shell.run_json("down")["data_directory"]

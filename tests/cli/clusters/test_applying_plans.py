@@ -7,8 +7,10 @@ from uuid import UUID
 
 import pytest
 
+from fencepost.cli.clusters.applying.brokers import plan_configs
 from fencepost.cli.clusters.applying.plan import ClusterState, plan_changes
-from fencepost.cli.clusters.up_spec import choose_cluster
+from fencepost.cli.clusters.settings import ClusterSettings
+from fencepost.cli.clusters.up_spec import choose_cluster, starting_spec
 from fencepost.lab import LabError
 from fencepost.server.metadata import MetadataImage, PartitionState, TopicState
 
@@ -25,11 +27,13 @@ def plan(tmp_path):
             given["scenario"] = tmp_path / "dev.yaml"
         return choose_cluster(given, None, stored, print, is_running=stored is not None)
 
-    def run(after, before=None, *, replicas=((1, 2), (2, 3)), configs=None, dynamic=None, removed=(), **given):
+    def run(
+        after, before=None, *, replicas=((1, 2), (2, 3)), configs=None, dynamic=None, removed=(), name="orders", **given
+    ):
         running, topic_id = chosen(before or {}), UUID(int=1)
-        orders = TopicState("orders", topic_id, tuple(PartitionState(topic_id, ids, ids, ids[0]) for ids in replicas))
-        all_configs = {(TOPIC_RESOURCE, "orders"): configs or {}, (BROKER_RESOURCE, ""): dynamic or {}}
-        image = MetadataImage(1, 1, "c", topics={"orders": orders}, configs=all_configs)
+        orders = TopicState(name, topic_id, tuple(PartitionState(topic_id, ids, ids, ids[0]) for ids in replicas))
+        all_configs = {(TOPIC_RESOURCE, name): configs or {}, (BROKER_RESOURCE, ""): dynamic or {}}
+        image = MetadataImage(1, 1, "c", topics={name: orders}, configs=all_configs)
         states = {broker.name: "removed" if broker.name in removed else "member" for broker in running.spec.brokers}
         members = tuple(name for name in states if name not in removed)
         state = ClusterState(replace(running.spec, topics=()), running.settings, image, tmp_path, states, members, True)
@@ -104,3 +108,31 @@ def test_dynamic_config_that_hides_the_file_is_removed_and_others_stay(plan):
 def test_every_problem_is_reported_at_once(plan):
     with pytest.raises(LabError, match=r"(?s)need a restart: auto.create.topics.enable.*orders has 2.*Nothing was"):
         plan({"config": {"auto.create.topics.enable": False}, **orders(1)})
+
+
+def test_name_that_collides_with_a_topic_is_rejected_before_any_change(plan):
+    with pytest.raises(LabError, match="a_b collides with the topic"):
+        plan({"topics": {"a_b": {}}}, name="a.b")
+    assert plan({"topics": {"a-b": {}}}, name="a.b").topics[0].is_new
+
+
+def test_internal_topic_stays_compacted(plan):
+    topics = {"__consumer_offsets": orders(config={"flush.ms": 1})["topics"]["orders"]}
+    (change,) = plan({"topics": topics}, name="__consumer_offsets", configs={"cleanup.policy": "compact"}).topics
+    assert change.configs == {"flush.ms": "1"}
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "applied_later"),
+    [
+        ({}, "log.retention.ms=1", {"log.retention.ms": "1"}),
+        ({"log.retention.hours": "2"}, "log.retention.hours=1", {"log.retention.ms": "3600000"}),
+        ({}, "log.retention.bytes=5", {"log.retention.bytes": "5"}),
+        ({"log.retention.ms": "1"}, "log.retention.ms=2", {}),
+        ({}, "log.retention.ms=-1", {}),
+    ],
+)
+def test_start_lowers_retention_only_after_the_checks(before, after, applied_later):
+    chosen = choose_cluster({"config": [after]}, None, ClusterSettings(config=before), print)
+    configs = plan_configs(starting_spec(chosen, None), chosen.spec, {}, ["log.retention.ms", "log.retention.bytes"])
+    assert (configs.changes, configs.needs_restart) == (applied_later, [])

@@ -36,6 +36,8 @@ class Applied:
     """The broker configs for which `up` may have left a dynamic value, which would override a later static one."""
     unfilled_topics: tuple[str, ...] = ()
     """The topics whose initial records may be incomplete."""
+    record_digests: dict[str, str] = field(default_factory=dict)
+    """Identifies the `records` that each topic was created with, so that a later edit can be pointed out."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,7 +56,7 @@ class ClusterSettings:
     config: dict[str, str] = field(default_factory=dict)
     environment_configs: str = ""
     """The names in a container's FENCEPOST_CONFIG, with commas. The next container's variable replaces them all."""
-    applied: Applied = Applied()
+    applied: Applied = field(default_factory=Applied)
 
     def overridden(self, given: Mapping[str, Any]) -> ClusterSettings:
         """Apply explicit options. Configs are overridden one by one."""

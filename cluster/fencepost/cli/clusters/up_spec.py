@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import typer
 
 from fencepost.analysis.cluster.wording import listed
-from fencepost.base.config.configs import SAFEGUARDS
+from fencepost.base.config.configs import SAFEGUARDS, Configs
 from fencepost.base.features import DEFAULT_VERSION, VERSION_CONFIG
 from fencepost.base.kafka_releases import AS_VERSION_CONFIG, RELEASES, is_at_least
 from fencepost.base.limits import BROKERS_MAX
@@ -47,6 +47,7 @@ if TYPE_CHECKING:
 _NODES = 3
 _REPLICATION_FACTOR = 3
 _SET_BY_SCENARIO = ("brokers", "controllers", "voters", "combined", "rack")
+RETENTION_LIMITS = ("log.retention.ms", "log.retention.bytes")
 
 
 class ChosenCluster(NamedTuple):
@@ -57,6 +58,7 @@ class ChosenCluster(NamedTuple):
     given: Mapping[str, Any]
     file: Path | None
     contents: Mapping[str, TopicFiles]
+    stored: ClusterSettings | None
 
 
 def cluster_of(context: typer.Context, data: Path) -> ChosenCluster:
@@ -125,16 +127,34 @@ def choose_cluster(
     if stored and not is_running:
         for notice in notices(stored, settings, overrides):
             notify(notice)
-    return ChosenCluster(spec, settings, given, file, _contents(section, spec) if section else {})
+    return ChosenCluster(spec, settings, given, file, _contents(section, spec) if section else {}, stored)
 
 
 def starting_spec(chosen: ChosenCluster, topology: ClusterSpec | None) -> ClusterSpec:
     """Return what starts before the topics are applied. A file's new brokers join once all its changes are checked."""
-    spec = replace(chosen.spec, topics=())
+    spec = replace(chosen.spec, topics=(), properties={**chosen.spec.properties, **_longer_retention(chosen)})
     if topology is None or chosen.file is None:
         return spec
     stated = {broker.name: broker for broker in spec.brokers}
     return replace(spec, brokers=tuple(stated.get(broker.name, broker) for broker in topology.brokers))
+
+
+def _longer_retention(chosen: ChosenCluster) -> dict[str, str]:
+    """Return the stored retention limits that this start lowers.
+
+    They stay in force until every change is checked, because a start that is rejected must delete no record.
+    """
+    if chosen.stored is None:
+        return {}
+    stored = {name: value for name, value in chosen.stored.config.items() if name.startswith("log.retention.")}
+    before = Configs.of(node_configs([f"{name}={value}" for name, value in stored.items()]), chosen.stored.profile)
+    after = Configs.of(chosen.spec.properties, chosen.spec.profile)
+    kept = {}
+    for name in RETENTION_LIMITS:
+        was_unlimited, is_limited = before.integer(name) < 0, after.integer(name) >= 0
+        if is_limited and (was_unlimited or after.integer(name) < before.integer(name)):
+            kept[name] = before.text(name)
+    return kept
 
 
 def _with_unfinished_work(settings: ClusterSettings, data: Path) -> ClusterSettings:

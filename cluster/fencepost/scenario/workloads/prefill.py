@@ -66,7 +66,11 @@ def _traced(topic: str, records: Iterable[InitialRecord]) -> Iterator[InitialRec
         label = _label(topic, number)
         is_tombstone = record.key is not None and record.value is None
         size = len(record.key or b"") + len(record.value or b"")
-        record.headers += ((NAME_HEADER, label.encode()),)
+        name_header = (NAME_HEADER, label.encode())
+        if NAME_HEADER in dict(record.headers):  # applications read the last header of a name, and checks the first
+            record.headers = (name_header, *record.headers)
+        else:
+            record.headers += (name_header,)
         record.event = RecordSent(topic, record.partition, label, key_text(record.key), is_tombstone, size)
         yield record
 

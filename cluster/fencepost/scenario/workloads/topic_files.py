@@ -5,6 +5,7 @@ Records are streamed, so a file of any size takes little memory.
 
 from __future__ import annotations
 
+import hashlib
 import time
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
@@ -90,6 +91,17 @@ class TopicFiles:
         if self._count is None:
             self._count = sum(1 for _ in self.records({schema.subject: 0 for schema in self.schemas}))
         return self._count
+
+    def digest(self) -> str:
+        """Identify the initial records: a hash of the file, or their number."""
+        if self.records_file is None:
+            return str(self.topic.records)
+        try:
+            with self.records_file.open("rb") as file:
+                return hashlib.file_digest(file, "sha256").hexdigest()
+        except OSError as error:
+            cause = f"{self.records_file} cannot be read: {error.strerror}."
+            raise LabError(cause, f"Correct `records` of {self.name}.", USAGE) from None
 
     def records(self, schema_ids: Mapping[str, int]) -> Iterator[InitialRecord]:
         """Yield the records of the file, given each subject's schema ID. Those without a key go round robin."""

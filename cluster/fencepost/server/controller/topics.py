@@ -39,7 +39,7 @@ def create_topics(
     results = []
     counts = Counter(topic.name for topic in request.topics)
     # Names that differ only in '.' and '_' would collide in Kafka's metrics, so the later one is rejected.
-    taken = {_collision_key(name): name for name in image.topics}
+    taken = {collision_key(name): name for name in image.topics}
     partitions_left = PARTITIONS_PER_CLUSTER_MAX - sum(len(topic.partitions) for topic in image.topics.values())
     placer = Placer(usable_brokers(image, shutting_down), rng, configs.text(PLACEMENT))
     for topic in {topic.name: topic for topic in request.topics}.values():
@@ -92,12 +92,12 @@ def _check_name(image: MetadataImage, name: str, taken: dict[str, str]) -> None:
     check_topic_name(name)
     if name == METADATA_TOPIC:
         raise KafkaError(ErrorCode.INVALID_REQUEST, f"Creation of internal topic {name} is prohibited.")
-    other = taken.get(_collision_key(name))
+    other = taken.get(collision_key(name))
     if other is not None:
         raise KafkaError(ErrorCode.INVALID_TOPIC_EXCEPTION, f"Topic '{name}' collides with existing topic: {other}")
 
 
-def _collision_key(name: str) -> str:
+def collision_key(name: str) -> str:
     return name.replace(".", "_")
 
 

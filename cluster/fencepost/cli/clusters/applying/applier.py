@@ -75,6 +75,7 @@ async def apply(
             chosen.settings.applied,
             unfilled_topics=tuple(sorted(unfilled_topics)),
             dynamic_configs=tuple(sorted(dynamic_configs)),
+            record_digests=changes.record_digests,
         )
         _store(companions, replace(chosen.settings, applied=applied))
 
@@ -127,7 +128,11 @@ def _report(state: ClusterState, chosen: ChosenCluster, changes: Changes) -> dic
     for name, plans in changes.schemas.items():
         new = [plan for plan in plans if plan.schema_id is None]
         topics[name] += [f"{plan.schema.file.name} is version {plan.version} of {plan.schema.subject}" for plan in new]
-    notes = []
+    notes = [
+        f"{name} was created with other records, and `up` writes them only once. "
+        f"To start it over: fencepost topic delete {name}"
+        for name in changes.unwritten
+    ]
     for broker in chosen.spec.brokers:
         has_own_version = broker.version not in ("", chosen.spec.version)
         if state.broker_states.get(broker.name) == "removed" and not broker.joins_later:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from fencepost.cli.clusters.applying.brokers import ConfigPlan, brokers_to_add, node_differences, plan_configs
 from fencepost.cli.clusters.applying.topics import TopicChange, TopicPlanner
 from fencepost.cli.clusters.settings import ClusterSettings
-from fencepost.cli.clusters.up_spec import ChosenCluster
+from fencepost.cli.clusters.up_spec import RETENTION_LIMITS, ChosenCluster
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.home import SCHEMAS_FILE
 from fencepost.lab.spec import ClusterSpec, TopicSpec
@@ -49,6 +49,9 @@ class Changes:
     topics: list[TopicChange] = field(default_factory=list)
     schemas: dict[str, list[SchemaPlan]] = field(default_factory=dict)
     fills: list[TopicFiles] = field(default_factory=list)
+    record_digests: dict[str, str] = field(default_factory=dict)
+    unwritten: list[str] = field(default_factory=list)
+    """The existing topics whose `records` are not those that they were created with."""
 
 
 def plan_changes(state: ClusterState, chosen: ChosenCluster, needs_restart: list[str]) -> Changes:
@@ -82,13 +85,16 @@ def _configs(state: ClusterState, chosen: ChosenCluster) -> set[str]:
     before, after = state.settings, chosen.settings
     edited = {name for name in before.config | after.config if before.config.get(name) != after.config.get(name)}
     of_file = after.applied.file_configs if chosen.file else ()
-    return {*edited, *of_file, *before.applied.dynamic_configs}
+    held_back = [
+        name for name in RETENTION_LIMITS if state.spec.properties.get(name) != chosen.spec.properties.get(name)
+    ]
+    return {*edited, *of_file, *held_back, *before.applied.dynamic_configs}
 
 
 def _completed(topic: TopicSpec, chosen: ChosenCluster, planner: TopicPlanner) -> TopicSpec:
     """A file states everything about its topics, but `--topic orders:6` only the partitions."""
     if topic.name in chosen.contents:
-        return topic
+        return planner.with_coordinator_configs(topic)
     counts = next(text.count(":") for text in chosen.given["topic"] if text.partition(":")[0] == topic.name)
     topic = planner.completed(topic, ("partitions", "replication_factor")[:counts])
     if "environment_configs" in chosen.given:  # a container cannot edit its variables, and must be able to restart
@@ -98,12 +104,17 @@ def _completed(topic: TopicSpec, chosen: ChosenCluster, planner: TopicPlanner) -
 
 def _plan_contents(state: ClusterState, chosen: ChosenCluster, changes: Changes, problems: _Problems) -> None:
     of_file = [change for change in changes.topics if change.topic.name in chosen.contents]
+    earlier = state.settings.applied
+    changes.record_digests = {name: each for name, each in earlier.record_digests.items() if name in state.image.topics}
     for change in of_file:
         files = chosen.contents[change.topic.name]
-        if files.topic.records and (change.is_new or files.name in state.settings.applied.unfilled_topics):
-            with problems.collected():
-                files.checked_count()
-                changes.fills.append(files)
+        with problems.collected():
+            if change.is_new or files.name in earlier.unfilled_topics:
+                if files.checked_count() or files.records_file:
+                    changes.fills.append(files)
+                changes.record_digests[files.name] = files.digest()
+            elif _has_other_records(files, earlier.record_digests.get(files.name)):
+                changes.unwritten.append(files.name)
     if with_schemas := [files for files in chosen.contents.values() if files.schemas]:
         from fencepost.cli.clusters.applying.schemas import SchemaPlanner
 
@@ -111,6 +122,14 @@ def _plan_contents(state: ClusterState, chosen: ChosenCluster, changes: Changes,
         for files in with_schemas:
             with problems.collected():
                 changes.schemas[files.name] = [planner.plan(schema) for schema in files.schemas]
+
+
+def _has_other_records(files: TopicFiles, created_with: str | None) -> bool:
+    if not files.topic.records:
+        return False
+    if created_with is None:  # an earlier release may have written generated records, but never those of a file
+        return files.records_file is not None
+    return files.digest() != created_with
 
 
 class _Problems:

@@ -12,6 +12,8 @@ from fencepost.base.errors import KafkaError
 from fencepost.base.ids import TopicPartition
 from fencepost.lab.errors import USAGE, LabError, sentence
 from fencepost.lab.spec import ClusterSpec, TopicSpec
+from fencepost.server.broker.coordinator.topic import INTERNAL_TOPICS
+from fencepost.server.controller.topics import collision_key
 from fencepost.server.metadata import MetadataImage, PartitionState
 
 Replicas = tuple[str, ...]
@@ -47,6 +49,7 @@ class TopicPlanner:
         self._image = image
         self._release = spec.config_release
         self._usable = usable
+        self._taken = {collision_key(name): name for name in image.topics}
         self._absent = [broker.name for broker in spec.brokers if broker.name not in usable]
         self._names = {node_id: name for name, node_id in spec.node_ids.items()}
         self._load = Counter(name for _, state in image.partitions() for name in self._assigned(state))
@@ -65,6 +68,12 @@ class TopicPlanner:
             configs=topic.configs if "configs" in stated else self._own_configs(topic),
         )
 
+    def with_coordinator_configs(self, topic: TopicSpec) -> TopicSpec:
+        """Keep the configs that an internal topic was created with. Without compaction, it would lose its state."""
+        if topic.name not in INTERNAL_TOPICS or topic.name not in self._image.topics:
+            return topic
+        return replace(topic, configs={**self._own_configs(topic), **topic.configs})
+
     def partition_count(self, topic: str) -> int:
         """Return 0 for a topic that does not exist."""
         return len(self._image.topics[topic].partitions) if topic in self._image.topics else 0
@@ -81,6 +90,9 @@ class TopicPlanner:
         if topic.partitions > existing:
             self._require_brokers(topic, [name for replicas in topic.placement[existing:] for name in replicas])
         if not existing:
+            if other := self._taken.get(collision_key(topic.name)):
+                cause = f"{topic.name} collides with the topic {other}, because Kafka treats '.' and '_' alike."
+                raise LabError(cause, "Choose another name.", USAGE)
             return TopicChange(topic, is_new=True, descriptions=("created",))
         moves, before = self.moves(topic), self._own_configs(topic)
         configs = self._config_changes(topic, before)

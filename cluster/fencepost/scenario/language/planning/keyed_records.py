@@ -17,8 +17,8 @@ _ESCAPE_INVALID_BYTES = "backslashreplace"
 
 
 def name_of(record: Any) -> str:
-    """Return the name of a consumed record."""
-    name = dict(record.headers).get(NAME_HEADER, record.value) if record.headers else record.value
+    """Return the name of a consumed record. A later header of the same name is the user's own."""
+    name = dict(reversed(record.headers)).get(NAME_HEADER, record.value) if record.headers else record.value
     return name.decode("utf-8", _ESCAPE_INVALID_BYTES) if name else ""
 
 
