@@ -158,5 +158,8 @@ def test_saved_test_has_no_secret_and_can_be_checked_again(tmp_path):
         assert not re.search(rb"example-(pass|tok)", content), path
 
     assert fencepost("test", "--recheck", "out").returncode == 0
+    (tmp_path / "fencepost-test.yaml").write_text("check: 'true'\n")
+    refused = fencepost("test", "--recheck", "out")
+    assert refused.returncode == 2 and "have masks" in refused.stderr
     repeated = fencepost("run", "out/baseline/scenario.yaml", "--allow-exec", "--no-report")
     assert repeated.returncode == 2 and "DB_PASSWORD, HEADER_AUTHORIZATION" in repeated.stderr

@@ -113,6 +113,9 @@ class Recording:
     removed_members: int = 0
     """How many members of killed processes were removed from their groups, so that their sessions did not expire."""
 
+    has_masks: bool = False
+    """Whether some records were saved with a mask in place of a variable's value."""
+
     def id_scheme(self, records: RecordFormat) -> IdScheme:
         """Return how to find the IDs of this run's inputs."""
         if self.given_ids is None:

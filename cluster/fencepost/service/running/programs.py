@@ -169,9 +169,11 @@ class Programs:
         recording = recording.with_activity(activity, program.verify)
         assert self._plan.execution is not None
         stated = self._plan.document["clients"][name]
-        mask = Mask.for_records(stated, [*recording.inputs, *recording.outputs, *recording.earlier_results])
+        records = [*recording.inputs, *recording.outputs, *recording.earlier_results]
+        mask = Mask.for_records(stated, records)
         if directory := self._plan.execution.directory:
-            save_recording(mask.in_data(recording), recording_path(directory, name))
+            saved = replace(mask.in_data(recording), has_masks=mask.in_data(records) != records)
+            save_recording(saved, recording_path(directory, name))
         answer = await run_check(recording, program.verify, program.cwd)
         result = mask.in_data(evaluate(recording, program.verify, answer))
         self.results[name] = _with_references(result, referring(stated))

@@ -141,12 +141,22 @@ class SavedSuite:
     def _evaluate(self, name: str, profile: Profile | None) -> ScheduleOutcome:
         folder = self._directory / name
         recording = self._baseline if name == BASELINE else load_recording(recording_path(folder, SERVICE))
+        if recording.has_masks:
+            self._require_recorded_contract(recording)
         verify, scenario = self._verify(recording, profile), recording.scenario
         if profile is None:
             check_input(verify, RecordFormat.for_recording(verify, recording.first_id, recording.cycle))
         result = evaluate(recording, verify, self._check(recording, verify))
         checks = _read_checks(folder / "result.json")
         return ScheduleOutcome(name, scenario.description, with_scenario_checks(result, scenario.checks, checks))
+
+    def _require_recorded_contract(self, recording: Recording) -> None:
+        """A new contract or a command may look for a masked value, and would then give a wrong verdict."""
+        contract = self._verify(recording, None).contract
+        is_changed = contract != Verify.model_validate(recording.scenario.verify).contract
+        if is_changed or contract.check is not None:
+            cause = f"The records in {self._directory} have masks in place of the values of the service's variables."
+            raise LabError(cause, "Run the test again to apply another contract or a `check` command.", USAGE)
 
     def _check(self, recording: Recording, verify: Verify) -> CheckAnswer | None:
         if verify.contract.check is None:
