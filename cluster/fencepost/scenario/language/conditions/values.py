@@ -274,7 +274,10 @@ _SOURCES: dict[Argument, dict[str, sources.Source | None]] = {
         **dict.fromkeys(("zombie-leader", "lag"), sources.replicas),
         **dict.fromkeys(("lso", "compacting", "moving", "compactions"), sources.brokers_history),
     },
-    _KEY: dict.fromkeys(VALUES_OF[_KEY], sources.brokers) | dict.fromkeys(_GROUP_COUNTS, sources.brokers_history),
+    _KEY: {
+        **dict.fromkeys(VALUES_OF[_KEY], sources.brokers),
+        **dict.fromkeys(_GROUP_COUNTS, sources.brokers_history),
+    },
     _RACK: {"rack": None},
     _CLIENT: {
         **dict.fromkeys((*COUNTERS, "bytes")),
