@@ -78,6 +78,13 @@ def test_a_static_member_of_the_new_protocol_is_the_same_owner():
     assert counts(*ALONE, 2, *SECOND_JOINS, *returns) == (1, 1)
 
 
+def test_polled_states_show_the_rebalances_but_not_the_moves():
+    formed = [epoch(-1, "PreparingRebalance", "a"), epoch(1, "Stable", "a")]
+    assert counts(*formed, epoch(1, "Stable", "b")) == (0, None)
+    assert counts(*formed, epoch(3, "Stable", "a", "b")) == (2, None)
+    assert counts(*formed, epoch(1, "Empty"), epoch(3, "Stable", "b")) == (1, None)
+
+
 def test_unknown_without_the_epochs_of_the_group():
     assert counts(ConsumerAssigned("g", "a", 1, BOTH)) == (None, None)
 

@@ -21,6 +21,27 @@ class GroupChanges:
     partitions: int
 
 
+class _Generations:
+    """Counts the rebalances of a classic group from its states alone. Polling can miss one, but not its generation."""
+
+    def __init__(self) -> None:
+        self.completed: int | None = None
+        """None until the group is first stable."""
+        self._is_classic = False
+        self._last = 0
+
+    def on_state(self, event: groups.GroupStateChanged) -> None:
+        if event.state in ("PreparingRebalance", "CompletingRebalance"):
+            self._is_classic = True
+        elif event.state == "Empty" and self.completed is not None:  # that takes a generation, but is no rebalance
+            self._last += 1
+        elif event.state == "Dead":
+            self._last = 0
+        elif event.state == "Stable" and self._is_classic and event.generation > self._last:
+            self.completed = 0 if self.completed is None else self.completed + event.generation - self._last
+            self._last = event.generation
+
+
 class Rebalances:
     """Counts the completed rebalances and the moved partitions of one group, after it first became stable.
 
@@ -31,6 +52,7 @@ class Rebalances:
     def __init__(self) -> None:
         self._completed = 0
         self._moved = 0
+        self._generations = _Generations()
         self._is_known = True
         """False for a KIP-848 group whose epochs the backend does not show."""
         self._last_owners: dict[str, str] = {}
@@ -46,9 +68,10 @@ class Rebalances:
         self._is_disturbed = False
 
     def changes(self, group: str) -> GroupChanges | None:
-        """Return the figures, or None if no partition has had an owner."""
+        """Return the figures, or None before the group has formed. Without its assignments, the moves are unknown."""
         if not self._last_owners:
-            return None
+            completed = self._generations.completed
+            return None if completed is None else GroupChanges(group, completed, None, 0)
         if not self._is_known:
             return GroupChanges(group, None, None, len(self._last_owners))
         return GroupChanges(group, self._completed, self._moved, len(self._last_owners))
@@ -56,7 +79,10 @@ class Rebalances:
     def reset(self, *, has_members: bool) -> None:
         """Count from now on. A group without members has its start-up ahead of it."""
         self._completed = self._moved = 0
+        if self._generations.completed:
+            self._generations.completed = 0
         if not has_members:
+            self._generations = _Generations()
             self._last_owners.clear()
             self._is_starting, self.first_stable_us, self._is_disturbed = True, None, False
 
@@ -71,6 +97,7 @@ class Rebalances:
 
     def on_state(self, time_us: int, event: groups.GroupStateChanged) -> None:
         """Apply a change of the group's state."""
+        self._generations.on_state(event)
         before, self._state = self._state, event
         if event.state == "Dead":  # a new group of this name counts its generations from the start
             self._generation = -1

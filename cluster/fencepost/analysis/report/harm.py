@@ -109,13 +109,17 @@ def _rebalances(result: RunResult) -> Iterator[str]:
     changes = max(result.timeline.groups, key=lambda changes: changes.rebalances or 0, default=None)
     if changes is None or not changes.rebalances:
         return
+    start = f"Group {shown(changes.group)} rebalanced {_times(changes.rebalances)}"
+    if changes.moved is None:
+        yield f"{start}."
+        return
     if not changes.moved:
         moves = "no partition moved"
     elif changes.rebalances == 1 and changes.moved <= changes.partitions:
         moves = f"{changes.moved:,} of {_counted(changes.partitions, 'partition')} moved"
     else:
         moves = f"{'its partition' if changes.partitions == 1 else 'partitions'} moved {_times(changes.moved)}"
-    yield f"Group {shown(changes.group)} rebalanced {_times(changes.rebalances)}, and {moves}."
+    yield f"{start}, and {moves}."
 
 
 def _times(number: int) -> str:

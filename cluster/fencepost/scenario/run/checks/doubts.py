@@ -10,7 +10,7 @@ from dataclasses import dataclass, field, replace
 from math import inf
 from typing import NamedTuple
 
-from fencepost.analysis.clients.group_values import has_unseen_rebalances
+from fencepost.analysis.clients.group_values import has_been_active
 from fencepost.analysis.cluster import unnoticed
 from fencepost.analysis.invariants.registry import INVARIANTS
 from fencepost.analysis.outages.queries.limits import unseen_latency_us
@@ -125,10 +125,12 @@ def trace_gap(found: Found) -> Doubt:
 
 
 def unseen_rebalances(found: Found) -> Doubt | None:
-    """Apache Kafka does not show when a group of the new protocol completes a rebalance."""
-    for group in found.condition.subjects_of("rebalances", "moved") if found.condition else ():
-        if has_unseen_rebalances(found.scope.view, group):
-            return Doubt(f"no evidence: this backend does not show the rebalances of {shown(group)}. Use --on sim")
+    """Apache Kafka shows neither the assignments of built-in clients nor the epochs of the new protocol."""
+    for term in found.condition.terms if found.condition else ():
+        if term.function not in ("rebalances", "moved") or term.read(found.scope) is not None:
+            continue
+        if has_been_active(found.scope.view, term.subject) or not found.evaluator.sees_inside:
+            return Doubt(f"no evidence: {shown(term.text)} cannot be observed for this group on this backend")
     return None
 
 

@@ -303,6 +303,7 @@ class Evaluation:
         outages = explanation.outages()
         delays = delays_of(self.outages, evidence.time_us, self._join_delay_us, self.warm_up_us, self._unfinished)
         counts, stop = result_totals(observer.view), self.end.load_stop
+        groups = tuple(group_changes(observer.view, sees_inside=self.sees_inside))
         result = RunResult(
             scenario="",
             variant=None,
@@ -333,7 +334,7 @@ class Evaluation:
             elections=explanation.elections(end_us) if self.sees_inside else None,
             clients=tuple(client_services(explanation, outages, delays)),
             delays=delays,
-            timeline=replace(timeline_of(explanation, outages, delays, end_us), groups=group_changes(observer.view)),
+            timeline=replace(timeline_of(explanation, outages, delays, end_us), groups=groups),
             run_remarks=(*run.limits.stalls.remarks(verdict), *self._remarks(evidence, run.overloads)),
             kafka_versions=traced_versions(observer.trace),
             healing_s=_seconds(end_us - start_us) if "heal" in observer.phases else None,

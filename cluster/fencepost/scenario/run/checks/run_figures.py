@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 from fencepost.analysis.cluster.rebalances import GroupChanges
 from fencepost.analysis.cluster.state import ClusterState
@@ -96,9 +96,13 @@ def overtime_of(
     )
 
 
-def group_changes(state: ClusterState) -> tuple[GroupChanges, ...]:
-    """Return the rebalances and moves of each group that has had partitions."""
-    return tuple(filter(None, (group.rebalances.changes(name) for name, group in sorted(state.groups.items()))))
+def group_changes(state: ClusterState, *, sees_inside: bool) -> Iterator[GroupChanges]:
+    """Yield the rebalances and moves of each group that has formed. From outside, any other group may have too."""
+    for name, group in sorted(state.groups.items()):
+        if changes := group.rebalances.changes(name):
+            yield changes
+        elif not sees_inside:
+            yield GroupChanges(name, None, None, 0)
 
 
 def slowest_start_s(trace: Sequence[Traced]) -> float:
