@@ -62,6 +62,8 @@ def swept(works, *vary, bad="different", order=list, limit=None, **options):
         ("1s..60s", "1s 8s 60s"),
         ("100ms..2m", "100ms 3s 2m"),
         ("0s..10s", "0s 300ms 10s"),
+        ("0..10s", "0s 300ms 10s"),
+        ("0..50%", "0% 0.7% 50%"),
         ("-30s..30s", "-30s 0s 30s"),
         ("10/s..2000/s", "10/s 100/s 2000/s"),
         ("6/m..10/s", "6/m 1/s 10/s"),
@@ -78,7 +80,7 @@ def test_middle_of_a_range_is_round_and_has_a_unit(text, values):
     assert [*map(span.text, (span.low, span.between(span.low, span.high), span.high))] == values.split()
 
 
-@pytest.mark.parametrize("text", ["../data", "'1..5'", "a..b", "1.5"])
+@pytest.mark.parametrize("text", ["../data", "'1..5'", "a..b", "1.5", "v1..2", "seq 1..5", "1st..last"])
 def test_other_text_with_dots_is_a_value(text):
     assert not is_range(text)
 
@@ -142,6 +144,23 @@ def test_headline_and_verdict_state_the_answer(works, headline, closing):
     results = swept(works)
     assert results.headline().startswith(headline) and results.closing_line().startswith(closing)
     assert results.is_complete and len(list(results.rows())) == results.expected_count
+
+
+def test_headline_without_a_threshold_names_only_confirmed_values_as_working():
+    results = swept(lambda value, seed: not 200 < value < 400 and (value, seed) != (100, 20))
+    assert "Every check holds with 30 and 1000, but not 300." in results.headline()
+
+
+def test_seed_that_failed_is_tried_on_the_next_value_before_all_the_others():
+    answer, outcomes = searched("10..1000", lambda value, seed: value >= (500 if seed == 17 else 100))
+    confirmed = [value for value, by_seed in outcomes.items() if len(by_seed) == len(SEEDS)]
+    assert sorted(confirmed) == [100, answer.working]
+
+
+@pytest.mark.parametrize(("name", "has_fractions"), [("log.cleaner.min.cleanable.ratio", True), ("linger.ms", False)])
+def test_whole_ends_have_fractions_between_them_if_the_setting_has(name, has_fractions):
+    span = planned(f"{name}=0..1").span
+    assert (span.between(span.low, span.high) is not None) == has_fractions
 
 
 def test_inconclusive_run_is_no_success():

@@ -177,7 +177,7 @@ def plan_sweep(
         checked_figures=checked,
         has_faults=has_faults,
         asks_for_throughput=asks_for_throughput,
-        span=span,
+        span=span and span.for_setting(combinations[0].own_value),
         unchecked=[combination for combination in unchecked if combination.variant == unchecked[0].variant],
         expects_violation=expects_violation,
     )
@@ -203,7 +203,9 @@ def _only_range(variations: Sequence[Variation]) -> ValueRange | None:
         raise ScenarioError([f"{names} each have a range, and a sweep can search only one: list the other's values"])
     name, values = ranged[0].name, ranged[0].values
     if len(values) > 1:
-        raise ScenarioError([f"{name}: write either one range or a list of values"])
+        raise ScenarioError(
+            [f"{name}: write either one range or a list of values, and quote any text that is no range"]
+        )
     return parse_range(name, values[0])
 
 

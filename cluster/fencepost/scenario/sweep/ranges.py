@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from decimal import Decimal
 
 from fencepost.lab.quantities import DURATION, parse_bandwidth, parse_duration_us, parse_size_bytes
@@ -14,6 +14,8 @@ PRECISION = Decimal("1.1")
 """Two values are neighbors if one is at most this many times the other."""
 
 _QUANTITY = re.compile(r"(-?\d{1,19}(?:\.\d{1,9})?) ?([A-Za-z/%]*)")
+_FRACTION = re.compile(r"-?\d+\.\d+")
+_START_OF_END = re.compile(r"[-.\d]|$")
 _ORDERS_ABOVE_ZERO = 3
 """No value is within 10 % of zero, so a search stops this many powers of ten below the range's end."""
 
@@ -38,6 +40,10 @@ class ValueRange:
             if abs(scaled) >= 1 and scaled == scaled.quantize(Decimal("0.1")):
                 return f"{scaled.normalize():f}{unit}"
         return f"{number.normalize():f}{self.unit}"
+
+    def for_setting(self, own_value: str) -> ValueRange:
+        """Return the range with fractions if the setting has one now, as for a ratio in `0..1`."""
+        return replace(self, is_whole=False) if not self.unit and _FRACTION.fullmatch(own_value) else self
 
     def between(self, low: Decimal, high: Decimal) -> Decimal | None:
         """Return a round value near the geometric mean of two values, or None if they are neighbors."""
@@ -72,9 +78,10 @@ class ValueRange:
 
 
 def is_range(text: str) -> bool:
-    """Whether a value is meant as a range, even if it has a mistake. One in quotes is not."""
+    """Whether a value is meant as a range, even if it has a mistake. One in quotes is not, nor is `v1..2`."""
     low, dots, high = text.partition("..")
-    return bool(dots) and any(_QUANTITY.fullmatch(end.strip()) for end in (low, high))
+    ends = low.strip(), high.strip()
+    return bool(dots) and any(map(_QUANTITY.fullmatch, ends)) and all(map(_START_OF_END.match, ends))
 
 
 def parse_range(name: str, text: str) -> ValueRange:
@@ -83,11 +90,14 @@ def parse_range(name: str, text: str) -> ValueRange:
     low, high = _QUANTITY.fullmatch(low_text.strip()), _QUANTITY.fullmatch(high_text.strip())
     if low is None or high is None:
         raise ScenarioError([f"{name}={text}: a range needs a number at each end, such as 1..12 or 1s..60s"])
-    sizes = _unit_sizes(low[2], high[2])
+    numbers, units = (Decimal(low[1]), Decimal(high[1])), [low[2], high[2]]
+    if 0 in numbers and not units[numbers.index(0)]:  # zero is the same in every unit
+        units = [low[2] or high[2]] * 2
+    sizes = _unit_sizes(*units)
     if not sizes:
         raise ScenarioError([f"{name}={text}: give both ends a unit of the same kind, such as 500ms..60s"])
-    unit = min(low[2], high[2], key=sizes.__getitem__)
-    first, last = (Decimal(end[1]) * sizes[end[2]] / sizes[unit] for end in (low, high))
+    unit = min(units, key=sizes.__getitem__)
+    first, last = (number * sizes[own] / sizes[unit] for number, own in zip(numbers, units, strict=True))
     if first >= last:
         raise ScenarioError([f"{name}={text}: a range goes from the lower value to a higher one"])
     largest_first = sorted(sizes, key=sizes.__getitem__, reverse=True)

@@ -55,8 +55,11 @@ def next_step(span: ValueRange, seeds: Sequence[int], outcomes: Outcomes) -> Run
         return unconfirmed(*middles) or Answer("not monotonic")
     below, above = stretches[0][-1], stretches[1][0]
     good, bad = (below, above) if below in working else (above, below)
+    probe_seeds = _probe_seeds(seeds, outcomes[bad])
+    if untried := [(good, seed) for seed in probe_seeds if seed not in outcomes[good]]:
+        return untried
     if (value := span.between(below, above)) is not None:
-        return [(value, seed) for seed in _probe_seeds(seeds, outcomes[bad])]
+        return [(value, seed) for seed in probe_seeds]
     return unconfirmed(good) or Answer("threshold", good, bad)
 
 

@@ -88,7 +88,8 @@ class RangeResult:
             case Answer("none"):
                 ends = f"With {self._failure(self.span.low)} seeds, and with {self._failure(self.span.high)}."
                 return f"No value works among the {tried} tried in {self._whole_range}. {ends}"
-        good, bad = (listed([*map(self.span.text, self._values(working=works))]) for works in (True, False))
+        confirmed = [value for value in self._values(working=True) if len(self.search.outcomes[value]) == seeds]
+        good, bad = (listed([*map(self.span.text, values)]) for values in (confirmed, self._values(working=False)))
         return f"The results are not monotonic, so {self.name} has no threshold. {holds} with {good}, but not {bad}."
 
     def _failure(self, value: Decimal) -> str:
