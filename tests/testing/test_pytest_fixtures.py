@@ -96,6 +96,30 @@ def test_suite_shares_cluster_and_failure_report_shows_cluster_events(tmp_path: 
 
 
 @pytest.mark.live
+def test_failed_test_has_its_account_once(tmp_path: Path) -> None:
+    text = """
+import pytest
+from confluent_kafka import Producer
+
+pytestmark = pytest.mark.fencepost(brokers=1, controllers=1)
+
+
+@pytest.mark.parametrize("has_check", [True, False])
+def test_duplicate(fencepost_faults, fencepost_topic, has_check):
+    producer = Producer({"bootstrap.servers": fencepost_faults.bootstrap, "client.id": "shop"})
+    fencepost_faults.lose_reply("b1", apis=["Produce"], count=1)
+    producer.produce(fencepost_topic, b"value")
+    assert producer.flush(20) == 0
+    assert has_check
+    fencepost_faults.check("no-duplicates")
+"""
+    (tmp_path / "test_application.py").write_text(text)
+    run = run_pytest(tmp_path, "-rN")
+    reports = re.split(r"_ test_duplicate\[.*\] _", run.stdout)[1:]
+    assert [report.count("History of ") for report in reports] == [1, 1], run.stdout + run.stderr
+
+
+@pytest.mark.live
 def test_crash_of_a_node_fails_a_test_without_checks(tmp_path: Path) -> None:
     text = """
 import os

@@ -439,9 +439,12 @@ class Cluster(FaultVerbs[Fault]):
         write_page(file, self._send("report", failure=failure))
         return file
 
-    def account(self, last_s: float | None = None) -> str:
-        """Return the faults, cluster events and log lines as text, since the mark or for the last `last_s` seconds."""
-        return str(send_command(self.name, "account", last_s=last_s))
+    def account(self, last_s: float | None = None, *, explains_harm: bool = True) -> str:
+        """Return the faults, cluster events and log lines as text, since the mark or for the last `last_s` seconds.
+
+        With `explains_harm`, the text since the mark begins with the account of the worst harm.
+        """
+        return str(send_command(self.name, "account", last_s=last_s, explains_harm=explains_harm))
 
 
 class AioCluster(FaultVerbs[PendingFault[Fault]]):

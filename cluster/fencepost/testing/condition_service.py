@@ -240,14 +240,15 @@ class ConditionService:
     async def _account(self, request: dict[str, Any]) -> str:
         """Return the faults, events and log lines since the mark or for the last `last_s`, and the current state.
 
-        Since the mark, the account of the worst harm comes first.
+        Since the mark, the account of the worst harm comes first, unless `explains_harm` is false.
         """
         last_s = request.get("last_s")
         since_us = self._since_us if last_s is None else self._target.now_us() - int(last_s * US_PER_SECOND)
         await self._target.settle()
         lines = self._timeline.lines(since_us)
         await asyncio.wait([self._load()])
-        account = await self._checks.account_lines(self._start()) if last_s is None else []
+        explains_harm = last_s is None and request.get("explains_harm", True)
+        account = await self._checks.account_lines(self._start()) if explains_harm else []
         state = [f"  {line}" for line in self._partition_lines(" ".join(lines))]
         logs = section("Node logs", await asyncio.to_thread(self._log_entries), since_us)
         state = ["Partitions now:", *state] if state else []

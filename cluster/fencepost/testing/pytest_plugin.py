@@ -194,7 +194,11 @@ def pytest_runtest_makereport(item: pytest.Item, call: Any) -> Generator[None, A
     cluster = (getattr(item, "funcargs", None) or {}).get("fencepost_cluster")
     if report.failed and cluster is not None:
         failure = call.excinfo.exconly() if call.excinfo else "the test was expected to fail, but passed"
-        parts = [cluster.account, lambda: _write_report(item, lambda path: cluster.report(path, failure))]
+        explains_harm = call.excinfo is None or not _has_account(call.excinfo.value)
+        parts = [
+            lambda: cluster.account(explains_harm=explains_harm),
+            lambda: _write_report(item, lambda path: cluster.report(path, failure)),
+        ]
         _add_section(report, f"Fencepost cluster {cluster.name}", parts)
 
 
@@ -223,6 +227,16 @@ def _case_of(item: pytest.Item) -> str:
     name, _, parameters = item.nodeid.partition("[")
     others = re.sub(r"(^|-)seed[0-9]+(?=[-\]])", "", parameters, count=1).lstrip("-")
     return name if others in ("", "]") else f"{name}[{others}"
+
+
+def _has_account(error: BaseException) -> bool:
+    """Whether an error's message explains the worst harm. The message of `verify` explains only a record's history."""
+    if not isinstance(error, fencepost.CheckFailed | fencepost.Inconclusive) or not error.result:
+        return False
+    is_from_verify = "findings" in error.result
+    if is_from_verify:
+        return isinstance(error, fencepost.CheckFailed) and error.result["history"] is not None
+    return any(account["harm"] for account in error.result["accounts"])
 
 
 def _lead_with(report: Any, headline: str, summary: str) -> str:
