@@ -37,6 +37,9 @@ PHASE_S = {"fast": 1.5, "kafka": 3.5}
 NEIGHBORHOOD_S = 0.7
 """Another run may put a record in another partition, so the records that are sent this soon after it count too."""
 
+SLOW_FOLLOWER_RETURNS, FORMER_LEADER_WITHOUT_QUORUM = 250, 320
+"""The seeds of two rare cases."""
+
 LEADER, FOLLOWER = "leader(orders-0)", "one(followers(orders-0))"
 FAULTS = [
     *({verb: node} for verb in ("kill", "stop", "pause", "isolate") for node in (LEADER, LEADER, FOLLOWER)),
@@ -164,7 +167,7 @@ def trial(seed):
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("seed", range(6))
+@pytest.mark.parametrize("seed", [*range(6), SLOW_FOLLOWER_RETURNS, FORMER_LEADER_WITHOUT_QUORUM])
 def test_account_adds_up_and_names_the_steps_that_its_wait_needs(seed):
     tried = trial(seed)
     assert tried.problems == [], tried.text

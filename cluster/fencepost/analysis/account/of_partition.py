@@ -155,6 +155,14 @@ class Partition:
         is_isolated = all(faults.cuts(run, now, broker, name) for name in run.names.values() if name != broker)
         return cuts if is_isolated or quorum_wait(run, now) is None else []
 
+    def why_unaware(self, now: Now, former: str) -> list[Reason]:
+        """Return what keeps a former leader that is otherwise healthy from learning that it has been replaced."""
+        roles = [role.event.role for role in now.past(self._roles) if role.node == former]
+        if roles[-1:] != ["leader"] or self.away(now, former):
+            return []
+        quorum = quorum_wait(self.run, now)
+        return list(quorum.causes) if quorum else self._controller_faults(now, former)
+
     def _controller_faults(self, now: Now, broker: str) -> list[Reason]:
         active = now.last(self.run.all(events.ControllerActivated))
         return faults.obstacles(self.run, now, broker, active.node) if active else []

@@ -168,7 +168,7 @@ class Requests:
         if self.is_served_since(now, election.time_us) or not now.is_before(expiry_us):
             return None
         reason = Reason("former-leader", self._client, (former,), partition.names, configs, evidence=(election,))
-        return reason.because(causes, [partition.election_event(election)])
+        return reason.because(causes, partition.why_unaware(now, former), [partition.election_event(election)])
 
     def _backoff_us(self) -> int:
         names = "retry.backoff.ms", "retry.backoff.max.ms"

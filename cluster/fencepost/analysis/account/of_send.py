@@ -86,10 +86,15 @@ class SendWait:
             reason = Reason(
                 "former-leader", self._producer, (broker,), partition.names, configs, evidence=(attempt.traced,)
             )
-            return reason.because(partition.away(now, broker), [partition.election_event(election)] if election else [])
+            causes = partition.away(now, broker) or partition.why_unaware(now, broker)
+            return reason.because(causes, [partition.election_event(election)] if election else [])
         if batch.acks != _ALL_REPLICAS:
             return None
-        return partition.commit_wait(now, batch.base_offset + batch.count - 1, attempt.arrived_us)
+        commit = partition.commit_wait(now, batch.base_offset + batch.count - 1, attempt.arrived_us)
+        if commit is None or commit.kind != "slow-follower":
+            return commit
+        # A follower that came back during the wait also has to catch up over its slow link.
+        return commit.because(*(faults.last_absence(self._run, now, name, self._start_us) for name in commit.parties))
 
     def _transaction_wait(self, now: Now) -> Reason | None:
         """A record of a transaction has its outcome only when the transaction ends."""
