@@ -125,7 +125,9 @@ def test_leader_that_is_elected_twice_is_told_once():
 def test_election_does_not_list_a_replica_that_leaves_at_once():
     before = 0, metadata(0, 3, (1, 2, 3), topic="payments")
     elected, shrunk = metadata(1, 1, (1, 2), topic="payments"), metadata(2, 1, (1,), topic="payments")
-    assert told(before, (3, elected), (3.005, shrunk)) == ["b1 becomes the leader of payments-0."]
+    assert told(before, (3, elected), (3.005, shrunk)) == [
+        "b1 becomes the leader of payments-0. b2 leaves the in-sync replicas of payments-0."
+    ]
     assert told(before, (3, elected), (4, shrunk))[0] == "b1 becomes the leader of payments-0. In sync: b1, b2."
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from enum import IntEnum
+from enum import Enum
 from operator import attrgetter
 from typing import NamedTuple
 
@@ -16,14 +16,13 @@ _NAMES_MAX = 4
 _PARTITIONS_MAX = 2
 
 
-class Role(IntEnum):
-    """What a change is to a run, from the most important to the least."""
+class Role(Enum):
+    """What a change is to a run."""
 
     FAULT = 1
     REACTION = 2
-    REPAIR = 3
-    DETAIL = 4
-    NOTE = 5
+    DETAIL = 3
+    NOTE = 4
     """Only a live run prints it."""
 
 

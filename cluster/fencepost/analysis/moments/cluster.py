@@ -34,8 +34,8 @@ _PROCESS_STATES = {
     "stopped": Wording(Role.FAULT, "{who} is stopped.", "{who} are stopped."),
     "paused": Wording(Role.FAULT, "{who} is paused.", "{who} are paused."),
     "powered-off": Wording(Role.FAULT, "{who} loses power.", "{who} lose power."),
-    "started": Wording(Role.REPAIR, "{who} is started.", "{who} are started."),
-    "resumed": Wording(Role.REPAIR, "{who} is resumed.", "{who} are resumed."),
+    "started": Wording(Role.DETAIL, "{who} is started.", "{who} are started."),
+    "resumed": Wording(Role.DETAIL, "{who} is resumed.", "{who} are resumed."),
 }
 _ELECTED = Wording(
     Role.REACTION, "{who} becomes the leader of {partitions}.", "{who} become the leaders of {partitions}."
@@ -70,7 +70,6 @@ class ClusterChanges:
         self.began_us = began_us
         self.step_arguments: dict[str, str] = {}
         self._at_s = 0.0
-        self._has_faults = False
         self._active_faults: dict[str, str] = {}
         self._process_states: dict[str, str] = {}
         self._generations: dict[str, int] = {}
@@ -85,7 +84,6 @@ class ClusterChanges:
         if not isinstance(event, events.PartitionMetadataApplied):
             changes = list(self._of_event(traced))  # first, because a node that is killed loses its roles
             cluster.apply(traced)
-            self._has_faults |= any(change.wording.role is Role.FAULT for change in changes)
             return changes
         key = TopicPartition(event.topic, event.partition)
         before = cluster.metadata(key)
@@ -119,7 +117,7 @@ class ClusterChanges:
             case events.StepEnded() if event.outcome.startswith(events.REFUSED):
                 yield stated(self._at_s, Role.REACTION, f"Step {event.step} is {event.outcome.rstrip('.')}.")
             case events.StepEnded() if event.step in self._active_faults:
-                yield stated(self._at_s, Role.REPAIR, f"Fault ends: {self._active_faults.pop(event.step)}.")
+                yield stated(self._at_s, Role.DETAIL, f"Fault ends: {self._active_faults.pop(event.step)}.")
 
     def _of_step(self, step: events.StepFired) -> Iterator[Change]:
         kind = kind_of(step.action)
@@ -209,10 +207,9 @@ class ClusterChanges:
                 self._at_s, Role.NOTE, f"Group {event.group} forms, with {count(len(event.members), 'member')}."
             )
         elif event.members:
-            wording = _REBALANCED if self._has_faults else _REBALANCED._replace(role=Role.DETAIL)
-            yield Change(self._at_s, wording, (event.group,), outcome=f"Members: {len(event.members)}.")
+            yield Change(self._at_s, _REBALANCED, (event.group,), outcome=f"Members: {len(event.members)}.")
         else:
-            yield stated(self._at_s, Role.REPAIR, f"Group {event.group} has no members left.")
+            yield stated(self._at_s, Role.DETAIL, f"Group {event.group} has no members left.")
 
     def _of_transaction(self, event: TransactionDecided | TransactionStateChanged) -> Iterator[Change]:
         """Report an abort, unless a workload asked for it."""

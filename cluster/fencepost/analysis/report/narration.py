@@ -10,7 +10,7 @@ from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.moments.change import MOMENT_S, Change, Moment, Role, described, stated
 from fencepost.analysis.moments.cluster import ClusterChanges, changes_between, settled
 from fencepost.analysis.outages.outage import OutageEvent
-from fencepost.analysis.report.layout import WIDTH, wrapped
+from fencepost.analysis.report.layout import wrapped
 from fencepost.base.plain_text import shown
 from fencepost.base.trace.events import LoadStopped, PhaseBegan, Traced
 from fencepost.base.trace.selection import select
@@ -103,10 +103,6 @@ def _belongs_to(moment: Sequence[Change], change: Change) -> bool:
 
 
 def _moment(changes: Sequence[Change]) -> Moment:
-    """Details do not make a reaction take a second line."""
-    role = min(change.wording.role for change in changes)
-    if role is Role.REACTION and len(described(changes)) > WIDTH - _TIME_WIDTH:
-        changes = [change for change in changes if change.wording.role is not Role.DETAIL]
     return Moment(round(changes[0].at_s, 3), shown(described(changes), _TEXT_LENGTH_MAX))
 
 
