@@ -142,7 +142,7 @@ OPEN_TRANSACTION = PermittedAnomaly(
 )
 REDELIVERY = PermittedAnomaly(
     "committed-offset",
-    "a group resumes at its committed offset, so records processed after the last commit are processed again",
+    "a group resumes at its committed offset, and repeats records processed after the last commit",
     f"{_SEMANTICS}: at least once",
 )
 COMMIT_BEHIND = PermittedAnomaly(

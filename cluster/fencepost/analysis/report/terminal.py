@@ -7,11 +7,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from enum import IntEnum
 from typing import NamedTuple
 
 from fencepost.analysis.account.link import Account
 from fencepost.analysis.cluster.wording import count, listed
-from fencepost.analysis.outcomes.counts import ShareGroupRecords
+from fencepost.analysis.outcomes.counts import GroupRecords, ShareGroupRecords
 from fencepost.analysis.plurals import noun_for
 from fencepost.analysis.report import harm
 from fencepost.analysis.report.account_text import account_lines
@@ -37,6 +38,18 @@ _VIOLATIONS_SHOWN_MAX = 3
 _MISSING = (*harm.LOSSES, "lost-write", "removed", "group-skip", "share-skip", "share-archived")
 
 
+class _Brevity(IntEnum):
+    """What a long result leaves to `--verbose`. Each level includes those before it."""
+
+    FULL = 0
+    BRIEF = 1
+    """Quiet lanes, the minor parts of the wait, and the counts of a group that finished every record."""
+    TERSE = 2
+    """The details of the checks that went as expected, and the lanes of partitions that always had a reader."""
+    WITHOUT_OWNERS = 3
+    """The lanes of all owners, which give way only to lost, skipped or repeated records."""
+
+
 class CheckText(NamedTuple):
     """A check with its mark and kind, its outcome unless it simply holds, and its violations and evidence."""
 
@@ -48,24 +61,40 @@ class CheckText(NamedTuple):
 def terminal_text(result: RunResult, *, verbose: bool = False) -> str:
     """Return the report of one run, without a final newline and without `closing_line`.
 
-    A long result omits its quiet lanes and the minor parts of its wait. A test's message omits nothing, because a test
-    has no `--verbose`.
+    A long result omits the least that makes it fit. One that cannot fit is only brief.
     """
-    lines = _lines(result, verbose=verbose, is_long=False)
-    if len(lines) > _LINES_MAX and result.replay and not verbose:
-        lines = _lines(result, verbose=False, is_long=True)
-    return "\n".join(lines)
+    lines = _lines(result, verbose, _Brevity.FULL)
+    if len(lines) <= _LINES_MAX or verbose or not result.replay:
+        return "\n".join(lines)
+    shorter = [_lines(result, verbose, brevity) for brevity in _brevities(result)]
+    return "\n".join(next((lines for lines in shorter if len(lines) <= _LINES_MAX), shorter[0]))
 
 
-def _lines(result: RunResult, *, verbose: bool, is_long: bool) -> list[str]:
+def _brevities(result: RunResult) -> list[_Brevity]:
+    """Return the levels that a result may use. A test has no `--verbose`, so it keeps the details of its checks."""
+    if not result.replay.startswith("fencepost "):
+        return [_Brevity.BRIEF]
+    return [_Brevity.BRIEF, _Brevity.TERSE, *([_Brevity.WITHOUT_OWNERS] if result.anomalies else [])]
+
+
+def _lines(result: RunResult, verbose: bool, brevity: _Brevity) -> list[str]:
     """Return the sections of a result, with a blank line between them."""
+    is_long = brevity >= _Brevity.BRIEF
     sections = (
         list(_head_lines(result, verbose)),
-        lane_lines(result, verbose=verbose, omits_quiet=is_long),
+        lane_lines(_with_shown_owners(result, brevity), verbose=verbose, omits_quiet=is_long),
         list(_body_lines(result, verbose=verbose, is_long=is_long)),
-        [*_check_lines(result, verbose), *_note_lines(result)],
+        [*_check_lines(result, verbose, is_terse=brevity >= _Brevity.TERSE), *_note_lines(result)],
     )
     return [line for section in sections if section for line in ("", *section)][1:]
+
+
+def _with_shown_owners(result: RunResult, brevity: _Brevity) -> RunResult:
+    if brevity < _Brevity.TERSE:
+        return result
+    interrupted = tuple(lane for lane in result.timeline.owners if lane.longest.value)
+    owners = interrupted if brevity is _Brevity.TERSE else ()
+    return replace(result, timeline=replace(result.timeline, owners=owners))
 
 
 def _head_lines(result: RunResult, verbose: bool) -> Iterator[str]:
@@ -89,7 +118,7 @@ def _body_lines(result: RunResult, *, verbose: bool, is_long: bool) -> Iterator[
         yield from (*wrapped("All events"), *timed_lines(result.moments)) if result.moments else ()
         yield from _outage_lines(result)
     yield from _anomaly_lines(result, accounts, verbose)
-    for sentence in (*record_sentences(result, verbose=verbose), *result.obstacles):
+    for sentence in (*record_sentences(result, verbose=verbose, is_long=is_long), *result.obstacles):
         yield from wrapped(sentence)
 
 
@@ -182,19 +211,27 @@ def _outage_lines(result: RunResult) -> Iterator[str]:
         yield from timed_lines(client.events)
 
 
-def record_sentences(result: RunResult, *, verbose: bool = False) -> Iterator[str]:
+def record_sentences(result: RunResult, *, verbose: bool = False, is_long: bool = False) -> Iterator[str]:
     """Give the outcomes that the summary and the counts do not imply."""
     for topic in result.records:
         is_one_of_several = len(result.records) > 1 and bool(topic.lost or topic.duplicates)
         if verbose or is_one_of_several or topic.blocked or topic.aborted or topic.removed or topic.unknown:
             yield str(topic)
     for group in result.groups:
-        if verbose or isinstance(group, ShareGroupRecords) or group.processed != group.total or group.aborted:
+        if verbose or not _is_implied(group, is_long=is_long):
             yield str(group)
     for records in result.given_up:
         yield records.sentence
     if verbose and result.leaderless_s:
         yield f"no leader for {result.leaderless_text}s"
+
+
+def _is_implied(group: GroupRecords, *, is_long: bool) -> bool:
+    """Whether a group's counts add nothing. Repeated and skipped records also have a sentence of their own."""
+    if isinstance(group, ShareGroupRecords) or group.aborted:
+        return False
+    stated = group.processed + group.repeated + group.skipped if is_long else group.processed
+    return stated == group.total
 
 
 def closing_line(results: Sequence[RunResult]) -> str:
@@ -284,10 +321,12 @@ def counts_line(result: RunResult) -> str:
     return f"acked {result.acked} · failed {result.failed} · unknown {result.unknown} · lost acked {lost}"
 
 
-def _check_lines(result: RunResult, verbose: bool) -> Iterator[str]:
+def _check_lines(result: RunResult, verbose: bool, *, is_terse: bool) -> Iterator[str]:
     for check in result.checks:
         is_the_loss = check.statement == "no-lost-acks" and check.violation_count == result.lost > 0
-        if is_the_loss and result.history and result.replay and not verbose:  # a test's message has no --verbose
+        is_in_history = is_the_loss and result.history and result.replay  # a test's message has no --verbose
+        is_foreseen = is_terse and check.is_notable and check.is_as_expected and not check.unseen
+        if (is_in_history or is_foreseen) and not verbose:
             yield from _lines_of_check(replace(check, detail="", violations=(), evidence_count=0), verbose)
         elif verbose or check.is_notable:
             yield from _lines_of_check(check, verbose)
