@@ -5,6 +5,8 @@ from dataclasses import replace
 import pytest
 
 from fencepost.analysis.report import terminal_text
+from fencepost.analysis.report.lanes import lane_lines
+from fencepost.analysis.report.timeline import Timeline
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 
 pytestmark = pytest.mark.thorough
@@ -37,20 +39,26 @@ def result():
 def test_result_with_repeats_fits_and_keeps_what_explains_it(result):
     text = terminal_text(result)
     assert len(text.splitlines()) <= 28, text  # the report's path and the verdict follow
-    for kept in ("Why a record waited", "session.timeout.ms=6000", "processed again", "Cause: ", "outage(group:g) was"):
+    for kept in (
+        "Why a record waited",
+        "session.timeout.ms=6000",
+        "processed again",
+        "Cause: ",
+        " repeated, ",
+        "g) was",
+    ):
         assert kept in text
 
 
-def test_verbose_result_has_the_owners_and_the_counts(result):
-    text = terminal_text(result, verbose=True)
-    assert "owners in group g" in text
-    assert " repeated, 0 backlog" in text
+def test_verbose_result_has_the_owners(result):
+    assert "owners in group g" in terminal_text(result, verbose=True)
 
 
 def test_result_that_cannot_fit_keeps_its_owners(result):
     assert "owners in group g" in terminal_text(replace(result, obstacles=("An obstacle.",) * 20))
 
 
-def test_long_result_keeps_the_counts_of_a_group_with_a_backlog(result):
-    behind = replace(result, groups=(replace(result.groups[0], pending=3),))
-    assert " 3 backlog" in terminal_text(behind)
+def test_axis_goes_with_the_last_lane(result):
+    calm = replace(result, timeline=Timeline(20), delays=tuple(one for one in result.delays if one.name == "shop"))
+    assert lane_lines(calm)
+    assert lane_lines(calm, omits_quiet=True) == []

@@ -133,6 +133,8 @@ def lane_lines(result: RunResult, *, verbose: bool = False, omits_quiet: bool = 
     steps = [*_step_rows(timeline.steps, axis, limits.steps), *_step_rows(load_lanes(result), axis, None)]
     scale = _scale(axis, heading)
     owners, owner_notes = _owner_rows(timeline.owners, axis, limits.owners, label_width)
+    if omits_quiet and not (steps or rows or owners):
+        return []
     lines = [
         f"  {padded(row.label, label_width)}  {row.cells.ljust(axis.columns)}  {row.figures}".rstrip()
         for row in (scale, *steps, *rows, *owners)

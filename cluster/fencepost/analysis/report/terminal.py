@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from fencepost.analysis.account.link import Account
 from fencepost.analysis.cluster.wording import count, listed
-from fencepost.analysis.outcomes.counts import GroupRecords, ShareGroupRecords
+from fencepost.analysis.outcomes.counts import ShareGroupRecords
 from fencepost.analysis.plurals import noun_for
 from fencepost.analysis.report import harm
 from fencepost.analysis.report.account_text import account_lines
@@ -43,7 +43,7 @@ class _Brevity(IntEnum):
 
     FULL = 0
     BRIEF = 1
-    """Quiet lanes, the minor parts of the wait, and the counts of a group that finished every record."""
+    """Quiet lanes, and the minor parts of the wait."""
     TERSE = 2
     """The details of the checks that went as expected, and the lanes of partitions that always had a reader."""
     WITHOUT_OWNERS = 3
@@ -118,7 +118,7 @@ def _body_lines(result: RunResult, *, verbose: bool, is_long: bool) -> Iterator[
         yield from (*wrapped("All events"), *timed_lines(result.moments)) if result.moments else ()
         yield from _outage_lines(result)
     yield from _anomaly_lines(result, accounts, verbose)
-    for sentence in (*record_sentences(result, verbose=verbose, is_long=is_long), *result.obstacles):
+    for sentence in (*record_sentences(result, verbose=verbose), *result.obstacles):
         yield from wrapped(sentence)
 
 
@@ -211,27 +211,19 @@ def _outage_lines(result: RunResult) -> Iterator[str]:
         yield from timed_lines(client.events)
 
 
-def record_sentences(result: RunResult, *, verbose: bool = False, is_long: bool = False) -> Iterator[str]:
+def record_sentences(result: RunResult, *, verbose: bool = False) -> Iterator[str]:
     """Give the outcomes that the summary and the counts do not imply."""
     for topic in result.records:
         is_one_of_several = len(result.records) > 1 and bool(topic.lost or topic.duplicates)
         if verbose or is_one_of_several or topic.blocked or topic.aborted or topic.removed or topic.unknown:
             yield str(topic)
     for group in result.groups:
-        if verbose or not _is_implied(group, is_long=is_long):
+        if verbose or isinstance(group, ShareGroupRecords) or group.processed != group.total or group.aborted:
             yield str(group)
     for records in result.given_up:
         yield records.sentence
     if verbose and result.leaderless_s:
         yield f"no leader for {result.leaderless_text}s"
-
-
-def _is_implied(group: GroupRecords, *, is_long: bool) -> bool:
-    """Whether a group's counts add nothing. Repeated and skipped records also have a sentence of their own."""
-    if isinstance(group, ShareGroupRecords) or group.aborted:
-        return False
-    stated = group.processed + group.repeated + group.skipped if is_long else group.processed
-    return stated == group.total
 
 
 def closing_line(results: Sequence[RunResult]) -> str:
