@@ -186,3 +186,12 @@ steps: [{id: crash, at: 1s, kill: b2, for: 6s}]
 expect: [{eventually: isr-full, within: 3s, of: crash.end}, {eventually: isr-full, within: 1ms, of: crash.end}]
 """)
     assert outcomes(result, 2) == ["holds", "violated"]
+
+
+def test_check_with_the_id_of_a_built_in_one_decides_the_verdict():
+    result = result_of("""
+duration: 1s
+clients: {shop: {produce: orders, rate: 5/s}}
+expect: [{id: recovered, finally: acked == 0}, {id: contract, finally: acked > 0}]
+""")
+    assert (outcomes(result, 2), result.verdict) == (["violated", "holds"], "different")

@@ -59,17 +59,20 @@ def settle_firings(found: Sequence[Found], steps: Sequence[PlannedStep]) -> list
     """Return one result for each check that is not a copy, in order. A copy must follow its check."""
     endless = {step.id for step in steps if step.every is not None and step.every.count is None}
     timed = {step.id for step in steps if step.lasts_us is not None}
-    by_check: dict[str, list[Found]] = {}
+    checks: list[list[Found]] = []
+    stated: dict[str, list[Found]] = {}  # a built-in check may have the ID of a stated one
     for own in found:
         if own.check is None or not own.check.repeats:
-            by_check[own.result.id] = [own]
+            checks.append([own])
+            if own.check is not None:
+                stated[own.check.id] = checks[-1]
             continue
         firing = own
         if _lacked_time(own, timed):
             firing = replace(own, result=replace(own.result, outcome="unknown", detail=_CUT_SHORT, observed=""))
         if firing.is_decided or not (own.check.moments[0].step in endless and _outlasts_run(own)):
-            by_check[own.check.repeats].append(firing)
-    return [_worst(firings) for firings in by_check.values()]
+            stated[own.check.repeats].append(firing)
+    return [_worst(firings) for firings in checks]
 
 
 def _outlasts_run(found: Found) -> bool:
