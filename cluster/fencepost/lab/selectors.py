@@ -7,7 +7,7 @@ term     := NAME | ROLE | FUNCTION "(" argument ")" | one/minority/majority "(" 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from difflib import get_close_matches
 from functools import partial
 from typing import Protocol
@@ -278,22 +278,29 @@ def resolve(
     bindings: Bindings | None = None,
     rest: Sequence[str] | None = None,
     instances: Bindings | None = None,
+    retired: Container[str] = (),
 ) -> tuple[str, ...]:
     """Return the distinct names that a selector currently matches, which may be none.
 
     `rest` holds the names that are on no other side of a partition. A `$name` that is not bound yet matches nothing.
-    `instances` has the names that stand for several clients.
+    `instances` has the names that stand for several clients. One that is `retired` matches only its own name.
     Raises SelectorError for a variable where there are no bindings, for `rest` outside a partition, and for an unknown
     name.
     """
-    resolve_part = partial(resolve, facts=facts, rng=rng, bindings=bindings, rest=rest, instances=instances)
+    resolve_part = partial(
+        resolve, facts=facts, rng=rng, bindings=bindings, rest=rest, instances=instances, retired=retired
+    )
+
+    def current(names: Iterable[str]) -> tuple[str, ...]:
+        return tuple(name for name in names if name not in retired)
+
     match selector:
         case Name(text) if instances and text in instances:
             return instances[text]
         case Variable(name):
             if bindings is None:
                 raise SelectorError(f"${name} is only valid in a scenario")
-            return bindings.get(name, ())
+            return current(bindings.get(name, ()))
         case SetDifference(left, right):
             taken = resolve_part(right)
             return tuple(name for name in resolve_part(left) if name not in taken)
@@ -303,9 +310,9 @@ def resolve(
                 names = tuple(name for name in names if name in facts.voters())
             return _pick(how, names, rng)
         case RoleOf(function, argument):
-            return _role_of(function, argument, facts)
+            return current(_role_of(function, argument, facts))
         case Name(text):
-            return _named(text, facts, rest)
+            return (text,) if text in retired else current(_named(text, facts, rest))
 
 
 def describe(selector: Selector) -> str:

@@ -3,6 +3,7 @@
 import pytest
 
 from fencepost.analysis.report.figures.measurement import figures_of
+from fencepost.analysis.report.lanes import lane_lines
 from fencepost.analysis.report.player import workloads_of
 from fencepost.analysis.report.variants import compare
 from fencepost.base.trace.events import StepFired
@@ -10,7 +11,10 @@ from fencepost.base.trace.faults import ClientFaulted
 from fencepost.base.trace.waits import WorkloadStarted
 from fencepost.lab.faults.instances import Application, Instances
 from fencepost.scenario import ScenarioError, make_plan, read_document, run_in_simulation
+from fencepost.scenario.api.results import ScenarioRun
+from fencepost.scenario.sweep.combinations import stated_sweep
 from fencepost.scenario.why.changes import runnable
+from fencepost.scenario.why.harm import harm_of
 from fencepost.scenario.why.omissions import default_settings, omitted_clients
 
 HEAD = """
@@ -117,7 +121,7 @@ def test_instances_give_the_figures_of_the_clients_written_out():
     clients = f"shop-1: {{{SHOP}}}, shop-2: {{{SHOP}}}, worker-1: {{{WORKER}}}, worker-2: {{{WORKER}}}"
     short, written = run_of(roll.format("worker")), run_of(roll.format("[worker-1, worker-2]"), clients=clients)
     assert changes(short) == ["worker-1 stopped", "worker-1 started", "worker-2 stopped", "worker-2 started"]
-    assert figures_of(short.result, short.trace) == figures_of(written.result, written.trace)
+    assert figures_of(short.result, short.trace).values == figures_of(written.result, written.trace).values
     assert list(short.trace) == list(written.trace)
 
 
@@ -201,3 +205,89 @@ def test_set_changes_the_group_protocol_of_restarted_instances():
         "{finally: worked-at-least-once}",
     )
     assert run.result.verdict == "as-expected"
+
+
+@pytest.mark.thorough
+def test_application_has_figures_and_replaces_its_instances_in_tables():
+    clients = f"shop: {{{SHOP}, instances: 5}}, blind: {{{SHOP}, acks: 0, instances: 3}}"
+    run = run_of("{at: 4s, partition: [[shop], [brokers]], for: 3s}", clients=clients)
+    figures = ScenarioRun(run.result, figures_of(run.result, run.trace), []).figures
+    assert figures["wait_s(shop)"] == max(figures[f"wait_s(shop-{number})"] for number in range(1, 6)) > 2
+    assert figures["records_per_second(shop)"] == pytest.approx(5 * figures["records_per_second(shop-1)"], rel=0.1)
+    table = compare([run.result, run.result]).table
+    assert {figure.subject for figure in (*table.columns, *table.others)} <= {"", "orders", "shop", "blind"}
+    assert {figure.subject for figure in harm_of(plan_of(clients=clients), run.result).harms("wait")} == {"shop"}
+    assert len(figures_of(run.result, run.trace).notes) == 2
+    lanes = "\n".join(lane_lines(run.result))
+    assert "partition shop-1 to shop-5 | b1" in lanes
+    assert "shop writes" in lanes
+    assert lanes.count("acks=0") == 1
+
+
+@pytest.mark.parametrize(
+    ("stated", "meant"),
+    [
+        ("wait_s(shop)", "wait_s(shop)"),
+        ("failed(shop-2)", "failed(shop-2)"),
+        ("wait_s(worker)", "wait_s(group:g)"),
+        ("moved(g)", "moved(g)"),
+        ("lost(orders)", "lost(orders)"),
+    ],
+)
+def test_sweep_names_the_figure_of_a_subject(stated, meant):
+    assert [figure.name for figure in sweep_with(stated).figures] == [meant]
+
+
+@pytest.mark.parametrize("stated", ["wait_s(shpo)", "failed(worker)", "acked(shop)", "wait_s(shop"])
+def test_sweep_rejects_a_figure_that_no_run_has(stated):
+    with pytest.raises(ScenarioError, match="has no figure"):
+        sweep_with(stated)
+
+
+def sweep_with(figure):
+    text = f"{HEAD}clients: {{{CLIENTS}}}\nsweep: {{vary: {{shop/instances: [1, 2]}}, figures: ['{figure}']}}"
+    return stated_sweep(make_plan(read_document(text), None, ()))
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("steps", "outcome"),
+    [
+        ("{at: 3s, scale: worker, to: 1}, {at: 3s, scale: reader, to: 1}", "holds"),
+        ("{at: 3s, stop: worker-2}", "holds"),
+        ("{at: 3s, scale: worker, to: 0}", "violated"),
+    ],
+)
+def test_lag_counts_each_partition_that_an_application_reads_once(steps, outcome):
+    clients = f"{CLIENTS}, reader: {{consume: orders, instances: 2}}"
+    expect = "{always: lag(worker) < 10}, {always: lag(reader) < 10}"
+    run = run_of(steps, expect, clients, overrides=("overtime=false",))
+    assert [check.outcome for check in run.result.checks[:2]] == [outcome, "holds"]
+
+
+@pytest.mark.thorough
+def test_only_its_own_name_selects_a_retired_instance():
+    run = run_of(
+        "{at: 1s, stop: shop, as: old}, {at: 2s, scale: shop, to: 1}, {at: 3s, start: $old},"
+        "{at: 4s, restart: rack(a)}, {at: 5s, start: shop-2}",
+        clients=f"shop: {{{SHOP}, rack: a, instances: 2}}",
+    )
+    assert changes(run)[2:] == ["shop-1 started", "shop-1 stopped", "shop-1 started", "shop-2 started"]
+
+
+@pytest.mark.thorough
+def test_scale_starts_the_instances_that_join_later():
+    run = run_of("{at: 2s, scale: shop, to: 2}", clients=f"shop: {{{SHOP}, instances: 1, joins-later: true}}")
+    assert changes(run) == ["shop-1 started", "shop-2 started"]
+    assert run.result.timeline.steps[0].text == "scale shop to=2"
+
+
+@pytest.mark.thorough
+def test_account_says_why_a_stopped_member_was_killed():
+    """Its LeaveGroup waits behind its JoinGroup, which waits for the killed member. Java's `close` blocks too."""
+    clients = f"shop: {{{SHOP}}}, worker: {{{WORKER}, instances: 3}}"
+    steps = "{at: 4s, kill: worker-1}, {at: 5s, restart: worker-2}, {id: down, at: 8s, scale: worker, to: 2}"
+    run = run_of(steps, clients=clients, overrides=("duration=40s",))
+    link = next(link for link in run.result.accounts[0].links if link.kind == "killed" and link.subject == "worker-3")
+    assert "longer than the grace period" in link.text
+    assert link.steps == ("down",)

@@ -21,7 +21,7 @@ from fencepost.base.trace.events import (
     StepFired,
     Traced,
 )
-from fencepost.base.trace.faults import ClientFaulted
+from fencepost.base.trace.faults import ClientFaulted, ShutdownTimedOut
 from fencepost.base.trace.waits import OperationRequested
 
 PLAIN_ACTIONS = ("kill", "stop", "start", "restart", "pause", "resume", "power-off")
@@ -48,6 +48,8 @@ def process_event(run: Run, change: Traced[Any]) -> Reason:
     steps = interrupting_steps(run, name, change.time_us)
     actions = [step.event.action for step in run.steps if step.event.step in steps]
     detail = "".join(action for action in actions if action not in PLAIN_ACTIONS)
+    if between(run.of(ShutdownTimedOut, client=name), change.time_us - _PROMPT_US, change.time_us):
+        detail = "its shutdown took longer than the grace period"
     return Reason(event.state, name, detail=detail, steps=steps, evidence=(*_handover(run, change, name), change))
 
 
@@ -72,7 +74,16 @@ def ending(run: Run, cause: Reason, time_us: int) -> list[Reason]:
 def interrupting_steps(run: Run, name: str, time_us: int) -> tuple[str, ...]:
     """Return the last step up to a time that ends or freezes a process, if there is one."""
     own = [step for step in run.steps if name in step.event.targets and step.fired_us <= time_us]
-    return tuple(step.event.step for step in own if kind_of(step.event.action).interrupts_process)[-1:]
+    stopping = [step for step in own if kind_of(step.event.action).interrupts_process or _retires(run, step, name)]
+    return tuple(step.event.step for step in stopping)[-1:]
+
+
+def _retires(run: Run, step: StepExecution, name: str) -> bool:
+    """Whether a step scaled an instance away. Its targets also include those that it started."""
+    if step.event.action != "scale":
+        return False
+    later = [change.event.state for change in processes(run, name) if change.time_us >= step.fired_us]
+    return bool(later) and later[0] != "started"
 
 
 def added_load(run: Run, now: Now) -> list[Reason]:

@@ -213,6 +213,8 @@ def assigned(state: ClusterState, name: str) -> int | None:
 def lag(state: ClusterState, name: str) -> int | None:
     """Return the committed records that a consumer has not received; None before its first record."""
     if instances := state.setting.instances(name):
+        if group := state.setting.client(instances[0]).group:
+            return state.shared_lag(group, set(instances))
         return _sum_of_known(lag(state, instance) for instance in instances)
     if state.reports_itself(name):
         return state.consumer_lag(name)

@@ -22,6 +22,8 @@ from fencepost.base.trace import clients, events, faults, gaps, groups, log_dirs
 from fencepost.base.trace.event import Traced, TraceEvent
 from fencepost.base.units import US_PER_SECOND
 
+_RANGE_MIN = 4
+
 ROUTINE, NOTABLE, MAJOR = 0, 1, 2
 """Weights. Event lists omit routine events and emphasize major ones."""
 
@@ -110,8 +112,23 @@ def step_text(event: events.StepFired) -> str:
     """Describe a step: `kill b1`, `partition b1 | b2, b3`, or its note or condition if it only marks a time."""
     if event.action in ("when", "note"):
         return event.note or event.options or event.step
-    sides = [", ".join(side) for side in sides_of(event) or [list(event.targets)]]
+    if event.action == "scale" and event.targets:  # they are the instances that it added or retired
+        return f"scale {event.targets[0].rpartition('-')[0]}"
+    sides = [_with_ranges(side) for side in sides_of(event) or [list(event.targets)]]
     return f"{event.action} {(' | ' if event.action == 'partition' else ' → ').join(sides)} {event.directory}".strip()
+
+
+def _with_ranges(names: Sequence[str]) -> str:
+    """List names, with many consecutive instances as `worker-1 to worker-12`."""
+    runs: list[list[str]] = []
+    successor = ""
+    for name in names:
+        if name != successor:
+            runs.append([])
+        runs[-1].append(name)
+        stem, _, number = name.rpartition("-")
+        successor = f"{stem}-{int(number) + 1}" if number.isdecimal() else ""
+    return ", ".join(f"{run[0]} to {run[-1]}" if len(run) >= _RANGE_MIN else ", ".join(run) for run in runs)
 
 
 def _partition(event: Any) -> str:

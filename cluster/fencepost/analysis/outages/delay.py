@@ -135,6 +135,13 @@ class Delay:
     """When the last wait ended."""
     is_lower_bound: bool = False
     """Whether the final healing cut a wait short."""
+    application: str = ""
+    """The name that it shares with the other instances of a built-in client."""
+
+    @property
+    def stated_name(self) -> str:
+        """The name under which tables show it."""
+        return self.application or self.name
 
     @property
     def certainly_failed(self) -> int:

@@ -74,9 +74,10 @@ def comparison_table(results: Sequence[RunResult]) -> list[str]:
     """Return the lines of a table with a column for each target."""
     first = results[0]
     variant = "" if first.variant is None else f" [{first.variant}]"
-    rows = [Row([result.target], [figures_of(result)], verdict_label(result)) for result in results]
+    rows = [Row([result.target], [figures_of(result).for_table()], verdict_label(result)) for result in results]
     outages = [outage for result in results for outage in result.outages if outage.kind in CLIENT_KINDS]
-    stalls = [Figure("stall", outage.name, outage.kind) for outage in outages]
+    names = {delay.name: delay.application for result in results for delay in result.delays}
+    stalls = [Figure("stall", names.get(outage.name) or outage.name, outage.kind) for outage in outages]
     table = table_of([f"{first.scenario}{variant}"], rows, always=[*map(Figure, _ALWAYS_SHOWN), *stalls])
     checks = [[name, *(_outcome(_check(result, name)) for result in results)] for name in _check_ids(results)]
     return side_by_side(table, checks)

@@ -10,7 +10,9 @@ A cell shows the worst that happened in it. Lanes that look alike share a row, a
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 from itertools import groupby, pairwise
 from math import ceil
 from operator import attrgetter
@@ -326,7 +328,9 @@ def _client_rows(delays: Sequence[Delay], axis: _Axis, limit: int | None, label_
     drawn = [(delay, _wait_marks(delay, axis)) for delay in delays if delay.arrived is None]
     keys = [_first_similar(lane, drawn) for lane in drawn]
     groups = _limited(_grouped(drawn, keys), limit)
-    rows = [_Row(_label([delay]), "", arrival_text(delay)) for delay in delays if delay.arrived is not None]
+    without_acks = [delay for delay in delays if delay.arrived is not None]
+    together = _grouped(without_acks, [delay.stated_name for delay in without_acks])
+    rows = [_Row(_label(_as_applications(group, delays)), "", arrival_text(_summed(group))) for group in together]
     for group in sorted(groups, key=lambda group: any(delay.kind != "producer" for delay, _ in group)):
         members, marks = [delay for delay, _ in group], _worst(marks for _, marks in group)
         waits = [delay.longest_after_startup for delay in members if delay.longest_s is not None]
@@ -334,8 +338,20 @@ def _client_rows(delays: Sequence[Delay], axis: _Axis, limit: int | None, label_
         for heading in _error_counts(delays):
             figures += "  " + _error_counts(members).get(heading, "").rjust(len(heading))
         note = _AT_BROKERS if any(delay.source == "brokers" for delay in members) else ""
-        rows.append(_Row(_label(members, label_width), marks + note, marks, figures))
+        rows.append(_Row(_label(_as_applications(members, delays), label_width), marks + note, marks, figures))
     return rows
+
+
+def _as_applications(members: Sequence[Delay], delays: Sequence[Delay]) -> list[Delay]:
+    """Replace the instances in a row with their application, if the row has all of them."""
+    outside = Counter(delay.application for delay in delays) - Counter(delay.application for delay in members)
+    named = [delay if delay.application in outside else replace(delay, name=delay.stated_name) for delay in members]
+    return list({(delay.kind, delay.name): delay for delay in named}.values())
+
+
+def _summed(producers: Sequence[Delay]) -> Delay:
+    records, arrived = sum(delay.records for delay in producers), sum(delay.arrived or 0 for delay in producers)
+    return replace(producers[0], records=records, arrived=arrived)
 
 
 def _error_counts(delays: Sequence[Delay]) -> dict[str, str]:

@@ -76,7 +76,7 @@ class ComparedRun(NamedTuple):
             result.changes,
             result.varied,
             sentences(result.remarks),
-            figures_of(result),
+            figures_of(result).for_table(),
         )
 
 
@@ -139,8 +139,9 @@ def _labels(results: Sequence[ComparedRun], names: list[str]) -> list[str]:
 
 
 def delay_of(result: RunResult, client: tuple[str, str]) -> Delay | None:
-    """Return the delay of a client, given by kind and name, if the run has that client."""
-    return next((delay for delay in result.delays if (delay.kind, delay.name) == client), None)
+    """Return the delay of a client, given by kind and name, if the run has it. Of instances it is the worst."""
+    delays = (delay for delay in result.delays if (delay.kind, delay.stated_name) == client)
+    return max(delays, key=lambda delay: delay.longest_after_startup, default=None)
 
 
 def _spread(table: Table, figure: Figure) -> float:

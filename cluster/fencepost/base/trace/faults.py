@@ -37,6 +37,12 @@ class ClientFaulted(TraceEvent, frozen=True):
     state: str
 
 
+class ShutdownTimedOut(TraceEvent, frozen=True):
+    """A client that was told to stop had not exited by the end of its grace period, so it is killed."""
+
+    client: str
+
+
 class ClientRetired(TraceEvent, frozen=True):
     """`scale` or a surge has stopped an instance that is not meant to return."""
 

@@ -41,7 +41,7 @@ def _omissions(results: Sequence[RunResult], table: Table) -> Iterator[str]:
     if overtime := next((result.overtime for result in results if result.overtime), None):
         yield f"The first figure ends with the duration, at {overtime.from_s:g} s. It omits overtime."
     delays = (delay for result in results for delay in result.delays)
-    compared = (delay for delay in delays if Figure("wait", delay.name, delay.kind) in table.columns)
+    compared = (delay for delay in delays if Figure("wait", delay.stated_name, delay.kind) in table.columns)
     if any(map(waited_longest_at_startup, compared)):
         yield "The longest wait omits the usual start-up, such as a group's first join."
 

@@ -69,7 +69,9 @@ def run_and_save(
 
 def narrator_of(plan: Plan) -> Narrator:
     """Return a narrator that knows a plan's nodes and built-in clients."""
-    return Narrator(plan.cluster.node_ids, [_client_text(name, client) for name, client in plan.clients.items()])
+    spare = {name for each in plan.expansion.applications.values() for name in each.names[each.initial :]}
+    texts = [_client_text(name, client) for name, client in plan.clients.items() if name not in spare]
+    return Narrator(plan.cluster.node_ids, texts)
 
 
 def _client_text(name: str, client: Client) -> str:

@@ -6,7 +6,7 @@ scenario waits, and the others report an error.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping, Sequence
 from fnmatch import fnmatchcase
 from typing import Any
 
@@ -208,6 +208,7 @@ def resolve_action(
     bindings: Bindings | None = None,
     *,
     instances: Bindings | None = None,
+    retired: Container[str] = (),
 ) -> ResolvedFault:
     """Name the current targets of a fault. Raises NothingSelected if a selector other than `rest` matches nothing."""
     kind = BY_VERB[action.verb]
@@ -218,7 +219,9 @@ def resolve_action(
         rest = [name for name in everyone if name not in placed]
         for side, selectors in action.groups.items():
             for selector in [selector for selector in selectors if (_REST in parts_of(selector)) == is_rest]:
-                matched = resolve(selector, facts, rng=rng, bindings=bindings, rest=rest, instances=instances)
+                matched = resolve(
+                    selector, facts, rng=rng, bindings=bindings, rest=rest, instances=instances, retired=retired
+                )
                 names = [name for name in matched if kind.takes_clients or name not in facts.clients]
                 if kind.group == "network" and _has_unnamed_clients(selector) and ANY_CLIENT not in placed:
                     names.append(ANY_CLIENT)

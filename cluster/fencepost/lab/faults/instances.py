@@ -18,6 +18,7 @@ class Application(NamedTuple):
     names: tuple[str, ...]
     initial: int
     is_program: bool = False
+    joins_later: bool = False
 
 
 class Rollout(NamedTuple):
@@ -35,12 +36,15 @@ class Instances:
         self.retired: set[str] = set()
         self.replaced: set[str] = set()
         """The current instances whose replacement has started. They are about to stop, so `scale` ignores them."""
+        self.unstarted: set[str] = set()
+        """The instances with `joins-later` that no step has started yet."""
         self._applications: Mapping[str, Application] = {}
 
     def declare(self, applications: Mapping[str, Application]) -> None:
         """Set the applications, before any of them starts."""
         self._applications = applications
         self.retired |= {name for each in applications.values() for name in each.names[each.initial :]}
+        self.unstarted |= {name for each in applications.values() if each.joins_later for name in each.names}
 
     def current(self, application: str) -> tuple[str, ...]:
         """Return the instances that are not retired, even if a fault keeps them down."""
@@ -51,11 +55,11 @@ class Instances:
         return name not in self.retired and name not in self.replaced
 
     def scale(self, application: str, count: int) -> tuple[list[str], list[str]]:
-        """Add or retire the highest instances until there are `count`. Return the added and the retired ones."""
+        """Add or retire the highest instances until there are `count`. Return those to start and those to stop."""
         staying = list(filter(self.is_staying, self.current(application)))
         added, surplus = [self._add(application) for _ in range(len(staying), count)], staying[count:]
         self.retired.update(surplus)
-        return added, surplus
+        return [name for name in staying[:count] if name in self.unstarted] + added, surplus
 
     def replace(self, name: str) -> str:
         """Add the instance that replaces another, and return its name."""

@@ -9,7 +9,7 @@ from random import Random
 from typing import Any
 
 from fencepost.base.fault_catalogue import CATALOGUE, kind_of
-from fencepost.base.trace.faults import ClientFaulted
+from fencepost.base.trace.faults import ClientFaulted, ShutdownTimedOut
 from fencepost.lab.errors import LabError
 from fencepost.lab.faults.clients import ClientControl
 from fencepost.lab.faults.fault import DOWN
@@ -182,6 +182,7 @@ class ProcessControl:
             return False
         if verb in ("start", "restart"):  # a step that names a retired instance brings it back
             self.instances.retired.discard(name)
+            self.instances.unstarted.discard(name)
         control, has_changed = self._controls[name], False
         for change in {"stop": ("resume", "stop"), "restart": ("resume", "stop", "start")}.get(verb, (verb,)):
             states, traced = _CLIENT_CHANGES[change]
@@ -189,6 +190,8 @@ class ProcessControl:
                 continue
             outcome = await getattr(control, change)()
             has_changed = True
+            if outcome == "killed":
+                self._target.emit(LAB, ShutdownTimedOut(name))
             self._target.emit(LAB, ClientFaulted(name, outcome or traced))
             if change in DOWN:
                 self._clients_down[name] = None

@@ -23,7 +23,7 @@ class ScenarioRun:
     """A finished run. Iterating over it yields its records."""
 
     def __init__(self, result: RunResult, figures: Figures, records: list[RecordRow]) -> None:
-        self._result = result
+        self._result, figures = result, figures.with_applications()
         self.verdict: str = result.verdict
         """`as-expected`, `different` or `inconclusive`."""
         self.figures: dict[str, float | None] = figures.by_name()

@@ -46,8 +46,9 @@ def with_main_columns(table: Table, plan: SweepPlan) -> Table:
 
 def _stated_columns(table: Table, plan: SweepPlan, figures: Sequence[Figure]) -> Iterator[Figure]:
     yield from (figure for figure in figures if figure.definition.subject == "check")
-    for total in plan.figures:
-        yield from [figure for figure in figures if figure.kind == total.kind] or [total]
+    for stated in plan.figures:
+        parts = [] if stated.subject else [figure for figure in figures if figure.kind == stated.kind]
+        yield from parts or [stated]
     for checked in plan.checked_figures:
         if checked in figures:
             yield checked

@@ -8,7 +8,7 @@ from itertools import chain, combinations, compress, product
 from math import prod
 
 from fencepost.analysis.outages.tracking.tracker import is_fault
-from fencepost.analysis.report.figures.definitions import TOTALS, Figure
+from fencepost.analysis.report.figures.definitions import TOTALS, Figure, figure_named
 from fencepost.lab.quantities import SEEDS_MAX
 from fencepost.lab.selectors import did_you_mean
 from fencepost.scenario.errors import ScenarioError
@@ -101,11 +101,42 @@ def stated_sweep(plan: Plan) -> StatedSweep:
     """Return the sweep that a scenario states. Raises ScenarioError without one."""
     if (sweep := plan.scenario.sweep) is None:
         raise ScenarioError(["the scenario states no sweep: add one, such as sweep: {vary: {acks: [1, all]}}"])
-    for name in sweep.figures:
-        if name not in TOTALS:
-            raise ScenarioError([f"sweep/figures: unknown figure {name!r}{did_you_mean(name, TOTALS)}"])
-    figures = [TOTALS[name] for name in sweep.figures]
+    figures = [_stated_figure(name, plan) for name in sweep.figures]
     return StatedSweep(variations_of(sweep.vary), sweep.seeds, list(dict.fromkeys(sweep.variants)), figures)
+
+
+def _stated_figure(name: str, plan: Plan) -> Figure:
+    """Return the figure that a sweep names. A consumer in a group stands for its group."""
+    if (figure := figure_named(name)) is None:
+        raise ScenarioError([f"sweep/figures: unknown figure {name!r}{did_you_mean(name.partition('(')[0], TOTALS)}"])
+    if not figure.subject:
+        return figure
+    named = dict(_figures_by_name(figure.kind, plan))
+    if name in named:
+        return named[name]
+    if plan.scenario.programs and figure.definition.subject not in ("run", "check"):
+        return figure  # only the run shows their client IDs and groups
+    choices = ", ".join([Figure(figure.kind).name, *named][:4])
+    raise ScenarioError([f"sweep/figures: the scenario has no figure {name!r}: write one such as {choices}"])
+
+
+def _figures_by_name(kind: str, plan: Plan) -> Iterator[tuple[str, Figure]]:
+    """Yield the figure of each subject that the scenario declares, under each name that means it."""
+    total = Figure(kind)
+    subject = total.definition.subject
+    if subject == "topic":
+        yield from ((f"{total.name}({topic})", Figure(kind, topic)) for topic in plan.scenario.cluster.topics)
+    for name, client in {**plan.stated_clients, **plan.clients}.items():
+        group = client.group or client.share_group
+        if subject == "group" and group:
+            figure = Figure(kind, group)
+        elif subject in ("producer", "client") and client.writes:
+            figure = Figure(kind, name, "producer" if subject == "client" else "")
+        elif subject == "client":
+            figure = Figure(kind, group, "group") if group else Figure(kind, name, "consumer")
+        else:
+            continue
+        yield from ((figure.name, figure), (f"{total.name}({name})", figure))
 
 
 def check_stated_sweep(plan: Plan) -> None:

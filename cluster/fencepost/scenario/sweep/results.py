@@ -48,6 +48,7 @@ class SweepResults:
         shared = self._figures
         values = {shared.setdefault(figure, figure): value for figure, value in run.figures.values.items()}
         harmful = frozenset(shared[figure] for figure in run.figures.harmful)
+        shared.update((whole, whole) for whole in run.figures.with_applications().values.keys() - shared.keys())
         self._runs[run.combination].append(replace(run, figures=replace(run.figures, values=values, harmful=harmful)))
         self.run_count += 1
         self._table = None
@@ -103,14 +104,14 @@ class SweepResults:
         """Yield each run for CSV, JSON and pandas. All have the same keys, with None for what was not measured."""
         further = [figure for figure in in_order(self._figures) if figure not in _FIRST_FIGURES]
         for run in self.runs():
-            values = run.conclusive_figures.values
+            values = run.conclusive_figures.with_applications().values
             row: dict[str, Any] = {"variant": run.combination.variant or "", "seed": run.seed, "verdict": run.verdict}
             row |= {figure.name: values.get(figure) for figure in _FIRST_FIGURES}
             for variation, text in zip(self.plan.variations, run.combination.values, strict=True):
                 row[variation.name] = int(text) if type(read_value(text)) is int else text
             row |= {figure.name: values.get(figure) for figure in further}
             row |= {"problem": run.problem, "replay": self.replay(run)}
-            yield row | {"lower_bounds": "; ".join(run.figures.lower_bound_names())}
+            yield row | {"lower_bounds": "; ".join(run.figures.with_applications().lower_bound_names())}
 
     def table(self) -> Table:
         """Return the table with a row for each combination."""
@@ -122,10 +123,10 @@ class SweepResults:
         """Return that table with every figure that differs or is harmful."""
         headings = _short_names([variation.name for variation in self.plan.variations])
         shows_variant = not headings or len({combination.variant for combination in self._runs}) > 1
-        rows = []
+        rows, stated = [], self.plan.figures
         for combination, runs in zip(self._runs, self.by_combination(), strict=True):
             variant = [combination.variant or "as written"] if shows_variant else []
-            figures = [run.conclusive_figures for run in runs]
+            figures = [run.conclusive_figures.for_table(stated) for run in runs]
             rows.append(Row([*variant, *combination.values], figures, _verdicts(runs)))
         return table_of(["variant", *headings] if shows_variant else headings, rows)
 

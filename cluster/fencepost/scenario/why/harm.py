@@ -31,7 +31,7 @@ def harm_of(plan: Plan, result: RunResult) -> Figures:
 
     The records that a group started after count as harm, because a change can end a wait by never reading them.
     """
-    figures = figures_of(result)
+    figures = _by_application(figures_of(result), result.checks)
     values = dict(figures.values)
     stated = {check.id for check in plan.checks}
     for check in result.checks:
@@ -42,6 +42,15 @@ def harm_of(plan: Plan, result: RunResult) -> Figures:
     # Counts stay comparable, so that more failed sends are a cost even if the producer was still blocked.
     lower_bounds = frozenset(figure for figure in figures.lower_bounds if figure.is_time)
     return Figures(values, frozenset(harmful), figures.periods, lower_bounds=lower_bounds)
+
+
+def _by_application(figures: Figures, checks: Sequence[CheckResult]) -> Figures:
+    """Put each application in place of its instances, apart from those that a check singles out."""
+    singled_out = set()
+    for check in checks:
+        subjects = {figure.subject for figure in check.figures}
+        singled_out |= {name for name in subjects if figures.applications.get(name, name) not in subjects}
+    return figures.for_table([figure for figure in figures.values if figure.subject in singled_out])
 
 
 def harm_rank(figure: Figure) -> tuple[int, bool]:

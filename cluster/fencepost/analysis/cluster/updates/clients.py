@@ -28,15 +28,23 @@ from fencepost.base.trace.events import (
     ConsumerPlaced,
     Traced,
 )
+from fencepost.base.trace.faults import ClientRetired
 
 
 def _on_placed(cluster: ClusterView, traced: Traced, event: ConsumerPlaced) -> None:
     client = cluster.client(traced.node)
     client.owned = tuple(TopicPartition.parse(name) for name in event.partitions)
-    group = cluster.groups.get(cluster.setting.client(traced.node).group)
+    group = cluster.setting.client(traced.node).group
     if event.by_group:  # the consumer resumes from the group's committed offsets, not its old position
-        committed = {} if group is None else group.committed
+        committed = cluster.groups[group].committed if group in cluster.groups else {}
         client.positions = {partition: committed[partition] for partition in client.owned if partition in committed}
+        cluster.last_readers.setdefault(group, {}).update(dict.fromkeys(client.owned, traced.node))
+
+
+def _on_retired(cluster: ClusterView, traced: Traced, event: ClientRetired) -> None:
+    client = cluster.client(event.client)
+    if client.owned is not None:
+        client.owned = ()
 
 
 def _on_connected(cluster: ClusterView, traced: Traced, event: ClientConnected) -> None:
@@ -142,6 +150,7 @@ def _on_requests_served(cluster: ClusterView, traced: Traced, event: RequestsSer
 
 UPDATES: Updates = {
     ConsumerPlaced.kind: _on_placed,
+    ClientRetired.kind: _on_retired,
     ClientConnected.kind: _on_connected,
     ClientIdentified.kind: _on_identified,
     ClientDisconnected.kind: _on_disconnected,

@@ -107,6 +107,7 @@ class _Measurement:
             unusual_s=_seconds(waits.longest_us) if is_unusual else 0.0,
             lane=self._lane(waits, failures + failed_probes),
             unknown=unknown,
+            application=self._tracker.state.setting.client(name).application,
             after_startup_s=None if is_unusual else self._longest_after_s(waits, self._warm_us),
             unsent=unsent.never_sent if source == "workload" else None,
             is_short_of_rate=unsent.is_notable and unsent.never_sent > 0,
@@ -125,6 +126,7 @@ class _Measurement:
         unread_probes = sum(tracker.probes_for(reader, unread_only=True) for reader in instances)
         started_us = self._started_us(instances[0], waits)
         is_unusual = self._is_unusual(instances, waits, started_us)
+        setting = tracker.state.setting.client(instances[0].name)
         return Delay(
             instances[0].name,
             instances[0].kind,
@@ -139,6 +141,7 @@ class _Measurement:
             after_startup_s=None if is_unusual else self._longest_after_s(waits, max(started_us, self._warm_us)),
             lane=self._lane(waits, ()),
             stall_s=_seconds(max(reader.longest_stall_us for reader in instances)),
+            application="" if instances[0].kind == "group" else setting.application,
             joined_s=_seconds(self._joined_us(instances[0]) - self._origin_us),
             is_overdue=any(records.is_overdue for records in waiting),
         )

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from statistics import fmean
 from typing import NamedTuple
 
 from fencepost.analysis.outages.amount import Amount
@@ -38,6 +39,8 @@ class Figures:
     notes: tuple[str, ...] = ()
     lower_bounds: frozenset[Figure] = frozenset()
     """The figures that depend on a wait that was not over when the run ended."""
+    applications: Mapping[str, str] = field(default_factory=dict)
+    """The application of each client that is an instance."""
 
     @property
     def is_cut_short(self) -> bool:
@@ -84,6 +87,31 @@ class Figures:
             figures = replace(figures, lower_bounds=self.lower_bounds | {whole})
         return figures
 
+    def with_applications(self) -> Figures:
+        """Return these figures, and those of each application as a whole."""
+        parts_of: defaultdict[Figure, list[Figure]] = defaultdict(list)
+        for figure in filter(self._is_of_instance, self.values):
+            parts_of[figure._replace(subject=self.applications[figure.subject])].append(figure)
+        values = {whole: _combined(whole, [self.values[part] for part in parts]) for whole, parts in parts_of.items()}
+
+        def with_wholes(marked: frozenset[Figure]) -> frozenset[Figure]:
+            return marked.union(whole for whole, parts in parts_of.items() if not marked.isdisjoint(parts))
+
+        harmful, lower_bounds = with_wholes(self.harmful), with_wholes(self.lower_bounds)
+        return replace(self, values={**self.values, **values}, harmful=harmful, lower_bounds=lower_bounds)
+
+    def for_table(self, kept: Collection[Figure] = ()) -> Figures:
+        """Return the figures with each application in place of its instances, apart from those in `kept`."""
+        figures = self.with_applications()
+        hidden = set(filter(self._is_of_instance, self.values)).difference(kept)
+        values = {figure: value for figure, value in figures.values.items() if figure not in hidden}
+        harmful, lower_bounds = figures.harmful - hidden, figures.lower_bounds - hidden
+        return replace(figures, values=values, harmful=harmful, lower_bounds=lower_bounds, applications={})
+
+    def _is_of_instance(self, figure: Figure) -> bool:
+        is_of_client = figure.definition.subject in ("producer", "client") and figure.role != "group"
+        return is_of_client and figure.subject in self.applications
+
     def by_name(self) -> dict[str, float | None]:
         """Return the values under their public names."""
         return {figure.name: self.values[figure] for figure in in_order(self.values)}
@@ -91,6 +119,16 @@ class Figures:
     def lower_bound_names(self) -> list[str]:
         """Return the public names of the lower bounds."""
         return [figure.name for figure in in_order(self.lower_bounds)]
+
+
+def _combined(figure: Figure, values: Sequence[float | None]) -> float | None:
+    """Return the value of several instances together. Zero needs every one of them to be known."""
+    known = [value for value in values if value is not None]
+    if not any(known):
+        return known[0] if len(known) == len(values) else None
+    if figure.is_time:
+        return max(known)
+    return round(fmean(known) if figure.kind == "records_per_batch" else sum(known), 3)
 
 
 class _Reading(NamedTuple):
@@ -123,7 +161,8 @@ def figures_of(result: RunResult, trace: Sequence[Traced] | None = None) -> Figu
     measured = (cut_short | totals) & values.keys()
     # A count of zero is marked too: sends that the final healing rescued could still have timed out.
     lower_bounds = frozenset(figure for figure in measured if values[figure] or figure.is_count)
-    return Figures(values, harmful, periods, notes, lower_bounds)
+    applications = {delay.name: delay.application for delay in result.delays if delay.application}
+    return Figures(values, harmful, periods, notes, lower_bounds, applications)
 
 
 def with_checked_terms(figures: Figures, checks: Iterable[CheckResult]) -> Figures:

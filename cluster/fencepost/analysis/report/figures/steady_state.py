@@ -45,6 +45,8 @@ class OfferedLoad:
     """The number of records after which a producer stops, if it does."""
     starts_us: Mapping[str, int]
     sees_appends: bool
+    stated_names: Mapping[str, str] = field(default_factory=dict)
+    """Each producer's name in the scenario, which its instances share."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -160,20 +162,21 @@ def steady_state(load: OfferedLoad, trace: Sequence[Traced], times: RecordTimes)
     by_producer: dict[str, list[Send]] = {name: [] for name in load.rates}
     for send in sends:
         by_producer[send.producer.name].append(send)
-    total, limits = _Writes(), []
+    total, limits = _Writes(), {}
     for name, own_sends in by_producer.items():
         writes = _writes(own_sends, appends[name], window_us, times.without_acks if load.sees_appends else set())
         values.update(writes.figures(name, length_s))
         total.add(writes)
         if len(own_sends) == load.counts.get(name) and own_sends[-1].ended_us < window_us.stop:
-            limits.append(f"the count of {shown(name)} limits its throughput: it finished before the window did")
+            limits[name] = "the count of {} limits its throughput: it finished before the window did"
         elif load.starts_us[name] > from_us:
-            limits.append(f"the late start of {shown(name)} limits its throughput: set measure/from to a later time")
+            limits[name] = "the late start of {} limits its throughput: set measure/from to a later time"
         elif _keeps_up(sorted(writes.written_us), load.rates[name], window_us):
-            limits.append(f"the offered rate of {shown(name)} limits its throughput: raise it, or use rate: max")
+            limits[name] = "the offered rate of {} limits its throughput: raise it, or use rate: max"
     values.update(total.figures("", length_s))
     values.update(_of_readers(load, times, window_us))
-    return SteadyState(values, tuple(limits))
+    sentences = (limit.format(shown(load.stated_names.get(name, name))) for name, limit in limits.items())
+    return SteadyState(values, tuple(dict.fromkeys(sentences)))
 
 
 def median_and_p99_ms(times_us: Sequence[int]) -> tuple[float, float]:

@@ -54,5 +54,6 @@ def _applications(scenario: Scenario) -> dict[str, Application]:
         if count > (limit := PROGRAM_INSTANCES_MAX if is_program else _INSTANCE_NAMES_MAX):
             problem = f"scale and surge may need {count} instances in all, and the limit is {limit}"
             raise ScenarioError([f"clients/{name}: {problem}: use fewer instances or surges"])
-        applications[name] = Application(instance_names(name, count), client.instances, is_program)
+        joins_later = not isinstance(client, Program) and client.joins_later
+        applications[name] = Application(instance_names(name, count), client.instances, is_program, joins_later)
     return applications

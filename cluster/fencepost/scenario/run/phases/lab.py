@@ -510,11 +510,15 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
     async def _resolve(self, action: FaultAction, rng: Random, timeout_us: int) -> ResolvedFault | None:
         """Resolve a fault's selectors, waiting while one of them matches nothing. Returns None on timeout."""
         resolved: list[ResolvedFault] = []
+        # A fault on the network also covers the instances that are added while it lasts.
+        retired = self.faults.instances.retired if BY_VERB[action.verb].group == "process" else ()
 
         def matches() -> bool:
             with suppress(NothingSelected):
                 view, everyone, instances = self._observer.view, self.faults.everyone, self._current_instances(action)
-                resolved.append(resolve_action(action, view, everyone, rng, self.bindings, instances=instances))
+                resolved.append(
+                    resolve_action(action, view, everyone, rng, self.bindings, instances=instances, retired=retired)
+                )
             return bool(resolved)
 
         return resolved[0] if await self._observer.until_true(matches, _ROLE_CHANGES, timeout_us) else None
@@ -527,14 +531,11 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         instances, applications = self.faults.instances, self._planner.vocabulary.applications
         has_pick = any(isinstance(selector, Pick | SetDifference) for selector in action.selectors())
         needs_instances = has_pick or action.verb == "rolling-restart"
-        selected = {
+        return {
             name: instances.current(name)
             for name, application in applications.items()
             if not application.is_program or (needs_instances and len(application.names) > 1)
         }
-        if instances.retired and BY_VERB[action.verb].group == "process":  # a network fault also covers later ones
-            selected["clients"] = tuple(name for name in self._observer.view.clients if name not in instances.retired)
-        return selected
 
     def _rollout(self, step: PlannedStep) -> Rollout:
         """Return how a step restarts clients. The instances that are added from now on have its settings too."""

@@ -477,6 +477,7 @@ class _Runner:
             counts={name: client.count for name, client in writers.items() if client.count},
             starts_us={name: client.starts for name, client in writers.items()},
             sees_appends=self._evaluation.sees_inside,
+            stated_names={name: self._plan.stated_name(name) for name in writers},
         )
 
     def _ignored_keys(self) -> list[str]:
