@@ -29,3 +29,6 @@ variants:
     patch: {clients: {worker: {config: {group.instance.id: worker}}}}
   new-protocol:
     patch: {clients: {worker: {config: {group.protocol: consumer, partition.assignment.strategy: null}}}}
+sweep:
+  vary: {worker/instances: [2, 4, 6]}
+  seeds: 1

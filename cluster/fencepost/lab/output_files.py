@@ -43,7 +43,7 @@ def require_own(folder: Path, patterns: Iterable[str], inputs: Iterable[Path] = 
     `inputs` are the files that the command reads. One of them is replaced only if its checksum shows no edit.
     """
     patterns, inputs = list(patterns), list(inputs)
-    for parent in {folder / parent for pattern in patterns for parent in Path(pattern).parents}:
+    for parent in sorted({folder / parent for pattern in patterns for parent in Path(pattern).parents}):
         if os.path.lexists(parent) and not parent.is_dir():
             raise LabError(f"{shown(str(parent))} is not a folder.", "Move it, or choose another folder.", USAGE)
     paths = _matches(folder, patterns)
@@ -179,7 +179,7 @@ def _adopt(folder: Path) -> None:
     if _read_manifest(folder) is not None:
         return
     files = recognized_files(folder)
-    for parent in {path.parent for path in files}:
+    for parent in sorted({path.parent for path in files}):
         if _read_manifest(parent) is None:
             found = (path for path in files | recognized_files(parent) if path.parent == parent)
             _write_manifest(parent, _checksums(found))

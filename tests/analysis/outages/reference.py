@@ -99,7 +99,7 @@ def idle_owners(rows, reads, long_job):
     have taken within a second. The waits that overlap that job are left out for that member.
     """
     slow, job_s, length_s = long_job
-    for partition in {row["partition"] for row in rows}:
+    for partition in sorted({row["partition"] for row in rows}):
         own = [row for row in rows if row["partition"] == partition]
         first_reads = sorted(reads[row["value"]][0] for row in own)
         for began, ended in outages(own, "read_s", inf):

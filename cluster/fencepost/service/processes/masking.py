@@ -38,7 +38,7 @@ class Mask:
         self._masks: dict[bytes, bytes] = {}
         patterns = {}
         for secret in secrets:
-            for form in {secret.text, json.dumps(secret.text)[1:-1], quote(_bytes(secret.text), "")}:
+            for form in (secret.text, json.dumps(secret.text)[1:-1], quote(_bytes(secret.text), "")):
                 content = _bytes(form)
                 patterns[content] = _bytes(secret._replace(text=form).pattern)
                 self._masks[content] = _mask_of(content, None if marks is None else marks[secret])

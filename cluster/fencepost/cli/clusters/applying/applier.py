@@ -5,7 +5,8 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any, Protocol
 
 from fencepost.analysis.cluster.wording import count
 from fencepost.base.config.configs import DEFINITIONS, TOPIC_DEFINITIONS
@@ -18,12 +19,20 @@ from fencepost.lab.errors import LabError
 from fencepost.lab.supervisor.server import Supervisor
 from fencepost.lab.targets.local.data_directory import stored_topology
 
-if TYPE_CHECKING:
-    from fencepost.cli.clusters.companions import Companions
-
 _APPLIED_OPTIONS = ("scenario", "variant", "topic", "sample", "brokers", "controllers", "combined", "voters")
 _OUTPUT_OPTIONS = ("name", "detach", "as_json")
 _FLAGS = {"temporary": "rm"}
+
+
+class Companions(Protocol):
+    """What runs beside a cluster's nodes, with the settings and the options that it was started with."""
+
+    data: Path
+    settings: ClusterSettings
+    options: Mapping[str, Any]
+
+    async def start_registry(self, supervisor: Supervisor) -> None:
+        """Start the schema registry, unless it runs."""
 
 
 async def apply_to_running(supervisor: Supervisor, companions: Companions, given: Mapping[str, Any]) -> dict[str, Any]:
