@@ -17,9 +17,9 @@ ROOT = Path(__file__).resolve().parents[2]
 SETUP, TRACE, CLUSTER, SCENARIO, SERVICE, STORY, SWEEP = blocks("../README.md", "console")
 DEMO_LOSS = """4 of 300 acknowledged records were lost. Sends of p1 waited up to 1.6 s.
 ...
-1.926s  p1 receives the acknowledgement
-2.000s  b2 is killed before any follower has fetched it
-2.795s  b3 becomes leader without it (leader epoch 1)
+1.926s  p1 receives the acknowledgement (acks=1).
+2.000s  b2 is killed before any follower has fetched it.
+2.795s  b3 becomes leader without it (leader epoch 1).
 ...
 acks=all lost no record. acks=1 lost 4 records."""
 
@@ -57,7 +57,7 @@ def test_import_example_prints_the_documented_output(run, tmp_path):
     shutil.copy(ROOT / re.search(r"`(tests/\S+/topics.txt)`", guide)[1], tmp_path)
     (import_command, assumptions), (run_command, shown) = session(guide)
     assert run(f"({import_command}) 2>&1") == assumptions
-    assert_shows(shown, run(f"{run_command} --no-report"))
+    assert_shows(shown, run(f"{run_command} --no-report; test $? = 1"))
 
 
 def test_trace_example_is_the_generated_one_of_the_manual():

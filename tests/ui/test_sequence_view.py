@@ -51,7 +51,7 @@ def test_record_links_to_its_messages_and_holding_one_changes_the_run(page, addr
 
 def test_dropped_message_stays_in_view_on_a_projector(page, address):
     page.set_viewport_size({"width": 1280, "height": 720})
-    page.goto(f"{address}&scenario=two-elections#view=sequence")
+    page.goto(f"{address}&scenario=two-elections#view=sequence&follow=election")
     page.get_by_role("button", name="vote granted").last.click()
     click(page, "Drop")
     dropped = page.locator("#stage text", has_text="dropped by what-if-1").first

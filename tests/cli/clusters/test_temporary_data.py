@@ -26,10 +26,10 @@ def shell(tmp_path: Path) -> Iterator[Shell]:
 
 
 def test_earlier_data_survives_every_kind_of_temporary_cluster(shell: Shell, monkeypatch: pytest.MonkeyPatch) -> None:
-    shell.run_json(*UP, "-d", "--topic", "orders:1:1")
+    shell.run_json(*UP, "-d", "--topic", "orders:2:1")
     shell.run_json("down", "--name", "mine")
 
-    assert shell.run(*UP, "-d", "--rm", "--topic", "orders:2:1").returncode != 0
+    assert shell.run(*UP, "-d", "--rm", "--topic", "orders:1:1").returncode != 0
 
     assert shell.run(*UP, "-d", "--rm").stderr.count(NOTICE) == 1
     assert not shell.run_json("down", "--name", "mine")["purged"]

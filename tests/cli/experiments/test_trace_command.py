@@ -1,12 +1,14 @@
 """`fencepost trace` on scenarios, saved runs and a running cluster."""
 
 import json
+import os
 import re
 import shlex
 import shutil
 import signal
 import subprocess
 from contextlib import contextmanager
+from pathlib import Path
 
 import pytest
 import yaml
@@ -105,7 +107,8 @@ def test_no_output_has_a_planted_secret(client_config):
         updates = reader.recent().messages.between(0, float("inf"), ("FollowMetadata",))
         return any(name in struct for update in updates for struct in structs_in(update.fields))
 
-    alter = "configs", "--alter", "--add-config"
+    (admin,) = Path(os.environ["FENCEPOST_HOME"]).rglob("admin.properties")
+    alter = "configs", "--command-config", str(admin), "--alter", "--add-config"
     with tracing("--api", "TimeoutNow"):  # keeps the capture going during slow commands
         fencepost(*alter, "SCRAM-SHA-256=[password=planted-scram]", "--entity-type", "users", "--entity-name", "eve")
         write(client_config)

@@ -30,6 +30,8 @@ def alter_passwords(client: ProtocolClient, user: str, added: Mapping[str, str],
             deletion["mechanism"] in _mechanisms_of(client, user) for deletion in change["deletions"]
         )
         (result,) = client.send(ApiKey.ALTER_USER_SCRAM_CREDENTIALS, change, is_needed=deletes_existing).results
+        if result.error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED:
+            raise failure(f"{ERROR_PREFIX}: {result.error_message}", "Log in as an admin, with --command-config.")
         if result.error_code != ErrorCode.NONE:
             raise failure(f"{ERROR_PREFIX}: {result.error_message}", "--describe lists a user's credentials.")
 
