@@ -8,10 +8,11 @@ from typing import Any
 import pytest
 from starlette.testclient import TestClient
 
+from fencepost.tools.schemas import registry_store
 from fencepost.tools.schemas.comparison import SchemaSource
 from fencepost.tools.schemas.compatibility import reading_problems
 from fencepost.tools.schemas.registry_server import make_app
-from fencepost.tools.schemas.registry_store import SchemaStore
+from fencepost.tools.schemas.registry_store import Reference, SchemaStore, StoredSchema
 
 
 def record(*fields: str) -> str:
@@ -330,3 +331,46 @@ def test_store_round_trips_through_json() -> None:
     assert store.to_json() == kept
     assert store.level("s") == "NONE"
     assert store.versions("s") == [1]
+
+
+def named(name, field_type="int"):
+    return json.dumps({"type": "record", "name": name, "fields": [{"name": "item", "type": field_type}]})
+
+
+def test_requests_do_not_parse_or_visit_other_subjects(monkeypatch):
+    store = SchemaStore()
+    for number in range(20):
+        store.register(f"s{number}", StoredSchema("AVRO", named(f"R{number}")))
+    store.register("s0", StoredSchema("AVRO", named("R0")))
+    seen, identity, versions = [], registry_store._identity, store._versions
+    monkeypatch.setattr(registry_store, "_identity", lambda *args: seen.append(args[1]) or identity(*args))
+    monkeypatch.setattr(store, "_versions", lambda *args: seen.append(args[0]) or versions(*args))
+    schema = StoredSchema("AVRO", named("R19"))
+    assert store.register("copy", schema).schema_id == store.find("s19", schema).schema_id == 20
+    assert store.uses(20) == [("copy", 1), ("s19", 1)]
+    assert store.delete_subject("s19", permanent=False) == [1]
+    assert all(text == "copy" or "19" in text for text in seen)
+
+
+def test_restored_store_finds_schemas_and_their_referrers():
+    original = SchemaStore()
+    original.register("item", StoredSchema("AVRO", named("Item")))
+    order = StoredSchema("AVRO", named("Order", "Item"), (Reference("Item", "item", 1),))
+    original.register("order", order)
+    store = SchemaStore.from_json(original.to_json())
+    assert store.by_guid(original.schema(2).guid) == original.schema(2)
+    assert (store.find("order", order).schema_id, store.referring("item", 1)) == (2, [2])
+    for subject in ("order", "item"):
+        store.delete_subject(subject, permanent=False)
+        store.delete_subject(subject, permanent=True)
+    store.register("item", StoredSchema("AVRO", named("Item", "string")))
+    assert store.referring("item", 1) == []
+    assert store.register("order", order).schema_id == 2
+
+
+def test_repeated_registration_is_not_saved_again():
+    saved = []
+    client = TestClient(make_app(SchemaStore(), saved.append))
+    for _ in range(2):
+        assert client.post("/subjects/s/versions", json={"schema": named("R")}).json()["id"] == 1
+    assert len(saved) == 1

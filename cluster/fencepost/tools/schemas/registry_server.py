@@ -67,7 +67,8 @@ def make_app(store: SchemaStore, on_change: OnChange | None = None) -> ASGIApp:
             before = store.to_json()
             content = handler(call)
             try:
-                on_change(store)
+                if store.to_json() != before:  # serializers register their schemas again at each start
+                    on_change(store)
             except OSError as error:
                 store.restore(before)  # an ID that was not saved would be assigned again after a restart
                 raise RegistryError(50001, f"Error in the backend data store: {error.strerror}") from error

@@ -7,7 +7,8 @@ that carry the ID may still exist.
 from __future__ import annotations
 
 import json
-from dataclasses import astuple, dataclass, replace
+from collections import defaultdict
+from dataclasses import astuple, dataclass, field, replace
 from functools import lru_cache
 from typing import Any, NoReturn
 from uuid import NAMESPACE_OID, uuid5
@@ -69,6 +70,52 @@ class Version:
     is_deleted: bool = False
 
 
+@dataclass(slots=True)
+class _Family:
+    """The schemas that have the same kind and references. Only they can be equivalent."""
+
+    texts: dict[int, str] = field(default_factory=dict)
+    imports: dict[str, str] = field(default_factory=dict)
+    by_identity: dict[str, list[int]] = field(default_factory=dict)
+    unparsed: list[int] = field(default_factory=list)
+    """The IDs that are not in `by_identity` yet. Parsing on demand keeps the start of a registry fast."""
+
+    def add(self, schema_id: int, text: str) -> None:
+        self.texts[schema_id] = text
+        self.unparsed.append(schema_id)
+
+    def equivalent_to(self, kind: str, valid: SchemaSource) -> list[int]:
+        if valid.imports != self.imports:  # a referenced version can be deleted, and its number used again
+            self.imports, self.by_identity, self.unparsed = dict(valid.imports), {}, list(self.texts)
+        imports = tuple(valid.imports.items())
+        for schema_id in self.unparsed:
+            try:
+                identity = _identity(kind, self.texts[schema_id], imports)
+            except (LabError, ValueError):  # stored by a release that checked less, so it differs from any valid schema
+                continue
+            self.by_identity.setdefault(identity, []).append(schema_id)
+        self.unparsed.clear()
+        return self.by_identity.get(_identity(kind, valid.text, imports), [])
+
+
+@dataclass(slots=True)
+class _Indexes:
+    """Lookups of schema IDs. Entries are only added, because a schema is never removed."""
+
+    by_guid: dict[str, int] = field(default_factory=dict)
+    families: dict[tuple[str, tuple[Reference, ...]], _Family] = field(default_factory=lambda: defaultdict(_Family))
+    referrers: dict[tuple[str, int], list[int]] = field(default_factory=dict)
+    """By the subject and version that they refer to."""
+    subjects: dict[int, set[str]] = field(default_factory=lambda: defaultdict(set))
+    """The subjects that have ever had each schema."""
+
+    def add(self, schema_id: int, schema: StoredSchema) -> None:
+        self.by_guid.setdefault(schema.guid, schema_id)
+        self.families[schema.kind, schema.references].add(schema_id, schema.text)
+        for referenced in {(reference.subject, reference.version) for reference in schema.references}:
+            self.referrers.setdefault(referenced, []).append(schema_id)
+
+
 class SchemaStore:
     """The registry's in-memory state, persisted with `to_json` and `from_json`."""
 
@@ -78,6 +125,7 @@ class SchemaStore:
         self._levels: dict[str, str] = {}
         self._normalize: dict[str, bool] = {}  # by subject; "" is the global value
         self._level = DEFAULT_LEVEL
+        self._indexes = _Indexes()
 
     def subjects(self, *, deleted: bool = False) -> list[str]:
         """Return the subjects that have a version."""
@@ -95,10 +143,9 @@ class SchemaStore:
 
     def by_guid(self, guid: str) -> StoredSchema:
         """Return a schema. Raises RegistryError."""
-        for schema in self._schemas.values():
-            if schema.guid == guid:
-                return schema
-        raise RegistryError(40403, f"Schema {guid} not found")
+        if guid not in self._indexes.by_guid:
+            raise RegistryError(40403, f"Schema {guid} not found")
+        return self._schemas[self._indexes.by_guid[guid]]
 
     def source(self, schema: StoredSchema) -> SchemaSource:
         """Return a schema's text and its transitive references. Raises RegistryError if one is missing."""
@@ -110,18 +157,14 @@ class SchemaStore:
 
     def referring(self, subject: str, number: int) -> list[int]:
         """Return the ids of the schemas that refer to a version."""
-        return [
-            schema_id
-            for schema_id, schema in self._schemas.items()
-            if self._is_listed(schema_id) and (subject, number) in [(r.subject, r.version) for r in schema.references]
-        ]
+        return [schema_id for schema_id in self._indexes.referrers.get((subject, number), []) if self.uses(schema_id)]
 
     def uses(self, schema_id: int, *, deleted: bool = False) -> list[tuple[str, int]]:
         """Return the subjects and versions that have a schema. Raises RegistryError."""
         self.schema(schema_id)
         return [
             (subject, version.number)
-            for subject in self.subjects(deleted=deleted)
+            for subject in sorted(self._indexes.subjects[schema_id])
             for version in self._versions(subject, deleted)
             if version.schema_id == schema_id
         ]
@@ -145,12 +188,10 @@ class SchemaStore:
     def register(self, subject: str, schema: StoredSchema) -> Version:
         """Add a schema as the subject's next version, unless it is a version already. Raises RegistryError."""
         canonical = self._inheriting(subject, self.validated(schema))
+        equivalent_ids = self._equivalent_ids(canonical)
         for version in self._versions(subject, False):
-            if self._is_same(canonical, self._schemas[version.schema_id]):
+            if version.schema_id in equivalent_ids:
                 return version
-        existing_id = next(
-            (number for number, stored in self._schemas.items() if self._is_same(canonical, stored)), None
-        )
         problems = self.problems(subject, canonical)
         if problems:
             raise RegistryError(
@@ -158,8 +199,12 @@ class SchemaStore:
                 f'Schema being registered is incompatible with an earlier schema for subject "{subject}", '
                 f"details: {problems}",
             )
-        schema_id = max(self._schemas, default=0) + 1 if existing_id is None else existing_id
-        self._schemas.setdefault(schema_id, canonical)
+        if equivalent_ids:
+            schema_id = equivalent_ids[0]
+        else:
+            schema_id = max(self._schemas, default=0) + 1
+            self._add(schema_id, canonical)
+        self._indexes.subjects[schema_id].add(subject)
         before = self._subjects.setdefault(subject, [])
         version = Version(before[-1].number + 1 if before else 1, schema_id)
         before.append(version)
@@ -169,8 +214,9 @@ class SchemaStore:
         """Return the version of a subject that has this schema. Raises RegistryError."""
         versions, schema = self.history(subject, deleted=deleted), self.validated(schema)
         for wanted in (schema, self._inheriting(subject, schema)):
+            equivalent_ids = self._equivalent_ids(wanted)
             for version in reversed(versions):
-                if self._is_same(wanted, self._schemas[version.schema_id]):
+                if version.schema_id in equivalent_ids:
                     return version
         raise RegistryError(40403, "Schema not found")
 
@@ -299,11 +345,14 @@ class SchemaStore:
 
     def restore(self, content: dict[str, Any]) -> None:
         """Replace the state with a result of `to_json`."""
-        self._schemas = {}
+        self._schemas, self._indexes = {}, _Indexes()
         for number, kind, text, *rest in content["schemas"]:  # older files have fewer columns
             references = tuple(Reference(*row) for row in (rest[0] if rest else ()))
-            self._schemas[int(number)] = StoredSchema(kind, text, references, *rest[1:])
+            self._add(int(number), StoredSchema(kind, text, references, *rest[1:]))
         self._subjects = {name: [Version(*row) for row in rows] for name, rows in content["subjects"].items()}
+        for subject, versions in self._subjects.items():
+            for version in versions:
+                self._indexes.subjects[version.schema_id].add(subject)
         self._levels = dict(content["levels"])
         self._level = content["level"]
         self._normalize = dict(content.get("normalize", {}))
@@ -344,22 +393,19 @@ class SchemaStore:
             rule_set=latest.rule_set if schema.rule_set is None else schema.rule_set,
         )
 
-    def _is_same(self, valid: StoredSchema, stored: StoredSchema) -> bool:
-        if replace(stored, text=valid.text) != valid:
-            return False
-        imports = tuple(self.source(valid).imports.items())
-        try:
-            return _identity(valid.kind, valid.text, imports) == _identity(stored.kind, stored.text, imports)
-        except (LabError, ValueError):  # stored by a release that checked less, so it differs from any valid schema
-            return False
+    def _add(self, schema_id: int, schema: StoredSchema) -> None:
+        self._schemas[schema_id] = schema
+        self._indexes.add(schema_id, schema)
+
+    def _equivalent_ids(self, valid: StoredSchema) -> list[int]:
+        """Return the IDs of the schemas that differ from this one only in their spelling, oldest first."""
+        alike = self._indexes.families[valid.kind, valid.references].equivalent_to(valid.kind, self.source(valid))
+        return [schema_id for schema_id in alike if replace(self._schemas[schema_id], text=valid.text) == valid]
 
     def _reject_referred(self, subject: str, number: int) -> None:
         if self.referring(subject, number):
             key = f"{{magic=1,keytype=SCHEMA,subject={subject},version={number}}}"
             raise RegistryError(42206, f"One or more references exist to the schema {key}.")
-
-    def _is_listed(self, schema_id: int) -> bool:
-        return any(version.schema_id == schema_id for name in self._subjects for version in self._versions(name, False))
 
     def _versions(self, subject: str, deleted: bool) -> list[Version]:
         return [version for version in self._subjects.get(subject, []) if deleted or not version.is_deleted]
