@@ -16,6 +16,7 @@ from fencepost.tools.admin.reassignments import ReassignmentCalls
 from fencepost.tools.admin.scram_users import alter_passwords
 from fencepost.tools.admin.topics import add_partitions, create_topic, delete_topics
 from fencepost.tools.client.protocol_client import ProtocolClient
+from fencepost.ui.console.groups import describe_groups
 from scripted_broker import DISCONNECT, SILENCE, ScriptedBroker
 
 TIMEOUT_MS = 60_000
@@ -275,3 +276,71 @@ def test_retried_cancellation_succeeds_only_if_the_partition_was_moving(broker, 
     broker.script[ApiKey.ALTER_PARTITION_REASSIGNMENTS] = [DISCONNECT, {"responses": gone["topics"]}]
     errors = ReassignmentCalls(client).alter({TopicPartition("t", 0): None})
     assert bool(errors) == (moving != 0)
+
+
+def descriptions(*names, **errors):
+    groups = [{"group_id": name, "group_state": "Empty", "protocol_type": "consumer"} for name in names]
+    return {"groups": [*groups, *({"group_id": name, "error_code": error} for name, error in errors.items())]}
+
+
+def test_groups_are_described_together_and_only_a_moved_one_is_retried(broker, other, client):
+    broker.script[ApiKey.FIND_COORDINATOR] = [broker.node, broker.node, broker.node, other.node]
+    broker.script[ApiKey.DESCRIBE_GROUPS] = [descriptions("a", "c", b=ErrorCode.NOT_COORDINATOR)]
+    other.script[ApiKey.DESCRIBE_GROUPS] = [descriptions("b")]
+    groups = GroupCalls(client).describe(["a", "b", "c"])
+    assert [(group.name, group.coordinator[-3:]) for group in groups] == [("a", "(1)"), ("b", "(2)"), ("c", "(1)")]
+    assert [request.groups for request in broker.requests(ApiKey.DESCRIBE_GROUPS)] == [("a", "b", "c")]
+    assert len(broker.requests(ApiKey.FIND_COORDINATOR)) == 4
+
+
+def test_unavailable_coordinator_does_not_hide_other_groups(broker, other, client):
+    unavailable = {"error_code": ErrorCode.COORDINATOR_NOT_AVAILABLE}
+    broker.script[ApiKey.FIND_COORDINATOR] = [unavailable, other.node, broker.node]
+    other.script[ApiKey.DESCRIBE_GROUPS] = [DISCONNECT]
+    broker.script[ApiKey.DESCRIBE_GROUPS] = [descriptions("c")]
+    client._router._retry_for_s = 0
+    described = GroupCalls(client).describe_each(["a", "b", "c"])
+    assert [isinstance(group, LabError) for group in described.values()] == [True, True, False]
+
+
+def test_unreachable_leader_fails_only_the_groups_that_read_from_it(broker, other, client):
+    broker.script |= {
+        ApiKey.METADATA: [broker.metadata(other, t=[2, 1])],
+        ApiKey.DESCRIBE_GROUPS: [descriptions("a", "b")],
+        ApiKey.OFFSET_FETCH: [committed(3), for_partitions({"partition_index": 1, "committed_offset": 4})],
+        ApiKey.LIST_OFFSETS: [for_partitions({"partition_index": 1, "offset": 7})],
+    }
+    other.script[ApiKey.LIST_OFFSETS] = [DISCONNECT]
+    client._router._retry_for_s = 0
+    calls = GroupCalls(client)
+    positions = calls.positions(calls.describe(["a", "b"]))
+    assert isinstance(positions["a"], LabError)
+    assert positions["b"].ends == {("t", 1): 7}
+
+
+def test_command_prints_the_other_groups_and_names_those_that_failed(broker, capsys):
+    denied = ErrorCode.GROUP_AUTHORIZATION_FAILED
+    broker.script |= {
+        ApiKey.METADATA: [broker.metadata(t=[1])],
+        ApiKey.FIND_COORDINATOR: [{"error_code": denied}, broker.node],
+        ApiKey.DESCRIBE_GROUPS: [descriptions("c", "d", b=denied)],
+        ApiKey.OFFSET_FETCH: [{"error_code": denied}, committed(3)],
+        ApiKey.LIST_OFFSETS: [for_partitions({"partition_index": 0, "offset": 7})],
+    }
+    groups = [f"--group={name}" for name in "abcd"]
+    assert command_line(["consumer-groups", "--describe", *groups, "--bootstrap-server", broker.address]) == 1
+    output = capsys.readouterr()
+    assert output.out.splitlines()[-1].split()[:6] == ["d", "t", "0", "3", "7", "4"]
+    assert [f"Could not describe '{name}'" in output.err for name in "abcd"] == [True, True, True, False]
+
+
+def test_web_listing_keeps_the_groups_after_one_that_failed(broker, client):
+    broker.script |= {
+        ApiKey.METADATA: [broker.metadata(t=[1])],
+        ApiKey.DESCRIBE_GROUPS: [descriptions("b", a=ErrorCode.GROUP_AUTHORIZATION_FAILED)],
+        ApiKey.OFFSET_FETCH: [committed(3)],
+        ApiKey.LIST_OFFSETS: [for_partitions({"partition_index": 0, "offset": 7})],
+    }
+    groups = describe_groups(client, [GroupListing(name, "Classic", "Empty") for name in "ab"])
+    assert isinstance(groups["a"], LabError)
+    assert groups["b"]["lag"] == 4

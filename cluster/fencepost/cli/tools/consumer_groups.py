@@ -10,6 +10,7 @@ import typer
 
 from fencepost.cli.show import say, show_lines
 from fencepost.cli.tools import group_commands, kafka_options
+from fencepost.lab.errors import LabError
 from fencepost.tools.errors import failure, remedy_for, usage
 
 if TYPE_CHECKING:
@@ -147,8 +148,13 @@ def _list(calls: GroupCalls, types: str | None, states: str | None) -> None:
 def _describe(calls: GroupCalls, names: list[str], table: str, verbose: bool) -> None:
     from fencepost.tools.admin import group_text
 
+    described = calls.describe_each(names)
+    errors = {name: error for name, error in described.items() if isinstance(error, LabError)}
+    groups = [group for group in described.values() if not isinstance(group, LabError)]
+    existing = [group for group in groups if group.state != "Dead"]
+    positions = {} if table in ("members", "state") else calls.positions(existing)
     missing = []
-    for group in calls.describe(names):
+    for group in groups:
         warning, has_table = group_text.state_warning(group)
         if not has_table:
             missing.append(warning)
@@ -159,11 +165,18 @@ def _describe(calls: GroupCalls, names: list[str], table: str, verbose: bool) ->
             lines = group_text.describe_members(group, verbose=verbose) if group.members else []
         elif table == "state":
             lines = group_text.describe_state(group, verbose=verbose)
+        elif isinstance(own := positions[group.name], LabError):
+            errors[group.name] = own
+            continue
         else:
-            committed = calls.commits(group.name)
-            keys = sorted({*committed, *(key for member in group.members for key in member.assignment)})
-            lines = group_text.describe_offsets(group, committed, calls.log_ends(keys), verbose=verbose)
+            lines = group_text.describe_offsets(group, own.commits, own.ends, verbose=verbose)
         show_lines(lines)
+    if errors:
+        first = next(iter(errors.values()))
+        if len(names) == 1:
+            raise first
+        causes = [f"Could not describe '{name}'. {error.cause}" for name, error in errors.items()]
+        raise failure("\n".join([*missing, *causes]), first.remedy)
     if missing:
         raise failure("\n".join(missing), "`fencepost consumer-groups --list` lists the groups.")
 

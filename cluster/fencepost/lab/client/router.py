@@ -62,10 +62,15 @@ class Rejected(Exception):
         self.detail = detail
         self.reason = reason or code.name
 
+    @property
+    def is_retriable(self) -> bool:
+        """Whether another attempt may succeed."""
+        return self.code in _RETRIABLE
+
     def as_error(self, verb: str) -> LabError:
         """Return the error to show to the user."""
         cause = sentence(f"{verb} failed: {self.reason}{f' ({self.detail})' if self.detail else ''}")
-        if self.code in _RETRIABLE:
+        if self.is_retriable:
             return LabError(cause, "Heal the faults that keep the cluster from serving it, and try again.")
         return LabError(cause, "The cluster rejected the request: check its arguments.", USAGE)
 
@@ -217,7 +222,7 @@ class Router(ABC):
             try:
                 return await attempt()
             except Rejected as rejected:
-                if rejected.code not in _RETRIABLE or loop.time() >= deadline_s:
+                if not rejected.is_retriable or loop.time() >= deadline_s:
                     raise
             await asyncio.sleep(_BACKOFF_S)
 

@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
 from enum import Enum
 from functools import partial
-from typing import Any
+from typing import Any, TypeVar
 
+from fencepost.base.addresses import host_and_port
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
 from fencepost.client.connection import NEWEST
 from fencepost.client.consumer.wire import read_assignment
+from fencepost.lab.errors import LabError
 from fencepost.protocol.wire import ApiKey, Fields, MalformedMessage
 from fencepost.tools.admin.group_text import (
     CommittedOffset,
@@ -20,8 +23,11 @@ from fencepost.tools.admin.group_text import (
     TopicAndPartition,
 )
 from fencepost.tools.admin.log_offsets import TIMES, list_offsets_request
-from fencepost.tools.client.protocol_client import GROUP_KEY, ProtocolClient, RoutingFailed, check, check_result
+from fencepost.tools.client.bootstrap_router import GroupQuery
+from fencepost.tools.client.protocol_client import ProtocolClient, RoutingFailed, check, check_result
 from fencepost.tools.errors import failure
+
+T = TypeVar("T")
 
 ERROR_PREFIX = "Executing consumer group command failed"
 
@@ -39,6 +45,28 @@ _DELETION_ERRORS = {
     ErrorCode.GROUP_ID_NOT_FOUND: "GROUP_ID_NOT_FOUND: The group id does not exist",
 }
 
+_DESCRIBE_CONSUMER = GroupQuery(
+    ApiKey.CONSUMER_GROUP_DESCRIBE,
+    lambda names: {"group_ids": tuple(names), "include_authorized_operations": False},
+    NEWEST,
+)
+_DESCRIBE_CLASSIC = GroupQuery(
+    ApiKey.DESCRIBE_GROUPS,
+    lambda names: {"groups": tuple(names), "include_authorized_operations": False},
+    _DESCRIBE_GROUPS_VERSION,
+)
+_FETCH_OFFSETS = GroupQuery(
+    ApiKey.OFFSET_FETCH, lambda names: {"group_id": names[0], "topics": None}, _OFFSET_FETCH_VERSION, is_batched=False
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Positions:
+    """A group's commits, and the log ends of the partitions that it has committed or owns, if they have a leader."""
+
+    commits: dict[TopicAndPartition, CommittedOffset]
+    ends: dict[TopicAndPartition, int]
+
 
 class LogBound(Enum):
     """The start or the end of a partition's log."""
@@ -48,10 +76,11 @@ class LogBound(Enum):
 
 
 class GroupCalls:
-    """Blocking group requests. All methods raise LabError."""
+    """Blocking group requests. All methods raise LabError. Some return the errors of single groups instead."""
 
     def __init__(self, client: ProtocolClient) -> None:
         self._client = client
+        self._coordinators: dict[str, Any] = {}
 
     def listings(self) -> list[GroupListing]:
         """Return all consumer groups, by name."""
@@ -66,25 +95,38 @@ class GroupCalls:
 
     def describe(self, names: Sequence[str]) -> list[GroupDescription]:
         """Describe groups, in the order of `names`."""
-        return [self._describe(name) for name in names]
+        described = self.describe_each(names)
+        return [_or_raise(described[name]) for name in names]
+
+    def describe_each(self, names: Sequence[str]) -> dict[str, GroupDescription | LabError]:
+        """Describe each group, or say why it failed. As in Kafka's admin client, KIP-848's request is tried first."""
+        described: dict[str, GroupDescription | LabError | None] = {}
+        if self._client.serves(ApiKey.CONSUMER_GROUP_DESCRIBE):
+            described |= self._query(_DESCRIBE_CONSUMER, names, self._consumer_description)
+        classic_names = [name for name in names if described.get(name) is None]
+        classic = self._query(_DESCRIBE_CLASSIC, classic_names, self._classic_description)
+        return {name: described.get(name) or classic[name] for name in names}
+
+    def positions(self, groups: Sequence[GroupDescription]) -> dict[str, Positions | LabError]:
+        """Return each group's positions, or why it has none. A partition's log end is requested once for all."""
+        commits = self._query(_FETCH_OFFSETS, [group.name for group in groups], _commits_in)
+        used = {group.name: {key for member in group.members for key in member.assignment} for group in groups}
+        for name, own in commits.items():
+            used[name] = set() if isinstance(own, LabError) else used[name] | own.keys()
+        ends = self._log_ends_or_errors(sorted(set().union(*used.values())), is_shared=len(groups) > 1)
+        positions: dict[str, Positions | LabError] = {}
+        for name, keys in used.items():
+            try:
+                own_ends = {key: _or_raise(ends[key]) for key in sorted(keys) if key in ends}
+                positions[name] = Positions(_or_raise(commits[name]), own_ends)
+            except LabError as error:
+                positions[name] = error
+        return positions
 
     def committed(self, name: str) -> dict[TopicAndPartition, int]:
         """Return the offsets that a group has committed."""
-        return {partition: commit.offset for partition, commit in self.commits(name).items()}
-
-    def commits(self, name: str) -> dict[TopicAndPartition, CommittedOffset]:
-        """Return the offsets that a group has committed, with their leader epochs."""
-        response = self._send(name, ApiKey.OFFSET_FETCH, {"group_id": name, "topics": None}, _OFFSET_FETCH_VERSION)
-        check_result(response, ERROR_PREFIX)
-        offsets = {}
-        for topic in response.topics:
-            for entry in topic.partitions:
-                check_result(entry, ERROR_PREFIX)  # otherwise a reset would treat the partition as having no offset
-                if entry.committed_offset >= 0:
-                    epoch = getattr(entry, "committed_leader_epoch", -1)
-                    commit = CommittedOffset(entry.committed_offset, epoch if epoch >= 0 else None)
-                    offsets[topic.name, entry.partition_index] = commit
-        return offsets
+        commits = _or_raise(self._query(_FETCH_OFFSETS, [name], _commits_in)[name])
+        return {partition: commit.offset for partition, commit in commits.items()}
 
     def partitions(self, topics: Sequence[str]) -> list[TopicAndPartition]:
         """Return all partitions of topics."""
@@ -146,28 +188,51 @@ class GroupCalls:
     def _send(self, group: str, api: ApiKey, request: Fields, max_version: int = NEWEST) -> Any:
         return self._client.send_to_coordinator(group, api, request, ERROR_PREFIX, max_version=max_version)
 
-    def _describe(self, name: str) -> GroupDescription:
-        """Try the consumer protocol (KIP-848) first, then the classic one, as Kafka's admin client does."""
-        if self._client.serves(ApiKey.CONSUMER_GROUP_DESCRIBE):
-            request: Fields = {"group_ids": (name,), "include_authorized_operations": False}
-            (group,) = self._send(name, ApiKey.CONSUMER_GROUP_DESCRIBE, request).groups
-            if group.error_code not in (ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.UNSUPPORTED_VERSION):
-                check_result(group, ERROR_PREFIX)
-                members = tuple(map(_consumer_member, group.members))
-                epochs = group.group_epoch, group.assignment_epoch
-                return GroupDescription(
-                    name, group.group_state, members, group.assignor_name, self._coordinator(name), *epochs
-                )
-        request = {"groups": (name,), "include_authorized_operations": False}
-        (group,) = self._send(name, ApiKey.DESCRIBE_GROUPS, request, _DESCRIBE_GROUPS_VERSION).groups
+    def _query(self, query: GroupQuery, names: Sequence[str], read: Callable[[Any], T]) -> dict[str, T | LabError]:
+        outcomes: dict[str, T | LabError] = {}
+        for name, result in self._client.query_groups(query, names, self._coordinators, ERROR_PREFIX).items():
+            try:
+                outcomes[name] = read(_or_raise(result))
+            except LabError as error:
+                outcomes[name] = error
+        return outcomes
+
+    def _consumer_description(self, group: Any) -> GroupDescription | None:
+        """Return None unless the group uses the consumer protocol."""
+        if group.error_code in (ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.UNSUPPORTED_VERSION):
+            return None
         check_result(group, ERROR_PREFIX)
-        has_partitions = group.protocol_type in _CONSUMER_PROTOCOL_TYPES
+        name, members = group.group_id, tuple(map(_consumer_member, group.members))
+        epochs = group.group_epoch, group.assignment_epoch
+        return GroupDescription(name, group.group_state, members, group.assignor_name, self._coordinator(name), *epochs)
+
+    def _classic_description(self, group: Any) -> GroupDescription:
+        check_result(group, ERROR_PREFIX)
+        name, has_partitions = group.group_id, group.protocol_type in _CONSUMER_PROTOCOL_TYPES
         members = tuple(_classic_member(member, has_partitions=has_partitions) for member in group.members)
         return GroupDescription(name, group.group_state, members, group.protocol_data, self._coordinator(name))
 
     def _coordinator(self, name: str) -> str:
-        node = self._client.coordinator(GROUP_KEY, name, ERROR_PREFIX)
-        return f"{node.address}  ({node.node_id})"
+        node = self._coordinators[name]
+        return f"{host_and_port(node.host, node.port)}  ({node.node_id})"
+
+    def _log_ends_or_errors(
+        self, partitions: Sequence[TopicAndPartition], *, is_shared: bool
+    ) -> dict[TopicAndPartition, int | LabError]:
+        """If several groups share the request and it fails, ask each leader alone to find the ones that respond."""
+        try:
+            return self._offsets_or_errors(partitions, TIMES[LogBound.LATEST.value])
+        except LabError as error:
+            if not is_shared:
+                return dict.fromkeys(partitions, error)
+        leaders = self._client.leaders()
+        by_leader: dict[int | None, list[TopicAndPartition]] = {}
+        for partition in partitions:
+            by_leader.setdefault(leaders.get(TopicPartition(*partition)), []).append(partition)
+        ends: dict[TopicAndPartition, int | LabError] = {}
+        for led in by_leader.values():
+            ends |= self._log_ends_or_errors(led, is_shared=False)
+        return ends
 
     def _offsets(self, partitions: Sequence[TopicAndPartition], timestamp: int) -> dict[TopicAndPartition, int]:
         offsets = self._list_offsets(partitions, timestamp)
@@ -181,16 +246,45 @@ class GroupCalls:
 
     def _list_offsets(self, partitions: Sequence[TopicAndPartition], timestamp: int) -> dict[TopicAndPartition, int]:
         """Return an offset for each partition that has a leader."""
+        offsets = self._offsets_or_errors(partitions, timestamp)
+        return {partition: _or_raise(offsets[partition]) for partition in partitions if partition in offsets}
+
+    def _offsets_or_errors(
+        self, partitions: Sequence[TopicAndPartition], timestamp: int
+    ) -> dict[TopicAndPartition, int | LabError]:
         keys = dict.fromkeys(TopicPartition(*partition) for partition in partitions)
         request_for = partial(list_offsets_request, timestamp=timestamp)
-        offsets: dict[TopicAndPartition, int] = {}
+        offsets: dict[TopicAndPartition, int | LabError] = {}
         for response in self._client.send_to_leaders(keys, ApiKey.LIST_OFFSETS, request_for):
             for topic in response.topics:
                 for entry in topic.partitions:
-                    if entry.error_code not in _NO_LEADER:
+                    if entry.error_code in _NO_LEADER:
+                        continue
+                    try:
                         check(entry.error_code, None, f"{ERROR_PREFIX}: {topic.name}-{entry.partition_index}")
                         offsets[topic.name, entry.partition_index] = entry.offset
-        return {partition: offsets[partition] for partition in partitions if partition in offsets}
+                    except LabError as error:
+                        offsets[topic.name, entry.partition_index] = error
+        return offsets
+
+
+def _or_raise(outcome: T | LabError) -> T:
+    if isinstance(outcome, LabError):
+        raise outcome
+    return outcome
+
+
+def _commits_in(response: Any) -> dict[TopicAndPartition, CommittedOffset]:
+    check_result(response, ERROR_PREFIX)
+    offsets = {}
+    for topic in response.topics:
+        for entry in topic.partitions:
+            check_result(entry, ERROR_PREFIX)  # otherwise a reset would treat the partition as having no offset
+            if entry.committed_offset >= 0:
+                epoch = getattr(entry, "committed_leader_epoch", -1)
+                commit = CommittedOffset(entry.committed_offset, epoch if epoch >= 0 else None)
+                offsets[topic.name, entry.partition_index] = commit
+    return offsets
 
 
 def _consumer_member(member: Any) -> MemberDescription:

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
 
+from fencepost.base.addresses import host_and_port
 from fencepost.base.errors import ErrorCode
 from fencepost.lab.client.attempts import Attempts
 from fencepost.lab.client.kafka_client import ConnectionClosed, KafkaClient, NoResponse
-from fencepost.lab.client.router import Rejected, Router, errors_in, without_own_effects
+from fencepost.lab.client.router import GROUP_KEY, Rejected, Router, errors_in, without_own_effects
 from fencepost.protocol.wire import ApiKey, Fields, Message
 
 Requests = Callable[[], Awaitable[Mapping[str, Fields]]]
@@ -25,6 +28,16 @@ _FAILOVER_ERRORS = (
     ErrorCode.OFFSET_NOT_AVAILABLE,
 )
 """Errors that end once a role has moved. The tools report all others, such as a partition without a leader."""
+
+
+@dataclass(frozen=True, slots=True)
+class GroupQuery:
+    """A request that reads groups. A batched one takes many, and has an entry for each in its response's `groups`."""
+
+    api: ApiKey
+    request_for: Callable[[Sequence[str]], Fields]
+    max_version: int
+    is_batched: bool = True
 
 
 class BootstrapRouter(Router):
@@ -94,6 +107,69 @@ class BootstrapRouter(Router):
                 raise
             return responses
 
+    async def query_groups(
+        self, query: GroupQuery, groups: Sequence[str], coordinators: dict[str, Message]
+    ) -> dict[str, Message | Rejected]:
+        """Return each group's result, whose errors the caller must check, or the reason why it has none.
+
+        Only the groups that failed are retried, and they share one timeout. `coordinators` has the FindCoordinator
+        responses by group, and is kept up to date for the caller's next query.
+        """
+        results: dict[str, Message | Rejected] = {}
+        pending = list(dict.fromkeys(groups))
+
+        async def attempt() -> None:
+            results.update(await self._query_once(query, pending, coordinators))
+            errors = {group: error for group in pending if (error := _transient_error(query.api, results[group]))}
+            pending[:] = errors
+            for group in pending:
+                coordinators.pop(group, None)
+            if pending:
+                raise errors[pending[0]]
+
+        with suppress(Rejected):  # `results` has the last error of each group
+            await self._retry(attempt)
+        return results
+
+    async def _query_once(
+        self, query: GroupQuery, groups: Sequence[str], coordinators: dict[str, Message]
+    ) -> dict[str, Message | Rejected]:
+        results: dict[str, Message | Rejected] = {}
+        results |= await self._locate([group for group in groups if group not in coordinators], coordinators)
+        by_address: dict[str, list[str]] = {}
+        for group in groups:
+            if (node := coordinators.get(group)) is not None:
+                by_address.setdefault(host_and_port(node.host, node.port), []).append(group)
+        for address, own in by_address.items():
+            try:
+                for batch in [own] if query.is_batched else [[group] for group in own]:
+                    request = query.request_for(batch)
+                    response = await self._send(address, query.api, request, max_version=query.max_version)
+                    if query.is_batched:
+                        results |= {entry.group_id: entry for entry in response.groups}
+                    else:
+                        results[batch[0]] = response
+                unanswered = Rejected(ErrorCode.UNKNOWN_SERVER_ERROR, "(the response omits the group)")
+            except Rejected as rejected:
+                unanswered = rejected
+            results |= {group: unanswered for group in own if group not in results}
+        return results
+
+    async def _locate(self, groups: Sequence[str], coordinators: dict[str, Message]) -> dict[str, Rejected]:
+        """Add the groups' coordinators, without retries, and return the errors of the lookups that failed."""
+        errors: dict[str, Rejected] = {}
+        for position, group in enumerate(groups):
+            request = {"key": group, "key_type": GROUP_KEY}
+            try:
+                response = await self._send(await self.any_broker(), ApiKey.FIND_COORDINATOR, request, version=2)
+            except Rejected as silence:  # each further lookup could take another timeout
+                return errors | dict.fromkeys(groups[position:], silence)
+            if error := next(errors_in(ApiKey.FIND_COORDINATOR, response), None):
+                errors[group] = error
+            else:
+                coordinators[group] = response
+        return errors
+
     def _check_for_failover(self, api: ApiKey, responses: Sequence[Message]) -> None:
         for error in errors_in(api, tuple(responses)):
             if error.code in _FAILOVER_ERRORS:
@@ -128,3 +204,9 @@ class BootstrapRouter(Router):
         if self._retries_closed and any(isinstance(error, ConnectionClosed) for error in errors):
             raise Rejected(ErrorCode.NETWORK_EXCEPTION, failure.cause) from failure
         raise failure
+
+
+def _transient_error(api: ApiKey, result: Message | Rejected) -> Rejected | None:
+    if isinstance(result, Rejected):
+        return result if result.is_retriable else None
+    return next((error for error in errors_in(api, result) if error.code in _FAILOVER_ERRORS), None)

@@ -24,7 +24,7 @@ from fencepost.lab.client.router import Rejected, Route
 from fencepost.lab.client.security import ClientSecurity
 from fencepost.lab.errors import LabError
 from fencepost.protocol.wire import ApiKey, Fields
-from fencepost.tools.client.bootstrap_router import BootstrapRouter
+from fencepost.tools.client.bootstrap_router import BootstrapRouter, GroupQuery
 from fencepost.tools.client.controller_router import ControllerRouter
 from fencepost.tools.errors import FAILED, failure, remedy_for, usage
 
@@ -135,6 +135,16 @@ class ProtocolClient:
             is_needed=is_needed,
         )
 
+    def query_groups(
+        self, query: GroupQuery, groups: Sequence[str], coordinators: dict[str, Any], error_prefix: str
+    ) -> dict[str, Any]:
+        """Return each group's result from its coordinator, or a LabError. See `BootstrapRouter.query_groups`."""
+        results = self._run(self._router.query_groups(query, groups, coordinators))
+        return {
+            group: _as_error(result, f"{error_prefix}: {group}") if isinstance(result, Rejected) else result
+            for group, result in results.items()
+        }
+
     def send_to_transaction_coordinator(self, name: str, api_key: int, fields: Fields, error_prefix: str) -> Any:
         """Send a request to the coordinator of a transactional ID."""
         route = self._router.to_coordinator(name, TRANSACTION_KEY)
@@ -235,12 +245,7 @@ class ProtocolClient:
         try:
             return self._runner.run(call)
         except Rejected as error:
-            if isinstance(silence := error.__cause__, NoResponse):
-                raise NoResponse(silence.cause, silence.remedy, FAILED) from error
-            cause = f"{error_prefix}: {error.reason} {error.detail}".rstrip()
-            failed = RoutingFailed(cause, remedy_for(error.reason), FAILED)
-            failed.code = error.code
-            raise failed from error
+            raise _as_error(error, error_prefix) from error
         except (NoResponse, AuthenticationFailed, UnsupportedApi) as error:
             if self.uses_controllers and isinstance(error, UnsupportedApi):
                 raise UnsupportedApi(
@@ -264,6 +269,15 @@ def check_result(result: Any, error_prefix: str, remedy: str | None = None) -> N
     if error is not ErrorCode.NONE:
         message = getattr(result, "error_message", None) or error.name
         raise failure(f"{error_prefix}: {message}", remedy or remedy_for(error.name))
+
+
+def _as_error(rejected: Rejected, error_prefix: str) -> LabError:
+    if isinstance(silence := rejected.__cause__, NoResponse):
+        return NoResponse(silence.cause, silence.remedy, FAILED)
+    cause = f"{error_prefix}: {rejected.reason} {rejected.detail}".rstrip()
+    failed = RoutingFailed(cause, remedy_for(rejected.reason), FAILED)
+    failed.code = rejected.code
+    return failed
 
 
 def _nodes(metadata: Any) -> list[BrokerNode]:

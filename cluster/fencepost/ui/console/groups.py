@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime
 from typing import Any, Literal
 
@@ -9,12 +10,16 @@ from fencepost.base.ids import TopicPartition
 from fencepost.lab.errors import LabError
 from fencepost.protocol.wire import ApiKey
 from fencepost.tools.admin.group_offsets import ResetTarget, new_offsets
-from fencepost.tools.admin.group_text import GroupListing, TopicAndPartition
-from fencepost.tools.admin.groups import GroupCalls, LogBound
+from fencepost.tools.admin.group_text import GroupDescription, GroupListing, TopicAndPartition
+from fencepost.tools.admin.groups import GroupCalls, LogBound, Positions
 from fencepost.tools.admin.share_groups import SHARE, ShareGroupCalls
 from fencepost.tools.errors import usage
 from fencepost.ui.console.connection import ClusterConnection
 from fencepost.ui.console.requests import ConsoleAction, ConsoleRequest, GroupName, Int32, Int64, TopicName
+
+_Offsets = Mapping[TopicAndPartition, int]
+_Member = tuple[str, str, str, list[TopicAndPartition]]
+"""A member's ID, client ID, host and partitions."""
 
 _BEYOND_LOG = {
     "offset": "Where a log does not have that offset, the group moves to the nearest one.",
@@ -33,8 +38,11 @@ class ClusterListing(ConsoleRequest):
         ]
         groups, problems = [], []
         try:
-            for listing in list_groups(cluster):
-                groups.append(describe_group(cluster, listing))  # noqa: PERF401  # keeps those before an error
+            for name, group in describe_groups(cluster, list_groups(cluster)).items():
+                if isinstance(group, LabError):
+                    problems.append(f"The group {name} is missing. {group.cause}")
+                else:
+                    groups.append(group)
         except LabError as error:
             problems.append(f"Groups may be missing. {error.cause}")
         coordinators = {partition.leader_id for partition in cluster.layout.get("__consumer_offsets", {}).values()}
@@ -49,37 +57,71 @@ def list_groups(cluster: ClusterConnection) -> list[GroupListing]:
     return sorted([*GroupCalls(cluster).listings(), *shared], key=lambda listing: listing.name)
 
 
-def describe_group(cluster: ClusterConnection, listing: GroupListing) -> dict[str, Any]:
-    """Return a group's members and offsets. As in Kafka's tools, there is no lag without a committed offset."""
-    calls, name = GroupCalls(cluster), listing.name
-    lags: dict[TopicAndPartition, int] = {}
-    if listing.type == SHARE:
-        shares = ShareGroupCalls(cluster)
-        shared, starts = shares.describe(name), shares.starts(name)
-        state = shared.state
-        members = [
-            (
-                member.consumer_id,
-                member.client_id,
-                member.host,
-                [(topic, n) for topic, own in member.assignment.items() for n in own],
-            )
-            for member in shared.members
-        ]
-        committed = {start.partition: start.offset for start in starts if start.offset >= 0}
-        lags = {start.partition: start.lag for start in starts if start.lag >= 0}
-    else:
-        (group,) = calls.describe([name])
-        state, committed = group.state, calls.committed(name)
-        members = [
-            (member.consumer_id, member.client_id, member.host, list(member.assignment)) for member in group.members
-        ]
-    keys = sorted({*committed, *(key for *_, owned in members for key in owned)})
-    ends = calls.log_ends(keys)
-    if listing.type != SHARE:
-        lags = {key: ends[key] - offset for key, offset in committed.items() if key in ends}
+def describe_groups(
+    cluster: ClusterConnection, listings: Sequence[GroupListing]
+) -> dict[str, dict[str, Any] | LabError]:
+    """Return each group's members and offsets, or why it failed. Raises LabError if no broker responds."""
+    calls = GroupCalls(cluster)
+    described = calls.describe_each([listing.name for listing in listings if listing.type != SHARE])
+    positions = calls.positions([group for group in described.values() if not isinstance(group, LabError)])
+    groups: dict[str, dict[str, Any] | LabError] = {}
+    for listing in listings:
+        name = listing.name
+        if listing.type == SHARE:
+            try:
+                groups[name] = _share_group(cluster, listing)
+            except LabError as error:
+                groups[name] = error
+        elif isinstance(group := described[name], LabError):
+            groups[name] = group
+        elif isinstance(own := positions[name], LabError):
+            groups[name] = own
+        else:
+            groups[name] = _consumer_group(listing, group, own)
+    return groups
+
+
+def _consumer_group(listing: GroupListing, group: GroupDescription, positions: Positions) -> dict[str, Any]:
+    """As in Kafka's tools, there is no lag without a committed offset."""
+    members = [(member.consumer_id, member.client_id, member.host, list(member.assignment)) for member in group.members]
+    committed, ends = {key: commit.offset for key, commit in positions.commits.items()}, positions.ends
+    lags = {key: ends[key] - offset for key, offset in committed.items() if key in ends}
+    return _group_json(listing, group.state, members, committed=committed, ends=ends, lags=lags)
+
+
+def _share_group(cluster: ClusterConnection, listing: GroupListing) -> dict[str, Any]:
+    shares = ShareGroupCalls(cluster)
+    group, starts = shares.describe(listing.name), shares.starts(listing.name)
+    members = [
+        (
+            member.consumer_id,
+            member.client_id,
+            member.host,
+            [(topic, n) for topic, own in member.assignment.items() for n in own],
+        )
+        for member in group.members
+    ]
+    committed = {start.partition: start.offset for start in starts if start.offset >= 0}
+    lags = {start.partition: start.lag for start in starts if start.lag >= 0}
+    ends = GroupCalls(cluster).log_ends(_used_partitions(members, committed))
+    return _group_json(listing, group.state, members, committed=committed, ends=ends, lags=lags)
+
+
+def _used_partitions(members: Sequence[_Member], committed: _Offsets) -> list[TopicAndPartition]:
+    return sorted({*committed, *(key for *_, owned in members for key in owned)})
+
+
+def _group_json(
+    listing: GroupListing,
+    state: str,
+    members: Sequence[_Member],
+    *,
+    committed: _Offsets,
+    ends: _Offsets,
+    lags: _Offsets,
+) -> dict[str, Any]:
     return {
-        "name": name,
+        "name": listing.name,
         "protocol": listing.type.lower(),
         "state": state,
         "lag": sum(lags.values()) if lags and lags.keys() >= committed.keys() else None,
@@ -95,7 +137,7 @@ def describe_group(cluster: ClusterConnection, listing: GroupListing) -> dict[st
                 "end": ends.get(key),
                 "lag": lags.get(key),
             }
-            for key in keys
+            for key in _used_partitions(members, committed)
         ],
     }
 
@@ -115,7 +157,10 @@ class ResetGroup(ConsoleAction):
         listing = next((listing for listing in list_groups(cluster) if listing.name == self.group), None)
         if listing is None:
             raise usage(f"No available coordinator has a group {self.group}.", "Select another one, or try again.")
-        group, calls, is_share = describe_group(cluster, listing), GroupCalls(cluster), listing.type == SHARE
+        group = describe_groups(cluster, [listing])[self.group]
+        if isinstance(group, LabError):
+            raise group
+        calls, is_share = GroupCalls(cluster), listing.type == SHARE
         target, options = self._target()
         notes: list[str] = []
         offsets = self._offsets(cluster, target, notes)
