@@ -70,6 +70,7 @@ class InvariantSet:
         self.setting = setting
         state = state or ClusterState(setting=setting)
         state.setting = setting
+        state.tallies.outdate_all()
         self.model = TraceModel(state, keeps_details=keeps_details)
         self.by_name: dict[str, Invariant] = {invariant.name: invariant for invariant in invariants}
         self.trace = Trace()

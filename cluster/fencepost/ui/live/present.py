@@ -150,6 +150,7 @@ def read_unseen_logs(name: str, cluster: ClusterState, unseen: Mapping[tuple[str
             for epoch, (first, end) in zip(log.epochs, pairwise([*log.start_offsets, offsets.stop]), strict=True):
                 if run := range(max(first, offsets.start), min(end, offsets.stop)):
                     cluster.replica_of(log.topic, log.partition, broker).log.append(run[0], run[-1], epoch)
+    cluster.tallies.outdate_all()
 
 
 def read_activities(name: str) -> dict[str, Activity]:

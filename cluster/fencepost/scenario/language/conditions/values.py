@@ -29,7 +29,7 @@ from fencepost.analysis.cluster.changes import (
     WATERMARK_CHANGES,
 )
 from fencepost.analysis.cluster.state import ClusterState
-from fencepost.base.ids import NO_NODE, TopicPartition
+from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.clients import (
     ProduceAppended,
     ProduceCompleted,
@@ -111,8 +111,7 @@ def _coordinator(view: ClusterState, key: str) -> Value:
 
 def _isr_full(view: ClusterState) -> int:
     """Without eligible leader replicas, the ISR of an offline partition keeps a replica that is not in sync."""
-    states = (partition.metadata for partition in view.partitions.values() if partition.metadata)
-    return int(view.isr_full() and all(metadata.leader != NO_NODE for metadata in states))
+    return int(view.isr_full() and view.all_leaders_elected())
 
 
 def _leaders_replica(view: ClusterState, partition: TopicPartition, field: str) -> Value:
