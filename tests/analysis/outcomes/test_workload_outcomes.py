@@ -31,4 +31,4 @@ def test_story_of_a_lost_record_has_the_reassignment_of_its_partition():
     ]
     result = run({"shop": {"produce": "orders", "count": 1}}, steps, cluster=cluster, duration="6s")
     texts = [one.text for one in result.history.entries if "reassignment" in one.text]
-    assert texts == ["a reassignment of orders-0 begins", "a reassignment of orders-0 ends"]
+    assert texts == ["A reassignment of orders-0 begins", "A reassignment of orders-0 ends"]
