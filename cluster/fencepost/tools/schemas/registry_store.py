@@ -112,7 +112,7 @@ class _Indexes:
     def add(self, schema_id: int, schema: StoredSchema) -> None:
         self.by_guid.setdefault(schema.guid, schema_id)
         self.families[schema.kind, schema.references].add(schema_id, schema.text)
-        for referenced in {(reference.subject, reference.version) for reference in schema.references}:
+        for referenced in dict.fromkeys((each.subject, each.version) for each in schema.references):
             self.referrers.setdefault(referenced, []).append(schema_id)
 
 
