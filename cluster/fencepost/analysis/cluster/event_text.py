@@ -121,13 +121,13 @@ def step_text(event: events.StepFired) -> str:
 def _with_ranges(names: Sequence[str]) -> str:
     """List names, with many consecutive instances as `worker-1 to worker-12`."""
     runs: list[list[str]] = []
-    successor = ""
+    successor = None
     for name in names:
         if name != successor:
             runs.append([])
         runs[-1].append(name)
         stem, _, number = name.rpartition("-")
-        successor = f"{stem}-{int(number) + 1}" if number.isdecimal() else ""
+        successor = f"{stem}-{int(number) + 1}" if number.isdecimal() else None
     return ", ".join(f"{run[0]} to {run[-1]}" if len(run) >= _RANGE_MIN else ", ".join(run) for run in runs)
 
 
