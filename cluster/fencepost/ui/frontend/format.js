@@ -17,6 +17,9 @@ export const are = (n) => (n === 1 ? "is" : "are");
 /** @param {string} text @param {number} length */
 export const shorten = (text, length) =>
   text.length > length ? `${text.slice(0, Math.max(1, Math.floor(length) - 1))}…` : text;
+/** Keeps the end, where partitions of a topic differ. @param {string} text @param {number} length */
+export const shortenStart = (text, length) =>
+  text.length > length ? `…${text.slice(-Math.max(1, Math.floor(length) - 1))}` : text;
 /** @param {string} text */
 export const capitalize = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 /** Sorts b2 before b10. */

@@ -43,6 +43,11 @@ class Recording:
         """Whether a browser is connected."""
         return self._followers > 0
 
+    @property
+    def newest(self) -> int:
+        """The number of the latest message, or -1."""
+        return self._first + len(self._messages) - 1
+
     def add(self, message: Mapping[str, Any]) -> None:
         self.add_encoded(encode_message(message))
 
@@ -59,14 +64,14 @@ class Recording:
     async def follow(self, after: int = -1) -> AsyncIterator[tuple[int, str]]:
         """Yield the messages after a given number, with their numbers, until the recording ends."""
         # a number past the end is from an earlier recording, so start over
-        number = after + 1 if after < self._first + len(self._messages) else 0
+        number = after + 1 if after <= self.newest else 0
         self._followers += 1
         try:
             while True:
                 if number < self._first:
                     number = self._first
                     yield number - 1, encode_message(self._summary)
-                elif number < self._first + len(self._messages):
+                elif number <= self.newest:
                     yield number, self._text_of(number)
                     number += 1
                 elif self.has_ended:

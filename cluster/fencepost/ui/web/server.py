@@ -206,11 +206,13 @@ async def _watch(request: Request) -> Response:
     source = _source(request)
     recording = _streams(request).open(source)
     # A cluster's recording may have been replaced, and its messages renumbered, so Last-Event-ID is ignored.
+    # Its outdated messages have the ID `past`.
     after = "" if source.cluster else request.headers.get("last-event-id", "")
 
     async def events() -> AsyncIterator[str]:
+        present = recording.newest if source.cluster else 0
         async for number, text in recording.follow(int(after) if re.fullmatch(r"[0-9]{1,18}", after) else -1):
-            yield f"id: {number}\ndata: {text}\n\n"
+            yield f"id: {'past' if number < present else number}\ndata: {text}\n\n"
 
     return StreamingResponse(events(), media_type="text/event-stream", headers={"Cache-Control": "no-store"})
 

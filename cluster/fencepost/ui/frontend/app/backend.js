@@ -330,11 +330,14 @@ function watchServer(source, receive) {
   let timer = 0;
   const open = () => {
     stream = new EventSource(`api/watch?${toQuery(source, "", new URLSearchParams({ token }))}`);
+    /** A cluster's past is passed on at once, so that none of it is drawn as the present. @type {[Json, number][]} */
+    const pending = [];
     stream.onmessage = (event) => {
       failures = 0;
       const message = JSON.parse(event.data);
       if (message.end || message.error) stream.close();
-      receive(message, event.data.length);
+      pending.push([message, event.data.length]);
+      if (event.lastEventId !== "past") for (const received of pending.splice(0)) receive(...received);
     };
     stream.onerror = () => {
       const error = { cause: "The server rejected this URL.", remedy: "Open the URL that fencepost ui printed." };

@@ -33,6 +33,8 @@ export class Session {
   /** The selected record: its name, or the key of its place. */ selected = "";
   /** The step of the lesson guide. */ guideStep = 0;
   /** The number of the lesson's question that is answered beside the run, or 0. */ question = 0;
+  /** The search and filters of the Messages view that differ from their defaults. @type {Record<string, string>} */
+  search = {};
   internal = false;
   playing = false;
   /** The playhead stays at the newest frame. */ following = true;
@@ -244,6 +246,7 @@ export class Session {
     this.guideStep = Number(fragment.get("guide")) || 0;
     this.question = Number(fragment.get("question")) || 0;
     this.internal = fragment.has("internal");
+    this.search = Object.fromEntries(new URLSearchParams(fragment.get("search") ?? ""));
     this.pause();
     const hasPosition = POSITION_FIELDS.some((name) => fragment.has(name));
     this.isOnResult = this.hasResult && !hasPosition;
@@ -272,6 +275,7 @@ export class Session {
       guide: String(this.guideStep || ""),
       question: String(this.question || ""),
       internal: this.internal ? "1" : "",
+      search: String(new URLSearchParams(this.search)),
     };
     const selection = { row: this.row < 0 ? "" : String(this.row), seed: this.#rowSeed };
     const entries = Object.entries(this.isOnResult ? selection : { ...fields, ...(this.comparison && selection) });
@@ -316,6 +320,7 @@ export class Session {
   /** Without a `focus`, a view of a topic or partition stays with the topic that was shown. @param {string} view */
   show(view, focus = "") {
     if (this.isOnResult) this.#leaveResult();
+    if (this.source.cluster && view !== this.view.name) history.pushState(null, "", location.href);
     const [subject, shown] = [this.view.subject, this.focus()];
     this.viewName = view;
     const next = this.view.subject;

@@ -6,7 +6,7 @@ import { isInternal } from "../model/state.js";
 import { openAction } from "./action-dialog.js";
 import { brokersOf } from "./brokers.js";
 import { anHourAgo, labelled, numberOrNull, partitionOptions, positionInput, positionOf, select } from "./controls.js";
-import { changeSamples, samplesOf } from "./live-controls.js";
+import { samplesOf, stopSamplesButton } from "./samples.js";
 
 const TARGETS = [
   ["earliest", "The oldest record"],
@@ -81,11 +81,7 @@ export function openReset(brokers, given) {
         ),
         preview?.obstacle &&
           samplesOf(session)?.some(({ group }) => group === form.group) &&
-          h(
-            "p",
-            {},
-            button("Stop the sample clients", () => changeSamples(session, { action: "stop" }), "plain"),
-          ),
+          stopSamplesButton(session),
         preview && table(["Partition", "Now", "Afterwards", "Effect"], preview.moves.map(moveRow), { class: "ruled" }),
       ];
     },

@@ -8,20 +8,12 @@ import { names } from "../model/state.js";
 import { SETTINGS } from "../playground/settings.js";
 import { bottomOf, GAP } from "../views/overview-layout.js";
 import { brokersOf } from "./brokers.js";
+import { changeSamples, samplesOf } from "./samples.js";
 import { openCreate } from "./topic-dialogs.js";
 
 /** @typedef {import("../views/overview.js").Picture} Picture */
 
 const HEIGHT = 26;
-
-/** The sample clients that have been started and not stopped. Undefined until that is known. @param {Session} session @returns {Sample[] | undefined} */
-export const samplesOf = (session) => brokersOf(session).poll("samples").value?.samples;
-
-/** @param {Session} session @param {{action: string, topic?: string, acks?: string}} request */
-export async function changeSamples(session, request) {
-  await session.command("samples", request);
-  brokersOf(session).changed({ records: false });
-}
 
 /** @param {Session} session */
 const createTopic = (session) => openCreate(brokersOf(session), (topic) => session.show("overview", topic));

@@ -11,6 +11,8 @@ import { openSend } from "./send-dialog.js";
 const REMARKS = {
   deleted: "It was deleted from the start of the log.",
   beyond: "The leader serves no record at this offset: it is not replicated yet, or it was lost.",
+  uncommitted:
+    "The leader has stored it, but it is not committed. It can be read once enough replicas are in sync and have it.",
   replaced: "It was lost. The leader has another record at this offset.",
   compacted: "Compaction has removed it.",
   marker: "This offset holds the marker that ends a transaction. Consumers never receive it.",
@@ -101,6 +103,9 @@ export function recordPanel(brokers, place) {
   const served = brokers.poll("copies", { ...place, topic, partition });
   const record = found?.absence ? undefined : found;
   const { replicas, leader } = partitionOf(session.player.latest, place.partition);
+  const isOnLeader = replicas.some((replica) => replica.node === leader && holds(replica, place));
+  const absence = found?.absence === "beyond" && isOnLeader ? "uncommitted" : found?.absence;
+  const isLost = Boolean(absence) && absence !== "uncommitted";
   const readers = listing.groups.filter((group) => group.offsets.some((one) => one.topic === topic));
   const move = {
     group: readers[0]?.name,
@@ -117,11 +122,7 @@ export function recordPanel(brokers, place) {
       button("Close", () => session.select(""), "link.soft"),
     ),
     problemList([problem]),
-    h(
-      "div",
-      {},
-      record ? content(session, record) : h("p", {}, found?.absence ? REMARKS[found.absence] : !problem && "Loading…"),
-    ),
+    h("div", {}, record ? content(session, record) : h("p", {}, absence ? REMARKS[absence] : !problem && "Loading…")),
     h("h3", {}, "Where it is"),
     pairs(
       replicas.map((replica) => [
@@ -130,12 +131,7 @@ export function recordPanel(brokers, place) {
           replica.node === leader && ", leader",
           !replica.up && h("span.fault", {}, ` ${replica.state}`),
         ],
-        copyText(
-          replica,
-          place,
-          served.problem ? "unknown" : served.value?.copies[replica.node],
-          Boolean(found?.absence),
-        ),
+        copyText(replica, place, served.problem ? "unknown" : served.value?.copies[replica.node], isLost),
       ]),
     ),
     h("h3", {}, "Groups"),

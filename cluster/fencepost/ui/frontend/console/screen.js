@@ -49,8 +49,13 @@ function messagesScreen(session) {
   const shown = shownIn(session);
   const topic = session.focus();
   if (topic && !session.fragment.has("topic")) session.show("messages", topic); // or it would follow the busiest
-  if (topic !== (shown.page?.topic ?? "")) {
+  const isRestored = shown.page && shown.page.search !== session.search;
+  if (isRestored || topic !== (shown.page?.topic ?? "")) {
     shown.page?.pager.cancel();
+    if (shown.page && !isRestored) {
+      session.search = {};
+      session.save();
+    }
     shown.page = topic ? new TopicPage(brokers, topic) : null;
   }
   const place = session.player.records

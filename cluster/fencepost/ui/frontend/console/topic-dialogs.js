@@ -6,6 +6,7 @@ import { button, h, onSubmit } from "../draw/dom.js";
 import { partitionsOf } from "../model/state.js";
 import { openAction } from "./action-dialog.js";
 import { FORMATS, input, labelled, problemList, select } from "./controls.js";
+import { stopSamplesButton } from "./samples.js";
 
 /** Listed first, after those that are set. */
 const COMMON_CONFIGS = [
@@ -74,7 +75,10 @@ function openRemoval(brokers, topic, verb) {
     verb: `${verb} the topic`,
     isDestructive: true,
     changesRecords: true,
-    fields: () => h("p", {}, `${effect} This cannot be undone.`),
+    fields: (_, preview) => [
+      h("p", {}, `${effect} This cannot be undone.`),
+      preview?.obstacle && stopSamplesButton(brokers.session),
+    ],
     body: () => ({ topic }),
     done() {
       brokers.session.select("");

@@ -22,11 +22,14 @@ import { openConfigs, openSchemas } from "./topic-dialogs.js";
 
 const STARTS = ["newest", "oldest", "offset", "time"].map((start) => [start, `From: ${start}`]);
 const TYPING_MS = 300;
+const DEFAULTS = { text: "", partition: "", start: "newest", offset: "0", follow: "" };
+
+let opened = 0;
 
 export class TopicPage {
-  #form = { text: "", partition: "", start: "newest", offset: "0", time: anHourAgo() };
-  /** The form as of the last pause in typing. */ #applied = { ...this.#form };
-  #follows = false;
+  /** A new ID replaces the form's fields, which would otherwise keep what was typed. */ #id = `filters-${++opened}`;
+  #form;
+  /** The form as of the last pause in typing. */ #applied;
   #timer = 0;
   /** The sum of the high watermarks when the first page was requested. */ #end = 0;
 
@@ -35,6 +38,13 @@ export class TopicPage {
     this.brokers = brokers;
     this.topic = topic;
     this.pager = new Pager(brokers);
+    this.search = brokers.session.search;
+    this.#form = { ...DEFAULTS, time: anHourAgo(), ...this.search };
+    this.#applied = { ...this.#form };
+  }
+
+  get #follows() {
+    return Boolean(this.#applied.follow);
   }
 
   render() {
@@ -44,8 +54,11 @@ export class TopicPage {
     const partitions = partitionsOf(session.player.latest, topic);
     const schemas = brokers.schemas(topic);
     const query = { topic, text, start, partition: numberOrNull(partition), at: positionOf(this.#applied, start) };
-    if (schemas) pager.show(query, this.#follows, `${brokers.recordsRevision} ${schemas.registry} ${this.#follows}`);
-    const end = sum(partitions.map((name) => partitionOf(session.player.latest, name).hw));
+    const states = partitions.map((name) => partitionOf(session.player.latest, name));
+    // Following keeps earlier matches, so it starts again when records are removed.
+    const removals = this.#follows && states.map(({ log }) => [log.start, log.compacted?.end]);
+    if (schemas) pager.show(query, this.#follows, `${brokers.recordsRevision} ${schemas.registry} ${removals}`);
+    const end = sum(states.map(({ hw }) => hw));
     const isEmpty = pager.page?.is_done && !pager.page.rows.length && !pager.trail.length && !text;
     if (isEmpty && end > this.#end) pager.turnTo([]); // nothing is being read, so new records disturb nobody
     if (!pager.page && !pager.trail.length) this.#end = end;
@@ -69,9 +82,18 @@ export class TopicPage {
 
   #apply() {
     clearTimeout(this.#timer);
-    this.#applied = { ...this.#form };
-    this.#follows &&= this.#form.start === "newest";
-    this.brokers.session.update();
+    const { session } = this.brokers;
+    const form = this.#form;
+    if (form.start !== "newest") form.follow = "";
+    this.#applied = { ...form };
+    if (session.search !== this.search) return; // another page has replaced this one
+    /** @type {Record<string, string>} */ const defaults = {
+      ...DEFAULTS,
+      time: form.start === "time" ? "" : form.time,
+    };
+    const changed = Object.entries(form).filter(([name, value]) => value !== defaults[name]);
+    this.search = session.search = Object.fromEntries(changed);
+    session.save();
   }
 
   /** @param {TopicSchemas | undefined} schemas @param {MessageRow[]} rows */
@@ -116,13 +138,13 @@ export class TopicPage {
       this.brokers.changed();
     };
     const toggleFollow = () => {
-      this.#follows = !this.#follows;
+      form.follow = this.#follows ? "" : "1";
       form.start = "newest";
       this.#apply();
     };
     return h(
       "form.row.filters",
-      { id: `filters-${this.topic}`, role: "search", oninput, onsubmit: onSubmit(search) },
+      { id: this.#id, role: "search", oninput, onsubmit: onSubmit(search) },
       input(form, "text", { type: "search", "aria-label": "Search", placeholder: "Search keys, values and headers" }),
       h("button", { hidden: true }), // Enter submits a form with several inputs only if it has this
       select(form, "partition", partitionOptions(partitions, "All partitions"), { "aria-label": "Partitions" }),

@@ -7,8 +7,8 @@ import { sum } from "./arrays.js";
 export const topicOf = (partition) => partition.slice(0, partition.lastIndexOf("-"));
 /** @param {string} partition */
 export const numberOf = (partition) => Number(partition.slice(partition.lastIndexOf("-") + 1));
-/** @param {string} name */
-export const isInternal = (name) => name.startsWith("__");
+/** Whether a topic or partition is one of the coordinators'. @param {string} name */
+export const isInternal = (name) => /^__(consumer_offsets|transaction_state|share_group_state)(-\d+)?$/.test(name);
 /** @param {string | undefined} state */
 export const isRunning = (state) => !state || ["running", "started", "resumed"].includes(state);
 /** @param {Get} get @param {string} node */

@@ -4,8 +4,11 @@ import { canSimulate } from "../app/backend.js";
 import { button } from "../draw/dom.js";
 import { SECOND } from "../format.js";
 
-/** Lessons and missions have no tabs to come back with. @param {Session} session */
-export const canFollow = (session) => canSimulate && !session.editor?.mission && !session.source.predict;
+/**
+ * Lessons and missions have no tabs to come back with. A cluster captures messages only while the Sequence view is open.
+ * @param {Session} session
+ */
+export const canFollow = ({ editor, source }) => canSimulate && !editor?.mission && !source.predict && !source.cluster;
 
 /** The query for all messages among some nodes. @param {Player} player @param {string[]} nodes @param {number} from @param {number} to */
 export function periodQuery(player, nodes, from, to) {

@@ -3,7 +3,18 @@
 import { resetButton } from "../console/groups.js";
 import { h, table } from "../draw/dom.js";
 import { cleanupLegend, crossPath, epochStyle, textWidth } from "../draw/drawing.js";
-import { are, capitalize, count, duration, listed, naturalOrder, number, seconds, shorten } from "../format.js";
+import {
+  are,
+  capitalize,
+  count,
+  duration,
+  listed,
+  naturalOrder,
+  number,
+  seconds,
+  shorten,
+  shortenStart,
+} from "../format.js";
 import { clamp, sum } from "../model/arrays.js";
 import { disconnectedAt, formerPosition, isMemberDisconnected, memberPosition, sinceText } from "../model/parties.js";
 import {
@@ -99,7 +110,9 @@ function groupOf({ player, get, focus }) {
     const progress = progressOf(get, focus, name);
     const { id, is_revoking: isRevoking = false } = get(`owner/${name}/${focus}`) ?? {};
     const owner = members.find((member) => member.id === id);
-    const { committed } = progress;
+    const { committed, log } = progress;
+    /** @param {number} offset */
+    const retained = (offset) => Math.max(offset, log.start);
     const isAbandoned = owner ? Boolean(owner.problem) : !members.length;
     const hasLostReader = isAbandoned && (!owner || isMemberDisconnected(get, focus, id));
     const traced = owner && hasLostReader ? null : progress.position;
@@ -111,7 +124,9 @@ function groupOf({ player, get, focus }) {
       ...progress,
       position,
       /** Records that the next owner will repeat (positive) or skip (negative). */
-      gap: isAbandoned && position !== null && committed !== null ? position - committed : 0,
+      gap: isAbandoned && position !== null && committed !== null ? retained(position) - retained(committed) : 0,
+      /** Records after the committed offset that the log no longer has. */
+      deleted: committed === null ? 0 : retained(committed) - committed,
       repeated: rangesAt(get, `repeated/${name}/${focus}`),
       redone: rangesAt(get, `redone/${name}/${focus}`),
       lagText: progress.log.isUnknown ? "?" : committed === null ? "–" : number(progress.lag),
@@ -195,12 +210,16 @@ function headlineOf({ get, player }, { name, members, rows, state, coordinator, 
   const repeated = sum(rows.map((row) => row.repeated.total));
   if (!members.length) {
     const failing = clientsOf(player).find((client) => client.group === name && client.currentError);
+    const deleted = sum(rows.map((row) => row.deleted));
+    const start = deleted
+      ? `${count(deleted)} after the committed offsets ${deleted === 1 ? "was" : "were"} deleted, so auto.offset.reset decides where the next member starts.`
+      : "The next member starts at the committed offsets.";
     return {
       text: `${name} has no members${outlook && `: ${outlook}`}.`,
       detail: failing
         ? `${failing.name} is getting ${failing.currentError}.`
         : rows.some((row) => row.committed !== null)
-          ? `The next member starts at the committed offsets. ${lagText}`
+          ? `${start} ${lagText}`
           : "It has no committed offsets, so the next member starts where auto.offset.reset says.",
       tone: outlook && "loss",
     };
@@ -221,13 +240,20 @@ function headlineOf({ get, player }, { name, members, rows, state, coordinator, 
   const idle = members.filter((member) => !rows.some((row) => row.owner === member)).map((member) => member.label);
   const redone = sum(rows.map((row) => row.redone.total));
   const sharing = members.length === 1 ? `${members[0].label} reads` : `${members.length} members share`;
+  const owned = rows.filter((row) => row.owner);
+  const unowned = rows.filter((row) => !row.owner).map((row) => row.name);
+  const hasLag = owned.some((row) => row.committed !== null) && !owned.some((row) => row.log.isUnknown);
+  const ownedLag = hasLag ? `, with a lag of ${count(sum(owned.map((row) => row.lag)))}` : "";
+  const ownership = unowned.length
+    ? `No member reads ${listed(unowned)}. The group keeps its committed offsets there until they expire.`
+    : "Each partition has one owner in the group. The committed offset is where its next owner would start.";
   return {
-    text: `${sharing} ${count(rows.length, "partition")}${idle.length ? `; ${listed(idle)} ${are(idle.length)} idle` : !lag || rows.some((row) => row.log.isUnknown) ? "" : `, with a lag of ${lag}`}.`,
+    text: `${sharing} ${count(owned.length, "partition")}${idle.length ? `; ${listed(idle)} ${are(idle.length)} idle` : ownedLag}.`,
     detail: repeated
-      ? `The group fetched ${count(repeated)} again, as is usual after a rebalance or an abort. Brokers cannot see processing.`
+      ? `The group fetched ${count(repeated)} again, as is usual after a rebalance, an abort or a reset. Brokers cannot see processing.`
       : redone
         ? `The group processed ${count(redone)} again after an abort, which undoes the work within its transaction.`
-        : "Each partition has one owner in the group. The committed offset is where its next owner would start.",
+        : ownership,
   };
 }
 
@@ -425,8 +451,7 @@ export const groupView = {
     /** @type {Map<Row, Point>} */ const logs = new Map();
     for (const [i, row] of drawn.entries()) {
       const y = 32 + i * pitch + (pitch - size) / 2 - 2;
-      const name =
-        narrow && !isRoomy ? String(numberOf(row.name)) : row.name.length > 20 ? `…${row.name.slice(-19)}` : row.name;
+      const name = narrow && !isRoomy ? String(numberOf(row.name)) : shortenStart(row.name, 20);
       const note = row.isRevoking ? "revoking" : !row.owner && group.members.length ? "no owner" : "";
       if (narrow && isRoomy) d.text(left, y - 22, name, "bold");
       else d.text(left - 8, y + size / 2 + 5, name, "bold end");

@@ -4,7 +4,7 @@
 import { crossPath, diamondPath, epochStyle, textWidth } from "../draw/drawing.js";
 import { drawChanges } from "../draw/motion.js";
 import { offsetAxis } from "../draw/offset-axis.js";
-import { count, listed, number, shorten } from "../format.js";
+import { count, listed, number, shorten, shortenStart } from "../format.js";
 import { clamp } from "../model/arrays.js";
 import { firstLost } from "../model/history.js";
 import { placeKey } from "../model/records.js";
@@ -37,6 +37,7 @@ import { fullRole, Labels, plainRole, removalText, roleTexts, storageText, tailO
 const MARGIN = 18;
 const CELL_MAX = 40;
 const NAME_MAX = 8;
+const LOST_COUNT_WIDTH = 56;
 
 /** The first text that fits a width, or else the last. @param {number} width @param {string[]} texts */
 export const fitted = (width, ...texts) => texts.find((text) => textWidth(text, 12) <= width) ?? texts.at(-1) ?? "";
@@ -309,12 +310,13 @@ export function drawColumn({ d, scene, overview, layout, closeUp }, column) {
   );
   const lost = lostCount(partition);
   const hasHeading = !isPlain && !isBanded && !closeUp;
-  if (hasHeading) d.text(x, headingY, name, "small bold");
+  const heading = shortenStart(name, (width - MARGIN - (lost ? LOST_COUNT_WIDTH : 0)) / textWidth("0", 13));
+  if (hasHeading) d.text(x, headingY, heading, "small bold");
   d.anchors.set(name, { x: x + 30, y: headingY - 12 });
   if (hasHeading && lost && !replicas.some((replica) => doomedCount(partition, replica))) {
-    const room = width - textWidth(name, 13) - 20;
+    const room = width - textWidth(heading, 13) - 20;
     const text = fitted(room, `${count(lost, "acknowledged record")} lost`, `${number(lost)} lost`);
-    const place = { x: x + textWidth(name, 13) + 8, y: headingY };
+    const place = { x: x + textWidth(heading, 13) + 8, y: headingY };
     const onclick = () => showLostRecords(scene, [name]);
     d.add("text", "text", { ...place, class: "small bold loss lost-count", onclick }, text);
   }
