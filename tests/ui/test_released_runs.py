@@ -1,4 +1,4 @@
-"""The saved runs in the released samples of formats 3 to 12 open whole. `test_page_server` has those of 1 and 2."""
+"""The saved runs in the released samples of formats 3 to 13 open whole. `test_page_server` has those of 1 and 2."""
 
 import json
 import tarfile
@@ -8,13 +8,14 @@ import pytest
 from tests.ui.test_page_server import client, steps_of, watched  # noqa: F401  # `client` is a fixture
 
 RELEASED = Path(__file__).parents[1] / "server" / "storage" / "released"
+RELEASES = [
+    "16bf350", "7aba530", "3186b33", "1a96a38", "00c8ffe", "cdb1db7", "cd0b485", "d446b7c", "8304bc0", "c09599d",
+    "0555ec8",
+]  # fmt: skip
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize(
-    "release",
-    ["16bf350", "7aba530", "3186b33", "1a96a38", "00c8ffe", "cdb1db7", "cd0b485", "d446b7c", "8304bc0", "c09599d"],
-)
+@pytest.mark.parametrize("release", RELEASES)
 def test_released_run_plays_to_its_stored_result(client, tmp_path, release):  # noqa: F811
     with tarfile.open(RELEASED / f"data-{release}.tar.gz") as archive:
         archive.extractall(tmp_path, filter="data")

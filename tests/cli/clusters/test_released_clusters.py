@@ -72,6 +72,7 @@ def consume(servers, partitions, isolation):
         ("d446b7c", 329),
         ("8304bc0", 329),
         ("c09599d", 329),
+        ("0555ec8", 329),
     ],
 )
 def test_released_cluster_serves_all_records_and_group_offsets(release, count, tmp_path):
