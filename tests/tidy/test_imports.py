@@ -47,7 +47,10 @@ def find_cycle(sources: Mapping[str, str]) -> list[str] | None:
 @pytest.mark.thorough
 def test_package_has_no_import_cycles() -> None:
     paths = sorted((ROOT / "cluster" / "fencepost").rglob("*.py"))
-    circle = find_cycle({module_name(path): path.read_text() for path in paths})
+    sources = {module_name(path): path.read_text() for path in paths}
+    for stub in (ROOT / "cluster" / "fencepost").rglob("__init__.pyi"):
+        sources[module_name(stub)] += stub.read_text().replace("from .", f"from {module_name(stub)}.")
+    circle = find_cycle(sources)
     assert circle is None, "each imports the one before: " + " <- ".join(circle or [])
 
 

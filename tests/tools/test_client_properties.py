@@ -142,10 +142,11 @@ def test_librdkafka_accepts_translated_names() -> None:
 
 def test_properties_file_follows_java_syntax(tmp_path: Path) -> None:
     text = "# comment\n! too\n\na=1\n b : 2\nc 3\nd=x\\\n    y\ne=\\u0041\\t\\\\\nf\n g\\=h = i=j \n"
-    assert parse_properties(text) == {
+    path = tmp_path / "client.properties"
+    path.write_text(text)
+    assert load_properties(path) == {
         "a": "1", "b": "2", "c": "3", "d": "xy", "e": "A\t\\", "f": "", "g=h": "i=j ",
     }  # fmt: skip
-    path = tmp_path / "client.properties"
     path.write_text("acks=1\nlinger.ms=7\n")
     assert client_properties([path, None], {"--producer-property": ["acks=all"]}) == {"acks": "all", "linger.ms": "7"}
     with pytest.raises(LabError, match="cannot be read"):
@@ -154,7 +155,7 @@ def test_properties_file_follows_java_syntax(tmp_path: Path) -> None:
 
 def test_invalid_value_is_reported_with_its_origin(tmp_path: Path) -> None:
     path = tmp_path / "client.properties"
-    path.write_bytes("# Größe … und so\nacks=all\nlinger.ms=30s\n".encode("cp1252"))  # 0x85 ends a line in Unicode
+    path.write_text("# Größe \x85 und so\nacks=all\nlinger.ms=30s\n")  # U+0085 ends a line only in Unicode
     with pytest.raises(LabError) as raised:
         client_properties([path], {})
     assert raised.value.cause.startswith(f"{path}, line 3: Invalid value 30s for configuration linger.ms")
@@ -168,7 +169,12 @@ def test_java_properties_text_round_trips() -> None:
     properties = {"sasl.jaas.config": 'x password="a\\\\b Größe 😀";', "client.id": "x"}
     written = java_properties_text(properties)
     assert written.isascii()
-    assert parse_properties(written) == properties
+    assert parse_properties(written, "client.properties") == properties
+
+
+def test_malformed_unicode_escape_is_rejected_as_in_java() -> None:
+    with pytest.raises(LabError, match=r"server\.properties, line 3, has a \\u that"):
+        parse_properties("a=1\\\n  2\nlog.dirs=C:\\users\n", "server.properties")
 
 
 def test_property_value_may_be_empty_or_contain_an_equals_sign() -> None:

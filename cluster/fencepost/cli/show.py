@@ -13,6 +13,7 @@ from typing import Any
 
 import typer
 
+from fencepost.base.columns import aligned
 from fencepost.base.features import DEFAULT_VERSION
 from fencepost.base.plain_text import without_controls
 
@@ -25,9 +26,7 @@ def show_json(value: Any) -> None:
 def show_table(header: Sequence[str], rows: Sequence[Sequence[object]]) -> None:
     """Print a table with a header. Unknown and empty values are shown as a dash."""
     texts = [list(header), *([without_controls(_cell(value)) for value in row] for row in rows)]
-    widths = [max(len(row[column]) for row in texts) for column in range(len(header))]
-    for row in texts:
-        typer.echo("  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip())
+    show_lines(aligned(texts))
 
 
 def show_lines(lines: Iterable[str]) -> None:

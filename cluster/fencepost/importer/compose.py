@@ -152,7 +152,7 @@ def _mounted_properties(inventory: Inventory, service: Service, image: Image) ->
     target, mount = mounted
     text, inside = mount.content, PurePosixPath(image.properties_file)
     if mount.source is not None and (path := mount.source / inside.relative_to(target)).is_file():
-        text = read_text(path, or_latin_1=True)
+        text = read_text(path)
     if target == inside.parent and mount.source is None and text is None:
         if not mount.is_tmpfs:
             assumption = f"Assumed that the volume at {target} has no {inside.name}"
@@ -164,7 +164,7 @@ def _mounted_properties(inventory: Inventory, service: Service, image: Image) ->
             f"{service.source} mounts its configuration at {target}, but the mount's source cannot be read.",
             "Run the import beside the mounted files, or give the node's server.properties instead.",
         )
-    return None if text is None else {name: value.strip() for name, value in parse_properties(text).items()}
+    return None if text is None else parse_properties(text, f"The {inside.name} of {service.name}")
 
 
 def _is_ephemeral(inventory: Inventory, service: Service, image: Image, config: Mapping[str, str]) -> bool:

@@ -92,7 +92,7 @@ def read_files(inventory: Inventory, paths: Sequence[Path], rack_count: int = 0)
 
 def _read(path: Path, size: Budget) -> str:
     if str(path) != "-":
-        text = read_text(path, or_latin_1=True, bytes_max=INPUT_BYTES_MAX)
+        text = read_text(path, bytes_max=INPUT_BYTES_MAX)
         size.spend(len(text))
         return text
     lines = []

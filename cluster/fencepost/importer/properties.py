@@ -34,7 +34,7 @@ def read_properties(inventory: Inventory, text: str, source: str) -> bool:
             f"{source} is the output of kafka-configs, which cannot be imported.",
             "Copy its values into a server.properties, or import the running cluster with --bootstrap-server.",
         )
-    config = {name: value.strip() for name, value in parse_properties(text).items()}
+    config = parse_properties(text, source)
     broker_configs = DEFINITIONS.keys() & config.keys()
     if broker_configs - {*ProducerConfig.names(), *ConsumerConfig.names()}:  # brokers often have stray client configs
         decisive = config.keys() & (_PRODUCER_KEYS | _CONSUMER_KEYS)

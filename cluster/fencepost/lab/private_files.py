@@ -16,25 +16,19 @@ def write_privately(path: Path, content: str) -> None:
     write_atomically(path, content, is_private=True)
 
 
-def lock_file(descriptor: int, *, wait: bool = False) -> bool:
-    """Lock a file until the descriptor is closed. Without `wait`, return False if another process has the lock."""
+@contextmanager
+def in_turn(folder: Path) -> Iterator[None]:
+    """Hold an exclusive lock on a folder, creating it if necessary. Raises OSError.
+
+    There is no lock file, because the folder may be mounted read-only.
+    """
     require_posix()
     import fcntl  # not at the top, so that this module can be imported on Windows
 
-    try:
-        fcntl.flock(descriptor, fcntl.LOCK_EX | (0 if wait else fcntl.LOCK_NB))
-    except BlockingIOError:
-        return False
-    return True
-
-
-@contextmanager
-def in_turn(folder: Path) -> Iterator[None]:
-    """Hold an exclusive lock on a folder, creating it if necessary. Raises OSError."""
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     handle = os.open(folder, os.O_RDONLY)
     try:
-        lock_file(handle, wait=True)
+        fcntl.flock(handle, fcntl.LOCK_EX)
         yield
     finally:
         os.close(handle)

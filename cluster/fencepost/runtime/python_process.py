@@ -45,13 +45,19 @@ def inherited_by_children() -> Iterator[None]:
         os.environ.update(before)
 
 
+def cache_directory() -> Path:
+    """Return the user's folder for what Fencepost can compile or download again."""
+    from platformdirs import user_cache_path  # noqa: PLC0415 - most commands need no cache
+
+    try:
+        return user_cache_path("fencepost")
+    except RuntimeError:  # a user without a home directory gets no cache
+        return Path(os.devnull)
+
+
 def compiled_code_directory() -> Path:
     """Return where bytecode is cached if it is generated, or if the user has disabled the cache beside the source."""
-    try:
-        cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
-    except RuntimeError:  # a user without a home directory gets no cache
-        cache = Path(os.devnull)
-    return cache / "fencepost" / "pycache"
+    return cache_directory() / "pycache"
 
 
 def _search_path() -> list[str]:

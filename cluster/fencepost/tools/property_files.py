@@ -2,16 +2,11 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from fencepost.lab.text_files import LIST_BYTES_MAX, read_text
 from fencepost.tools.errors import usage
-
-_PAIR = re.compile(r"((?:\\.|[^\\\s=:])*)(?:\s*[=:]\s*|\s+|$)(.*)", re.DOTALL)
-_ESCAPE = re.compile(r"\\u([0-9a-fA-F]{4})|\\(.)", re.DOTALL)
-_CONTROLS = {"t": "\t", "n": "\n", "r": "\r", "f": "\f"}
 
 
 def parse_pairs(texts: Sequence[str], option: str) -> dict[str, str]:
@@ -36,40 +31,23 @@ def load_properties(path: Path | None) -> dict[str, str]:
 def file_properties(path: Path | None) -> Iterator[tuple[int, str, str]]:
     """Yield the line number, name and value of each property in a file."""
     if path is not None:
-        yield from numbered_properties(read_text(path, or_latin_1=True, bytes_max=LIST_BYTES_MAX))
+        yield from _numbered_properties(read_text(path, bytes_max=LIST_BYTES_MAX), str(path))
 
 
-def parse_properties(text: str) -> dict[str, str]:
-    """Read the text of a .properties file: comments, continued lines, `=`, `:` or blanks, and escapes."""
-    return {name: value for _, name, value in numbered_properties(text)}
+def parse_properties(text: str, source: str) -> dict[str, str]:
+    """Read the text of a .properties file, and trim its values as Kafka does. Raises LabError (usage)."""
+    return {name: value.strip() for _, name, value in _numbered_properties(text, source)}
 
 
-def numbered_properties(text: str) -> Iterator[tuple[int, str, str]]:
-    """Yield the number of each property's last line, its name and its value."""
-    for number, line in _logical_lines(text):
-        match = _PAIR.match(line)
-        assert match is not None, "the pattern matches every line"
-        yield number, _unescape(match[1]), _unescape(match[2])
+def _numbered_properties(text: str, source: str) -> Iterator[tuple[int, str, str]]:
+    import javaproperties
 
-
-def _logical_lines(text: str) -> Iterator[tuple[int, str]]:
-    """Yield lines without comments; a backslash at the end continues a line without the next one's indentation."""
-    pending = ""
-    number = 0
-    for number, raw in enumerate(text.split("\n"), 1):
-        line = raw.lstrip()
-        if not pending and (not line or line[0] in "#!"):
-            continue
-        backslashes = len(line) - len(line.rstrip("\\"))
-        if backslashes % 2:
-            pending += line[:-1]
-        else:
-            yield number, pending + line
-            pending = ""
-    if pending:
-        yield number, pending
-
-
-def _unescape(text: str) -> str:
-    plain = _ESCAPE.sub(lambda match: chr(int(match[1], 16)) if match[1] else _CONTROLS.get(match[2], match[2]), text)
-    return plain.encode("utf-16-le", "surrogatepass").decode("utf-16-le", "replace")  # joins surrogate pairs
+    line = 1
+    try:
+        for element in javaproperties.parse(text):
+            if isinstance(element, javaproperties.KeyValue):
+                yield line, element.key, element.value
+            line += element.source.count("\n")
+    except javaproperties.InvalidUEscapeError as error:
+        cause = f"{source}, line {line}, has a \\u that four hexadecimal digits do not follow."
+        raise usage(cause, "Write a backslash as \\\\.") from error

@@ -15,10 +15,10 @@ from fencepost.analysis.report.figures.definitions import LOST
 from fencepost.analysis.report.harm import harms
 from fencepost.analysis.report.html.lane_chart import lane_chart
 from fencepost.analysis.report.lanes import lane_lines
-from fencepost.analysis.report.layout import columns_of
 from fencepost.analysis.report.terminal import closing_line, counts_line
 from fencepost.analysis.report.timeline import Interruption, Leadership, StateLane, StepLane, Timeline
 from fencepost.analysis.report.variants import compare, variants_text
+from fencepost.base.columns import columns_of
 from fencepost.cli.runs.screen import shown
 
 REPLAY = "fencepost run a.yaml --on sim --seed 1"

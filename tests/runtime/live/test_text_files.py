@@ -26,9 +26,10 @@ def test_text_is_independent_of_encoding_and_line_endings(tmp_path: Path, encodi
     ("content", "cause"),
     [
         ("a\nb\nGröße\n".encode("latin-1"), "line 3, is not UTF-8"),
-        (TEXT.encode("utf-16-le"), "line 1, is UTF-16 without a byte-order mark"),
-        (TEXT.encode("utf-32"), "line 1, is UTF-32"),
-        ("a\n語".encode()[:-1], "line 2, is not UTF-8: unexpected end of data"),
+        (TEXT.encode("utf-16-le"), "line 2, is not UTF-8, or UTF-16 with a byte-order mark"),
+        ("a\nb".encode("utf-16-be"), "line 1, is not UTF-8"),
+        ("a\nb".encode("utf-32"), "line 1, is not UTF-8"),
+        ("a\n語".encode()[:-1], "line 2, is not UTF-8"),
         (b"x" * (FILE_BYTES_MAX + 1), "is larger than 16 MiB"),
     ],
 )
@@ -41,10 +42,8 @@ def test_undecodable_text_is_rejected_with_line_number(tmp_path: Path, content: 
     assert len(str(rejected.value)) < 300
 
 
-def test_only_properties_may_be_in_latin_1(tmp_path: Path) -> None:
+def test_lists_have_a_lower_size_limit(tmp_path: Path) -> None:
     path = tmp_path / "file"
-    path.write_bytes("# Größe\r\nacks=1".encode("latin-1"))
-    assert read_text(path, or_latin_1=True) == "# Größe\nacks=1"
     path.write_bytes(b"x" * (LIST_BYTES_MAX + 1))
     with pytest.raises(LabError, match="is larger than 1 MiB"):
         read_text(path, bytes_max=LIST_BYTES_MAX)

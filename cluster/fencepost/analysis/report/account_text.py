@@ -13,7 +13,8 @@ from typing import NamedTuple
 
 from fencepost.analysis.account.link import Account, Link
 from fencepost.analysis.cluster.wording import count
-from fencepost.analysis.report.layout import WIDTH, columns_of, wrapped
+from fencepost.analysis.report.layout import WIDTH, wrapped
+from fencepost.base.columns import columns_of
 
 _SAME_TIME_S = 0.05
 _MINOR_SHARE = 0.1

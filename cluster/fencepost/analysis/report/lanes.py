@@ -24,10 +24,11 @@ from fencepost.analysis.outages.outage import Problem
 from fencepost.analysis.report.figures.definitions import wait_text
 from fencepost.analysis.report.figures.measurement import waited_longest_at_startup
 from fencepost.analysis.report.harm import arrival_text
-from fencepost.analysis.report.layout import WIDTH, columns_of, padded, shortened
+from fencepost.analysis.report.layout import WIDTH, padded, shortened
 from fencepost.analysis.report.result import RunResult
 from fencepost.analysis.report.time_axis import TimeAxis, load_lanes
 from fencepost.analysis.report.timeline import OwnerLane, StateLane, StepLane
+from fencepost.base.columns import columns_of
 from fencepost.base.plain_text import shown
 
 T = TypeVar("T")

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import re
 import textwrap
-import unicodedata
-from collections.abc import Sequence
+
+from fencepost.base.columns import columns_of, filled
 
 WIDTH = 80
 
@@ -24,12 +24,6 @@ def wrapped(text: str, indent: int = 2, hanging: int = 4, width: int = WIDTH) ->
     return [line.replace("\0", " ").replace("\1", "") for line in lines]
 
 
-def aligned(rows: Sequence[Sequence[str]]) -> list[str]:
-    """Return the lines of a table with left-aligned columns."""
-    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    return ["  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip() for row in rows]
-
-
 def shortened(text: str, width: int, *, keeps_end: bool = False) -> str:
     """Return at most `width` characters. Names often differ only in their ends, which `keeps_end` preserves."""
     if len(text) <= width:
@@ -41,13 +35,8 @@ def shortened(text: str, width: int, *, keeps_end: bool = False) -> str:
     return f"{start[: last_space + 1] if last_space >= width // 2 else start}…"
 
 
-def columns_of(text: str) -> int:
-    """Return the columns that a text takes. An East Asian character takes two."""
-    return len(text) + sum(unicodedata.east_asian_width(character) in ("W", "F") for character in text)
-
-
 def padded(name: str, width: int) -> str:
     """Return a name in exactly `width` columns."""
     candidates = (shortened(name, length, keeps_end=True) for length in range(width, 0, -1))
     text = next((candidate for candidate in candidates if columns_of(candidate) <= width), "")
-    return text + " " * (width - columns_of(text))
+    return filled(text, width)

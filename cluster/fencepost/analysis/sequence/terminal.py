@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import textwrap
 from collections.abc import Iterable, Iterator, Sequence
-from unicodedata import east_asian_width
 
 from fencepost.analysis.sequence.diagram import SequenceDiagram
 from fencepost.analysis.sequence.joining import joined
 from fencepost.analysis.sequence.rows import SequenceRow
+from fencepost.base.columns import columns_of
 from fencepost.base.plain_text import shown
 from fencepost.protocol.capture.message import DELIVERED, HELD
 
@@ -53,13 +53,13 @@ class _Columns:
         """Yield the names. One that reaches the next column ends its line."""
         line = ""
         for name, position in self.positions.items():
-            if line and _cells(line) >= position:
+            if line and columns_of(line) >= position:
                 yield " " * _TIME_WIDTH + line
                 line = self._lifelines[:position]
             label = shown(name)
             if len(label) > _NAME_LENGTH_MAX:
                 label = f"{label[: _NAME_LENGTH_MAX - 7]}…{label[-6:]}"
-            line += " " * (position - _cells(line)) + label
+            line += " " * (position - columns_of(line)) + label
         if line:
             yield " " * _TIME_WIDTH + line
 
@@ -95,11 +95,7 @@ class _Columns:
         return "".join(cells)
 
 
-def _cells(text: str) -> int:
-    return sum(2 if east_asian_width(character) in "WF" else 1 for character in text)
-
-
 def _wrapped(text: str, width: int, indent: str = "") -> list[str]:
-    has_wide_characters = _cells(text) > len(text)
+    has_wide_characters = columns_of(text) > len(text)
     columns = width // 2 if has_wide_characters else width
     return textwrap.wrap(text, columns, subsequent_indent=indent, break_on_hyphens=False)

@@ -21,6 +21,7 @@ import typer
 
 from fencepost.analysis.verdicts import RUN_VERDICTS
 from fencepost.cli.runs.consent import AllowExec, Port, consent_options, with_consent
+from fencepost.cli.runs.progress_bar import clear_progress, show_status
 from fencepost.cli.runs.scenario_files import exit_with_problems, load
 from fencepost.lab.quantities import SEEDS_MAX
 from fencepost.runtime.worker import silence_clients
@@ -159,7 +160,7 @@ class _Reporter:
                 if not keep_going:
                     break
             _show(self._count(), len(self.verdicts))
-        _clear()
+        clear_progress()
         elapsed_s = time.perf_counter() - self.began_s
         typer.echo(f"{len(self.verdicts)} seeds, {self._failed()} failed, in {elapsed_s:.0f} s", err=self.as_json)
 
@@ -181,16 +182,16 @@ class _Reporter:
         if self.as_json:
             print(json.dumps(_row(trial)), flush=True)
         elif trial.verdict != "as-expected":
-            _clear()
+            clear_progress()
             print(trial.text, flush=True)
             self.printed.append(self.trials[-1])
         elif trial.stalled:
-            _clear()
+            clear_progress()
             typer.echo(f"warning: seed {trial.seed}: {'; '.join(trial.stalled)}", err=True)
 
 
 def _shrink(exploration: Exploration, trial: Trial, failure: Failure) -> None:
-    _clear()
+    clear_progress()
     typer.echo(f"shrinking seed {trial.seed} ({failure}) …", err=True)
     shrunk = exploration.shrink(trial, failure)
     typer.echo(f"{shrunk.shrinking} {shrunk.steps} steps are left: {shrunk.path}", err=True)
@@ -253,12 +254,6 @@ def _duration(seconds: float) -> str:
 
 def _show(text: str, done: int) -> None:
     if sys.stderr.isatty():
-        sys.stderr.write(f"\r{text}\x1b[K")
-        sys.stderr.flush()
+        show_status(text)
     elif done % 25 == 0:
         sys.stderr.write(f"{text}\n")
-
-
-def _clear() -> None:
-    if sys.stderr.isatty():
-        sys.stderr.write("\r\x1b[K")

@@ -19,6 +19,7 @@ import typer
 from fencepost.cli.experiments.kafka_release import FetchKafka, KafkaDirectory, kafka_directory
 from fencepost.cli.experiments.setting_flags import GroupedCommand, given_flags, repeatable_flags, with_setting_flags
 from fencepost.cli.options import JsonOption, properties
+from fencepost.cli.runs.progress_bar import clear_progress, show_status
 from fencepost.cli.show import fitted, say, show_json, show_lines, show_table
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.output_files import create, require_new
@@ -312,15 +313,13 @@ class _Screen:
             line, max(shutil.get_terminal_size().columns - 6, 20), placeholder=" ...", break_on_hyphens=False
         )
         if sys.stderr.isatty():
-            self.clear()
-            typer.echo(line, err=True, nl=False)
+            show_status(line)
         elif self.elapsed_s - self._printed_s > _HEARTBEAT_S:
             self.note(line)
 
     def clear(self) -> None:
         self._printed_s = self.elapsed_s
-        if sys.stderr.isatty():
-            typer.echo("\r\033[K", err=True, nl=False)
+        clear_progress()
 
 
 def _hanging_indent(line: str) -> int:

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import shlex
-import sys
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import typer
 
 from fencepost.cli.learning.lesson_pages import figures, wrapped
+from fencepost.cli.runs.progress_bar import clear_progress, show_status
 from fencepost.cli.runs.saved_runs import SavedRuns
 from fencepost.cli.runs.scenario_files import exit_with_problems, load
 from fencepost.lab.errors import LabError
@@ -53,10 +53,10 @@ def grade(
     assert exercise is not None
     try:
         merged = handed_in(document, exercise, load(answer))
-        graded = grading.grade(merged, exercise, lambda done: _show_status(f"{done} of {exercise.runs} runs"))
+        graded = grading.grade(merged, exercise, lambda done: show_status(f"{done} of {exercise.runs} runs"))
     except ScenarioError as error:
         exit_with_problems(answer, error.problems)
-    _show_status("")
+    clear_progress()
     if graded.solved:
         print(f"✔ Solved: {'you broke it' if exercise.breaks else 'every run passed'}.")
     elif exercise.breaks:
@@ -88,11 +88,6 @@ def _hints(scenario: KnownScenario, exercise: Exercise, count: int) -> list[str]
     if count < len(exercise.hints):
         lines.append(f"For a hint: fencepost learn {shlex.quote(_argument(scenario))} --hint {count + 1}")
     return ["", *lines] if lines else []
-
-
-def _show_status(text: str) -> None:
-    if sys.stderr.isatty():
-        sys.stderr.write(f"\r\033[K{text}")
 
 
 def _summary(document: Document, graded: Grade, report: Path | None) -> list[str]:

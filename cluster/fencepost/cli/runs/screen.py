@@ -19,6 +19,7 @@ from fencepost.base.own_clients import is_probe
 from fencepost.base.plain_text import without_controls
 from fencepost.base.trace.events import OvertimeBegan, PhaseBegan, RecordAcknowledged, StepEnded, StepFired, Traced
 from fencepost.base.units import US_PER_SECOND
+from fencepost.cli.runs.progress_bar import clear_progress, show_status
 from fencepost.cli.show import fitted, needs_ascii
 
 _REDRAW_INTERVAL_S = 0.2
@@ -98,9 +99,7 @@ class ProgressLine:
                 self._acked += 1
         if self._is_shown and time.monotonic() - self._drawn_s >= _REDRAW_INTERVAL_S:
             self._drawn_s = time.monotonic()
-            line = self.line(traced.time_us)[: shutil.get_terminal_size().columns - 1]
-            sys.stderr.write(f"\r\033[K{line}")
-            sys.stderr.flush()
+            show_status(self.line(traced.time_us))
 
     def _print(self, lines: list[str]) -> None:
         self.clear()
@@ -119,5 +118,4 @@ class ProgressLine:
     def clear(self) -> None:
         """Erase the progress line."""
         if self._is_shown:
-            sys.stderr.write("\r\033[K")
-            sys.stderr.flush()
+            clear_progress()

@@ -225,7 +225,7 @@ def _overrides(inventory: Inventory, resource: Resource) -> dict[str, str]:
                 "overrides that remove a config", entry[1:].partition("=")[0], unknown="broker-configs"
             )
         else:
-            config |= {name: value.strip() for name, value in parse_properties(entry).items()}
+            config |= parse_properties(entry, "An entry of configOverrides")
     return config
 
 

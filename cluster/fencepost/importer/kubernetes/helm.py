@@ -65,7 +65,7 @@ def _add_workload(inventory: Inventory, resource: Resource, files: Mapping[str, 
         reference = config_text(container.get("image"))
         image = image_of(reference)
         variables, _ = image.properties(_environment(container))
-        config = {key: value.strip() for key, value in parse_properties(text).items()} or dict(image.defaults)
+        config = parse_properties(text, "The chart's server.properties") or dict(image.defaults)
         if not (text and image.file_disables_variables):
             config |= variables
         has_listeners = not _LISTENERS.isdisjoint(config)  # tools such as a web UI also name ZooKeeper

@@ -231,8 +231,7 @@ def _server_properties(inventory: Inventory, cluster: Resource, configurations: 
             used[0].address,
             unknown="broker-configs",
         )
-    text = _text(used[0], "server_properties") if used else ""
-    return {name: value.strip() for name, value in parse_properties(text).items()}
+    return parse_properties(_text(used[0], "server_properties"), used[0].address) if used else {}
 
 
 def _by_name(topics: Sequence[Resource]) -> dict[str, Resource]:

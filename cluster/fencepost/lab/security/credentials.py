@@ -193,13 +193,10 @@ def properties_text(properties: Mapping[str, str]) -> str:
 
 def java_properties_text(properties: Mapping[str, str]) -> str:
     """Format properties for Java: in ASCII, with backslash escapes."""
-    return properties_text({name: _escaped(value) for name, value in properties.items()})
+    import javaproperties  # noqa: F401 - registers the error handler
 
-
-def _escaped(value: str) -> str:
-    units = value.replace("\\", "\\\\").encode("utf-16-be")
-    codes = [int.from_bytes(units[at : at + 2], "big") for at in range(0, len(units), 2)]
-    return "".join(chr(code) if code < 0x80 else f"\\u{code:04x}" for code in codes)
+    text = properties_text(properties).replace("\\", "\\\\")
+    return text.encode("ascii", "javapropertiesreplace").decode()
 
 
 def _certificates(folder: Path, keystore: str, hosts: Sequence[str], configs: dict[str, str]) -> tuple[str, str]:

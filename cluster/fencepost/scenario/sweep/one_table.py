@@ -9,7 +9,8 @@ from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.analysis.report.figures.table import Table
 from fencepost.analysis.report.figures.text import single_block_lines, table_lines
-from fencepost.analysis.report.layout import WIDTH, columns_of, wrapped
+from fencepost.analysis.report.layout import WIDTH, wrapped
+from fencepost.base.columns import columns_of
 from fencepost.scenario.sweep.combinations import SweepPlan
 
 

@@ -78,7 +78,7 @@ def write_engine(directory: Path, files: Mapping[str, bytes]) -> None:
 def _modules() -> tuple[dict[str, bytes], dict[str, bytes], dict[str, bytes]]:
     """Return the files of `app`, `libraries` and `stdlib`, with bytecode in place of the source that it covers."""
     package = dict(_package_files())
-    reachable = reachable_files({name: data for name, data in package.items() if name.endswith(".py")})
+    reachable = reachable_files({name: data for name, data in package.items() if name.endswith((".py", ".pyi"))})
     app = {name: data for name, data in package.items() if name in reachable or not name.endswith(".py")}
     libraries: dict[str, bytes] = {}
     for wheel in wheels():
@@ -109,7 +109,8 @@ def _unzipped(data: bytes) -> dict[str, bytes]:
 def _package_files() -> Iterator[tuple[str, bytes]]:
     for path in sorted(_PACKAGE.rglob("*")):
         name = path.relative_to(_PACKAGE).as_posix()
-        if path.is_file() and not name.startswith(_OMITTED) and not name.endswith(_SOURCE_SUFFIXES):
+        is_used = path.name == "__init__.pyi" or not name.endswith(_SOURCE_SUFFIXES)  # that stub lists lazy exports
+        if path.is_file() and is_used and not name.startswith(_OMITTED):
             yield f"fencepost/{name}", path.read_bytes()
 
 

@@ -24,17 +24,20 @@ def reachable_files(sources: Mapping[str, bytes]) -> set[str]:
         module = pending.pop()
         if module in paths and paths[module] not in reached:
             reached.add(paths[module])
-            pending += [module.rpartition(".")[0], *_imported_names(sources[paths[module]])]
+            lazy_exports = sources.get(f"{paths[module]}i", b"")
+            pending.append(module.rpartition(".")[0])
+            pending += _imported_names(sources[paths[module]] + lazy_exports, module)
     return reached
 
 
-def _imported_names(source: bytes) -> Iterator[str]:
-    """Yield every name that may be an imported module. Fencepost has no relative imports."""
+def _imported_names(source: bytes, package: str) -> Iterator[str]:
+    """Yield every name that may be an imported module. Only the stubs of packages have relative imports."""
     statements: list[ast.AST] = [ast.parse(source)]
     for node in statements:
         if isinstance(node, ast.Import):
             yield from (alias.name for alias in node.names)
         elif isinstance(node, ast.ImportFrom):
-            yield from (str(node.module), *(f"{node.module}.{alias.name}" for alias in node.names))
+            module = f"{package}.{node.module}" if node.level else str(node.module)
+            yield from (module, *(f"{module}.{alias.name}" for alias in node.names))
         else:
             statements += (child for child in ast.iter_child_nodes(node) if not isinstance(child, ast.expr))

@@ -12,7 +12,8 @@ from typing import NamedTuple
 from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.analysis.report.figures.measurement import bound_legend, in_order
 from fencepost.analysis.report.figures.table import Table
-from fencepost.analysis.report.layout import WIDTH, aligned, columns_of, shortened, wrapped
+from fencepost.analysis.report.layout import WIDTH, shortened, wrapped
+from fencepost.base.columns import aligned, columns_of
 from fencepost.base.plain_text import shown
 
 _GAP = 2

@@ -15,6 +15,7 @@ from pathlib import Path
 
 from fencepost.base.plain_text import shown
 from fencepost.lab.errors import USAGE, LabError
+from fencepost.runtime.python_process import cache_directory
 
 VERSION = "4.2.0"
 """The release that Fencepost is compared with."""
@@ -89,7 +90,7 @@ class KafkaDistribution:
 
 
 def _cache() -> Path:
-    return Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "fencepost" / "kafka"
+    return cache_directory() / "kafka"
 
 
 def find_distribution(home: Path | None = None, *, fetch: bool = False) -> KafkaDistribution:

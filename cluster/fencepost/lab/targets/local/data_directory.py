@@ -9,16 +9,16 @@ import base64
 import json
 import os
 import shutil
-import time
 from pathlib import Path
 from typing import Any
+
+from filelock import FileLock, Timeout
 
 from fencepost.base.security.listeners import PLAINTEXT
 from fencepost.lab.errors import LabError
 from fencepost.lab.home import SCHEMAS_FILE, SETTINGS_FILE, last_data_directory, remove_if_empty
 from fencepost.lab.output_files import remove_own, require_own
 from fencepost.lab.output_signatures import recognized_files
-from fencepost.lab.private_files import lock_file
 from fencepost.lab.spec import BrokerSpec, ClusterSpec
 from fencepost.runtime.atomic_files import write_atomically
 from fencepost.runtime.desktop_files import is_desktop_file
@@ -28,7 +28,6 @@ _FILE = "cluster.json"
 _REMOVED = "removed_brokers"
 _LOCK = ".lock"
 _SECURITY = "security"
-_POLL_S = 0.05
 
 
 class DataDirectory:
@@ -46,12 +45,12 @@ class DataDirectory:
             self._reject_foreign_files()
             if spec.protocol != PLAINTEXT and not recognized_files(path / _SECURITY):
                 require_own(path / _SECURITY, ["librdkafka.properties", "client.properties", "admin.properties"])
-            self._lock = os.open(path / _LOCK, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o644)
+            self._lock = FileLock(path / _LOCK, thread_local=False)
+            self._lock.acquire(blocking=False)
+        except Timeout:
+            raise _in_use(path) from None
         except OSError as error:
             raise self._unusable(error) from error
-        if not lock_file(self._lock):
-            os.close(self._lock)
-            raise _in_use(path)
         try:
             self.cluster_id = self._identity(spec)
         except OSError as error:
@@ -72,7 +71,7 @@ class DataDirectory:
 
     def close(self) -> None:
         """Release the lock."""
-        os.close(self._lock)
+        self._lock.release()
 
     def _reject_foreign_files(self) -> None:
         foreign_files = _contents(self.path)
@@ -184,21 +183,16 @@ def remove_data(path: Path, owner: str = "", timeout_s: float = 0.0) -> None:
         raise LabError(
             f"{path} is not empty and holds no Fencepost cluster.", "Check its contents, and remove it manually."
         )
-    lock = os.open(path / _LOCK, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o644)
-    deadline_s = time.monotonic() + timeout_s
     try:
-        while not lock_file(lock):
-            if time.monotonic() >= deadline_s:
-                raise _in_use(path)
-            time.sleep(_POLL_S)
-        if (found_owner := _owner(path)) not in ("", owner):
-            cause = f"{path} now holds the data of another cluster, {found_owner}."
-            raise LabError(cause, f"If you no longer need it, remove it: {_removal(path, found_owner)}.")
-        _remove_own_files(path)
+        with FileLock(path / _LOCK, timeout=timeout_s):
+            if (found_owner := _owner(path)) not in ("", owner):
+                cause = f"{path} now holds the data of another cluster, {found_owner}."
+                raise LabError(cause, f"If you no longer need it, remove it: {_removal(path, found_owner)}.")
+            _remove_own_files(path)
+    except Timeout:
+        raise _in_use(path) from None
     except OSError as error:
         raise LabError(f"{path} cannot be removed: {error.strerror}.", "Remove it yourself.") from error
-    finally:
-        os.close(lock)
 
 
 def _remove_own_files(path: Path) -> None:

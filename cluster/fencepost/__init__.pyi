@@ -1,0 +1,17 @@
+from .base.release import __version__ as __version__
+from .lab.errors import LabError as LabError
+from .scenario.api.calls import run as run
+from .scenario.api.calls import sweep as sweep
+from .scenario.api.results import ScenarioRun as ScenarioRun
+from .scenario.api.results import Sweep as Sweep
+from .scenario.errors import ScenarioError as ScenarioError
+from .testing.cluster import AioCluster as AioCluster
+from .testing.cluster import Cluster as Cluster
+from .testing.cluster import Fault as Fault
+from .testing.expectations import CheckFailed as CheckFailed
+from .testing.expectations import FaultMissed as FaultMissed
+from .testing.expectations import Inconclusive as Inconclusive
+from .testing.expectations import PartialPass as PartialPass
+from .testing.expectations import UnplannedFailover as UnplannedFailover
+from .testing.simulated import Sim as Sim
+from .testing.simulated import simulated as simulated
