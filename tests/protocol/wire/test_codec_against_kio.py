@@ -33,6 +33,7 @@ from fencepost.protocol.wire import (
     decode_fetch_request,
     decode_produce_request,
     decode_request,
+    decode_response,
     encode_fetch_response,
     encode_produce_response,
     encode_response,
@@ -342,3 +343,12 @@ def test_shared_empty_result_is_encoded_like_any_other(version: int) -> None:
     responses = [encode_fetch_response(version, ErrorCode.NONE, 0, [("t", [one])]) for one in (shared, shared, fresh)]
     assert responses[0] == responses[1] == responses[2]
     assert shared.encoded and not fresh.encoded
+
+
+def test_equal_metadata_responses_are_decoded_once() -> None:
+    def decoded(correlation_id: int, controller_id: int) -> Any:
+        body = encode_response(3, 12, {"brokers": [], "cluster_id": "c", "controller_id": controller_id, "topics": []})
+        return decode_response(3, 12, correlation_id.to_bytes(4, "big") + b"\0" + body)
+
+    assert decoded(1, controller_id=5) is decoded(2, controller_id=5)
+    assert decoded(1, controller_id=6).controller_id == 6

@@ -15,6 +15,7 @@ from kio import index
 from kio.schema.index import api_key_map, schema_name_map
 
 from fencepost.base.ports import Buffer
+from fencepost.protocol.wire.api_keys import ApiKey
 from fencepost.protocol.wire.headers import API_VERSIONS_KEY
 from fencepost.protocol.wire.message_writer import Write, write_message, writer_of
 from fencepost.protocol.wire.other_releases import DERIVATIONS, derived_request, derived_response
@@ -22,6 +23,7 @@ from fencepost.protocol.wire.primitives import NO_TAGS, Cursor, request_cursor, 
 from fencepost.protocol.wire.schema import reader_of
 
 _REQUEST_HEADER = Struct(">hhi")
+_CORRELATION_ID_BYTES = 4
 
 Message = Any
 """A decoded request: an instance of kio's class for its version, with the fields of that version."""
@@ -106,8 +108,19 @@ def _request_writer(api_key: int, version: int, client_id: str) -> tuple[Write, 
 
 def decode_response(api_key: int, version: int, frame: Buffer) -> Message:
     """Decode a response with its header. Raises MalformedMessage."""
+    if api_key == ApiKey.METADATA:
+        return _decode_metadata(version, bytes(frame[_CORRELATION_ID_BYTES:]))
+    return _read_response(api_key, version, Cursor(frame, _CORRELATION_ID_BYTES))
+
+
+@lru_cache(maxsize=8)
+def _decode_metadata(version: int, response: bytes) -> Message:
+    """The members of a group all get the same metadata. They can share it, because messages are immutable."""
+    return _read_response(ApiKey.METADATA, version, Cursor(response))
+
+
+def _read_response(api_key: int, version: int, cursor: Cursor) -> Message:
     message_class = load_response_schema(api_key, version)
-    cursor = Cursor(frame, 4)
     if message_class.__flexible__ and api_key != API_VERSIONS_KEY:  # ApiVersions always uses header v0
         cursor.tags()
     return reader_of(message_class)(cursor)
