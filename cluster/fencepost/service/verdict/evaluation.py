@@ -43,7 +43,7 @@ from fencepost.service.verdict.checks.held_output import held_findings
 from fencepost.service.verdict.checks.producer_findings import producer_findings
 from fencepost.service.verdict.checks.state_checks import check_state
 from fencepost.service.verdict.checks.unclear_losses import unclear_losses
-from fencepost.service.verdict.comparison.assessment import assess
+from fencepost.service.verdict.comparison.assessment import Assessment, assess
 from fencepost.service.verdict.comparison.expectation import apply_contract
 from fencepost.service.verdict.comparison.final_values import value_findings
 from fencepost.service.verdict.comparison.findings import crash_findings
@@ -61,8 +61,14 @@ from fencepost.service.verdict.unreturned_errors import unreturned_errors
 
 def evaluate(recording: Recording, verify: Verify, answer: CheckAnswer | None = None) -> ServiceResult:
     """Return the result of a run under the contract of `verify`. `answer` is that of its check command."""
+    return evaluate_assessed(recording, assess(recording, verify), answer)
+
+
+def evaluate_assessed(recording: Recording, assessment: Assessment, answer: CheckAnswer | None = None) -> ServiceResult:
+    """Like `evaluate`, if the outputs are already matched. What a baseline teaches is applied to the assessment."""
+    verify = assessment.verify
     assert answer is not None or verify.contract.check is None, "the caller runs the check command"
-    return excuse_aborted_input(_Evaluation(recording, verify, answer or CheckAnswer()).result(), verify)
+    return excuse_aborted_input(_Evaluation(recording, assessment, answer or CheckAnswer()).result(), verify)
 
 
 class _Evaluation:
@@ -72,13 +78,13 @@ class _Evaluation:
     `_dropped` are the inputs that the service still dead-lettered or dropped after the faults.
     """
 
-    def __init__(self, recording: Recording, verify: Verify, answer: CheckAnswer) -> None:
-        """Match outputs to inputs, choose the contract, and decide what is lost and whether the service stalled."""
+    def __init__(self, recording: Recording, assessment: Assessment, answer: CheckAnswer) -> None:
+        """Choose the contract, and decide what is lost and whether the service stalled."""
         self._recording = recording
-        self._verify = verify
+        self._verify = verify = assessment.verify
         self._check_command_answer = answer
         self._ending = recording.ending
-        self._assessment = assess(recording, verify)
+        self._assessment = assessment
         self._activity = self._assessment.activity
         self._tracker = self._assessment.tracker
         self._counts_outputs_per_input = verify.has_input and not self._assessment.has_only_values

@@ -36,7 +36,7 @@ from fencepost.service.verdict.comparison.assessment import Assessment
 from fencepost.service.verdict.comparison.first_start import first_positions
 from fencepost.service.verdict.diagnosis.advice import reset_remedy
 from fencepost.service.verdict.diagnosis.causes import explain_stall
-from fencepost.service.verdict.evaluation import evaluate
+from fencepost.service.verdict.evaluation import evaluate_assessed
 from fencepost.testing.goals.goal import Goal
 from fencepost.testing.goals.observation import Observation, TopicContents
 from fencepost.testing.goals.recording import RepeatedInput, Unmatchable, place, record_test, with_sent_batches
@@ -189,7 +189,7 @@ class _GoalCheck:
             return _unknown(goal, "the application is still working")
         recording = with_sent_batches(recording, observation, assessment)
         assessment.activity.sightings = recording.activity.sightings
-        result = evaluate(replace(recording, ending=self._ending(recording, assessment)), goal.verify)
+        result = evaluate_assessed(replace(recording, ending=self._ending(recording, assessment)), assessment)
         if failures := [finding for finding in result.findings if finding.severity == "fail"]:
             is_final = all(finding.kind in _FINAL_KINDS for finding in failures)
             total = sum(finding.count for finding in failures)
