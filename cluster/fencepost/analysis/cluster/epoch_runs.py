@@ -112,13 +112,18 @@ class EpochRuns:
             self.append(self.end, min(run_end, end) - 1, epoch)
 
 
-def holdings(epoch: int, offsets: Ranges, later_logs: Iterable[EpochRuns]) -> Iterator[Ranges]:
+def holdings(
+    epoch: int, offsets: Ranges, later_logs: Iterable[EpochRuns], held: Ranges | None = None
+) -> Iterator[Ranges]:
     """Yield some records of a leader epoch, and then those of them that the log of each later leader has.
 
     This is the definition of loss: an acknowledged record is lost if the last leader does not have it. A log has no
     information about the offsets below its start, so for those the previous log decides.
+
+    `held` continues an earlier call: it is what the log before `later_logs` has of the records.
     """
-    held = offsets
+    if held is None:
+        held = offsets
     yield held
     for log in later_logs:
         held = held.below(log.start) | (offsets.within(log.start) - log.lacks(epoch, offsets))

@@ -137,6 +137,12 @@ class DiskFault(Struct, frozen=True):
     damaged_voters: int = 0
 
 
+def _held_after(appender: Leadership, held: Ranges, later_logs: Iterable[EpochRuns]) -> Ranges:
+    """Follow the offsets at which a log has the records of `appender` through the logs of further leaders."""
+    *_, held_by_last = holdings(appender.epoch, Ranges(range(END_OF_LOG)), later_logs, held)
+    return held_by_last
+
+
 class PartitionLog(Struct, eq=False):
     """One partition from the creation of its topic to the deletion. `leaders` are ordered by epoch."""
 
@@ -154,7 +160,14 @@ class PartitionLog(Struct, eq=False):
     """The number of its topic's incarnation."""
     followers: list[FollowerLog] = field(default_factory=list)
     """Recorded only with the safeguards, whose promise depends on them."""
-    _surviving: dict[tuple[Leadership, int], Ranges] = field(default_factory=dict)
+    _surviving: dict[Leadership, tuple[int, Ranges]] = field(default_factory=dict)
+    """By appender: how many of `leaders` its records have been followed through, and what the last of those has."""
+
+    def add_leader(self, leadership: Leadership) -> None:
+        """Add a leader in the order of epochs. One that was cut off may take over after its successor."""
+        insort(self.leaders, leadership, key=lambda leader: leader.epoch)
+        if leadership is not self.leaders[-1]:
+            self._surviving.clear()
 
     def is_among(self, gone: DeletedNames) -> bool:
         """Whether its topic is being forgotten."""
@@ -209,17 +222,13 @@ class PartitionLog(Struct, eq=False):
         offsets that `appender` wrote, so use it only to filter those. With `elected`, the log of a replica that is
         about to lead, that replica counts as the latest leader.
         """
-        cache_key = appender, len(self.leaders)
-        if elected is None and cache_key in self._surviving:
-            return self._surviving[cache_key]
-        later_logs = [leader.inherited for leader in self.leaders[self.leaders.index(appender) + 1 :]]
-        if elected is not None:
-            later_logs.append(elected)
-        # `holdings` follows the offsets from each leader's log to the next, and yields those that are still held.
-        *_, held_by_last = holdings(appender.epoch, Ranges(range(END_OF_LOG)), later_logs)
-        if elected is None:
-            self._surviving[cache_key] = held_by_last
-        return held_by_last
+        if appender not in self._surviving:
+            self._surviving[appender] = self.leaders.index(appender) + 1, Ranges(range(END_OF_LOG))
+        followed, held = self._surviving[appender]
+        if followed < len(self.leaders):
+            held = _held_after(appender, held, (leader.inherited for leader in self.leaders[followed:]))
+            self._surviving[appender] = len(self.leaders), held
+        return held if elected is None else _held_after(appender, held, [elected])
 
     def possession(self, appender: Leadership, offset: int) -> Iterator[tuple[Leadership, bool]]:
         """Yield the leader that appended a record and every later one, each with whether it has the record."""
@@ -527,7 +536,7 @@ class LogTimeline:
         deleted_as_follower = self._deleted_by_follower.pop((log, traced.node), None)
         if deleted_as_follower is not None and deleted_as_follower.below > log.start_offset:
             log.deletions.append(deleted_as_follower)
-        insort(log.leaders, leadership, key=lambda leader: leader.epoch)
+        log.add_leader(leadership)
         if isinstance(event, PartitionRoleChanged) and leadership is log.leaders[-1]:
             start = event.log_start_offset
             log.restored_from = {deleted: start for deleted in log.deletions if deleted.below > start}
