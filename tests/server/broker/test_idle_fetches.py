@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from functools import cache
 from itertools import product
 from typing import Any
 
@@ -53,12 +52,6 @@ def test_cached_idle_result_is_invalidated_by_a_change(change: str, monkeypatch:
         broker.add_topic("orders")
         append(broker, "orders", b"a", b"b")
         request = fetch(("orders", 2, {"current_leader_epoch": 0}), max_wait_ms=0)
-        # The cache is keyed by identity, so reuse the decoded request, as a fetch session reuses its partitions.
-        decode = cache(decode_fetch_request)
-        monkeypatch.setattr(
-            "fencepost.server.broker.apis.fetch.decode_fetch_request",
-            lambda version, body: decode(version, bytes(body)),
-        )
         before = await broker.client().request(FETCH, 12, request)
         assert broker.partition("orders").idle_fetch is not None
         CHANGES[change](broker)
@@ -67,6 +60,33 @@ def test_cached_idle_result_is_invalidated_by_a_change(change: str, monkeypatch:
             _FetchAttempt, "_read_topic", lambda self, key, rows: [self._read(key, row) for row in rows]
         )
         assert before != after == await broker.client().request(FETCH, 12, request)
+
+    on_broker(run)
+
+
+def test_fetch_without_a_session_reuses_only_the_result_of_an_equal_request() -> None:
+    async def run(broker: LoneBroker) -> None:
+        broker.add_topic("orders")
+        append(broker, "orders", b"a", b"b")
+        await broker.client().request(FETCH, 12, fetch(("orders", 2), max_wait_ms=0))
+        cached = broker.partition("orders").idle_fetch
+        await broker.client().request(FETCH, 12, fetch(("orders", 2), max_wait_ms=0))
+        assert broker.partition("orders").idle_fetch is cached is not None
+        (part,) = parts(await broker.client().request(FETCH, 12, fetch(("orders", 0), max_wait_ms=0)))
+        assert values(part) == [b"a", b"b"]
+
+    on_broker(run)
+
+
+def test_idle_session_gets_a_new_record_after_an_equal_fetch_without_a_session() -> None:
+    async def run(broker: LoneBroker) -> None:
+        broker.add_topic("orders")
+        reader = SessionClient(broker.client())
+        await reader.request(("orders", 0))
+        assert values_by_topic(await reader.request()) == {}
+        await broker.client().request(FETCH, 12, fetch(("orders", 0), max_wait_ms=0))
+        append(broker, "orders", b"a")
+        assert values_by_topic(await reader.request()) == {"orders": [b"a"]}
 
     on_broker(run)
 

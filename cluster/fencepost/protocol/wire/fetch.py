@@ -105,7 +105,7 @@ def decode_fetch_request(version: int, body: memoryview) -> FetchRequest:
     topics: list[tuple[TopicKey, list[FetchPartition]]] = []
     for _ in cursor.elements(flexible):
         key = _topic(cursor, version)
-        topics.append((key, [_decode_partition(cursor, version) for _ in cursor.elements(flexible)]))
+        topics.append((key, _decode_partitions(cursor, version)))
         if flexible:
             cursor.tags()
     forgotten = _decode_forgotten(cursor, version) if version >= 7 else []
@@ -144,9 +144,24 @@ def _topic(cursor: Cursor, version: int) -> TopicKey:
 _UNLIMITED_BYTES = 2**31 - 1
 _LIMITS_AND_SESSION = Struct(">iiibii")
 _PARTITION_12 = Struct(">iiqiqi")
+_UNTAGGED_PARTITION_12 = Struct(_PARTITION_12.format + "x")
 _PARTITION_9 = Struct(">iiqqi")
 _PARTITION_5 = Struct(">iqqi")
 _PARTITION_4 = Struct(">iqi")
+
+
+def _decode_partitions(cursor: Cursor, version: int) -> list[FetchPartition]:
+    """A consumer without a session lists all its partitions in each request, so they are read at once if possible."""
+    flexible = version >= FLEXIBLE_FROM
+    indexes = cursor.elements(flexible)
+    entries = cursor.untagged_entries(len(indexes), _UNTAGGED_PARTITION_12.size) if flexible else None
+    if entries is None:
+        return [_decode_partition(cursor, version) for _ in indexes]
+    rows = _UNTAGGED_PARTITION_12.iter_unpack(entries)
+    return [
+        FetchPartition(partition, offset, max_bytes, leader_epoch, fetched_epoch, start_offset)
+        for partition, leader_epoch, offset, fetched_epoch, start_offset, max_bytes in rows
+    ]
 
 
 def _decode_partition(cursor: Cursor, version: int) -> FetchPartition:

@@ -90,6 +90,12 @@ class Cursor:
         self.position = end
         return view
 
+    def untagged_entries(self, count: int, entry_bytes: int) -> memoryview | None:
+        """Take structures of one size, each ending in its count of tagged fields. Take nothing if one has any."""
+        end = self.position + count * entry_bytes
+        tag_counts = bytes(self.buffer[self.position + entry_bytes - 1 : end : entry_bytes])
+        return self.take(count * entry_bytes) if tag_counts == bytes(count) else None
+
     def string(self, flexible: bool) -> str | None:
         """Read a string, which may be null."""
         size_bytes = self.unsigned_varint() - 1 if flexible else self.number(INT16)

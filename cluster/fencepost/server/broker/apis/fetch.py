@@ -23,6 +23,7 @@ Unlike in Kafka, replicas fetch over gRPC, so a request with a replica ID is tre
 from __future__ import annotations
 
 import asyncio
+import operator
 from collections.abc import Sequence
 
 from msgspec import Struct, field
@@ -343,17 +344,22 @@ class _FetchAttempt:
         if (form := self._form) is None:
             return [self._read(key, requested) for requested in parts]
         replicas, targets = self._context.replicas.of_topic(key), self.targets
+        has_session = self._session is not None
+        # A cached result notifies only one session when it is outdated, so each session needs its own.
+        is_same = operator.is_ if has_session else operator.eq
         results = []
         for requested in parts:
             partition = replicas.get(requested.partition)
             idle: IdleFetch | None = None if partition is None else partition.idle_fetch
-            if partition is not None and (idle is None or idle.requested is not requested or idle.form != form):
+            is_cached = idle is not None and is_same(idle.requested, requested) and idle.form == form
+            if partition is not None and not is_cached:
                 idle = _idle_fetch(partition, requested, form)
             if idle is not None and requested.max_bytes <= self._bytes_left:
                 self._has_found_any = True
                 targets.append(idle.target)
                 results.append(idle.result)
-                self.idle.append((key, idle))
+                if has_session:
+                    self.idle.append((key, idle))
             else:
                 results.append(self._read(key, requested, partition))
         return results
