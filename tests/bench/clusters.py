@@ -11,7 +11,7 @@ import os
 import signal
 import subprocess
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
@@ -41,6 +41,8 @@ class Peer:
     """The `--name` of a Fencepost cluster."""
     login: tuple[tuple[str, str], ...] = ()
     """The librdkafka properties of a secured cluster."""
+    http: Mapping[str, str] | None = None
+    """The `url` and `token` of the HTTP API."""
 
 
 @contextmanager
@@ -80,7 +82,8 @@ def fencepost_cluster(*options: str, program: str = FENCEPOST, name: str = "Fenc
                 raise subprocess.CalledProcessError(starting.returncode, starting.args, output)
             status = json.loads(output)
             login = tuple(status.get("client_properties", {}).get("librdkafka", {}).items())
-            yield Peer(name, status["bootstrap"], _family(status["supervisor_pid"]), status["name"], login)
+            pids = _family(status["supervisor_pid"])
+            yield Peer(name, status["bootstrap"], pids, status["name"], login, status.get("http"))
         finally:
             with _sigterm_deferred():
                 if starting.wait() == 0:  # a cluster that is still starting would create its directories again

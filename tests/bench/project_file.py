@@ -25,7 +25,10 @@ _POLL_S = 0.05
 _FIELDS = {"id": "long", "customer": "string", "amount_cents": "long"}
 
 
-def _write_records(file: Path, count: int) -> dict[str, object]:
+def write_records(file: Path, count: int) -> dict[str, object]:
+    """Write Avro records and their schema, and return the keys of a topic that has them."""
+    fields = [{"name": name, "type": kind} for name, kind in _FIELDS.items()]
+    file.with_name("order.avsc").write_text(json.dumps({"type": "record", "name": "Order", "fields": fields}))
     with file.open("w") as lines:
         for number in range(count):
             order = {"id": number, "customer": f"c-{number % 500}", "amount_cents": number % 9000}
@@ -50,11 +53,10 @@ def _apply(peer: Peer, file: Path, topics: dict[str, object]) -> tuple[float, fl
 def main() -> None:
     with tempfile.TemporaryDirectory() as directory, fencepost_cluster() as peer:
         folder = Path(directory)
-        file, fields = folder / "dev.yaml", [{"name": name, "type": kind} for name, kind in _FIELDS.items()]
-        (folder / "order.avsc").write_text(json.dumps({"type": "record", "name": "Order", "fields": fields}))
-        topics: dict[str, object] = {"small": _write_records(folder / "small.jsonl", RECORDS // 10)}
+        file = folder / "dev.yaml"
+        topics: dict[str, object] = {"small": write_records(folder / "small.jsonl", RECORDS // 10)}
         _, small_mb = _apply(peer, file, topics)
-        topics["large"] = _write_records(folder / "large.jsonl", RECORDS)
+        topics["large"] = write_records(folder / "large.jsonl", RECORDS)
         records_s, large_mb = _apply(peer, file, topics)
         topics |= {f"topic-{number}": {"replication-factor": NODES} for number in range(TOPICS)}
         topics_s, _ = _apply(peer, file, topics)
