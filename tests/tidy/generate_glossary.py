@@ -7,14 +7,24 @@ from fencepost.course.lookup.glossary import glossary, plain
 
 MODULE = ASSETS / "course/generated-terms.js"
 
+DEFINED_WHERE_USED = {
+    "ACL", "acks=0", "acks=1", "acks=all", "Bootstrap", "Commit index", "Controlled shutdown", "Dead-letter topic",
+    "Durability", "Feature level", "Leader election", "Listener", "Log directory", "Metadata image", "Metadata log",
+    "Next to process", "Out of sync", "Outbox", "Position", "Pre-vote", "Replica assignment", "Replication",
+    "Rolling restart", "Term", "Vote", "Voter, observer", "Zombie", "Baseline", "Contract", "Copier", "Dependency",
+    "Goal", "Lane", "Lower bound", "Mission", "Moment", "Mutant", "Near miss", "Obstacle", "Playground", "Remark",
+    "Report", "Screened", "Shrink", "Sink", "Supervisor", "Watcher",
+}  # fmt: skip
+"""Terms that only `fencepost learn` and the web UI list."""
+
 
 def tables():
     """The manual omits errors and configs, which Kafka's own documentation lists."""
     lines = []
     for title in ("Kafka", "Fencepost"):
         terms = sorted(glossary()[title], key=lambda term: plain(term.name).lower())
-        lines += ["", f"## {title}", "", "| Term | Meaning |", "| --- | --- |"]
-        lines += [f"| {term.name} | {term.text.removesuffix('.')} |" for term in terms]
+        lines += ["", f"## {title}", ""]
+        lines += [f"- **{term.name}:** {term.text}" for term in terms if plain(term.name) not in DEFINED_WHERE_USED]
     return "\n".join(lines[1:])
 
 

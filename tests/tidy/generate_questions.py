@@ -17,10 +17,7 @@ def bundled_questions():
 
 
 def tables():
-    rows = {
-        subject: [f"## {subject}", "", "| Question | Answer | Run |", "| --- | --- | --- |"] for subject in SUBJECTS
-    }
-    for question, page in bundled_questions():
-        arguments = page.link.command.removeprefix("fencepost learn ")
-        rows[question.subject].append(f"| {question.ask} | {question.answer} | `{arguments}` |")
-    return "\n\n".join("\n".join(lines) for lines in rows.values())
+    questions = {subject: [f"## {subject}", ""] for subject in SUBJECTS}
+    for question, _ in bundled_questions():
+        questions[question.subject].append(f"- {question.ask}")
+    return "\n\n".join("\n".join(lines) for lines in questions.values())

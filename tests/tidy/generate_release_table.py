@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from itertools import pairwise
 
 from fencepost.base.config.configs import DEFINITIONS, GROUP_DEFINITIONS, TOPIC_DEFINITIONS
 from fencepost.base.config.release_changes import CLIENT_DEFAULTS_BEFORE
-from fencepost.base.config.types import LONG_MAX, Basis, ConfigDefinition, range_text
+from fencepost.base.config.types import LONG_MAX, Basis, ConfigDefinition
 from fencepost.base.features import BROKER_VERSIONS, UNKNOWN, supported_features
-from fencepost.base.kafka_releases import RULES, newest_version
+from fencepost.base.kafka_releases import RULES
 from fencepost.client.producer.config import ProducerConfig
-from fencepost.server.broker import APIS
 
 _TABLES = {"broker": DEFINITIONS, "topic": TOPIC_DEFINITIONS, "group": GROUP_DEFINITIONS}
 
@@ -26,10 +25,6 @@ def table() -> str:
             *(("Behavior", rule.change) for rule in rules if rule.is_modelled),
             ("Feature levels", ", ".join(_levels(before, release))),
             ("Defaults", "; ".join(_defaults(before, release))),
-            ("Limits", "; ".join(_limits(before, release))),
-            ("New configs", _only_in(release, before)),
-            ("Removed configs", _only_in(before, release)),
-            ("API versions", ", ".join(_apis(before, release))),
             ("**Not modelled**", ". ".join(rule.change for rule in rules if not rule.is_modelled)),
         ]
         rows += [(release, subject, text) for subject, text in cells if text]
@@ -59,38 +54,3 @@ def _defaults(before: str, release: str) -> Iterator[str]:
             yield f"`{name}={new.default}`, was {'unlimited' if old.default == str(LONG_MAX) else f'`{old.default}`'}"
     for name, default in CLIENT_DEFAULTS_BEFORE.get(release, {}).items():
         yield f"a client's `{name}={getattr(ProducerConfig, name.replace('.', '_'))}`, was `{default}`"
-
-
-def _limits(before: str, release: str) -> Iterator[str]:
-    for resource in ("broker", "topic"):
-        for name, *definitions in _applied_in_both(resource, before, release):
-            old, new = (" or ".join(map(range_text, each.ranges_of(name))) for each in definitions)
-            if old != new:
-                yield f"`{name}` is {new}, was {old}"
-
-
-def _only_in(release: str, other: str) -> str:
-    """Count the configs that the other release lacks. Name those of topics, and those of groups that have an effect."""
-    parts = []
-    for resource, configs in _TABLES.items():
-        names = sorted(configs.in_release(release).keys() - configs.in_release(other).keys())
-        named = [name for name in names if resource == "topic" or (resource == "group" and _is_applied(configs[name]))]
-        if names:
-            such_as = ":" if named == names else ", such as"
-            parts.append(f"{len(names)} for {resource}s" + (f"{such_as} {_code(named)}" if named else ""))
-    return "; ".join(parts)
-
-
-def _is_applied(definition: ConfigDefinition) -> bool:
-    return definition.basis is Basis.EFFECTIVE
-
-
-def _code(names: Iterable[str]) -> str:
-    return ", ".join(f"`{name}`" for name in names)
-
-
-def _apis(before: str, release: str) -> Iterator[str]:
-    for api in APIS:
-        old, new = (newest_version(api.key, each, is_kraft=True) for each in (before, release))
-        if old != new:
-            yield f"{api.name} {new}"

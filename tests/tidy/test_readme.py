@@ -89,9 +89,11 @@ def test_the_command_reference_is_current_and_has_every_variable() -> None:
     assert [name for name in re.findall(r"FENCEPOST_[A-Z_]+", source) if f"`{name}`" not in text] == []
 
 
-def test_every_option_in_the_command_reference_has_a_description() -> None:
-    rows = generate_cli_page.PAGE.read_text().splitlines()
-    assert [row for row in rows if re.search(r"` \| +(\||Default: )", row)] == []
+def test_every_option_has_a_description() -> None:
+    commands = generate_cli_page.all_commands()
+    options = [(path, option) for path, command in commands for option in generate_cli_page.options_of(command)]
+    assert options
+    assert [(path, option.name) for path, option in options if not option.help] == []
 
 
 def test_the_paths_in_the_developer_guides_exist() -> None:

@@ -515,28 +515,3 @@ _NO_FAULT = _operator_step("", "operation", "operation", "", "")
 def kind_of(action: str) -> FaultKind:
     """Return the kind of a traced step. Actions outside the catalogue, such as `heal` and `note`, have no effect."""
     return BY_VERB.get(action, _NO_FAULT)
-
-
-def markdown() -> str:
-    """Return the documentation's tables: the verbs, their options, and the backends that lack some."""
-    rows = ["| Example | Effect | Options | Healing |", "| --- | --- | --- | --- |"]
-    operator_steps = ["", "| Operator step, which healing does not undo | Effect |", "| --- | --- |"]
-    for kind in CATALOGUE:
-        text = kind.text + (f" ({kind.limits})" if kind.limits else "")
-        options = ", ".join(f"`{name}`" for name in kind.options)
-        if kind.group == "operation":
-            operator_steps.append(f"| `{kind.example}` | {text} |")
-        else:
-            rows.append(f"| `{kind.example}` | {text} | {options} | {kind.undo or 'not undone'} |")
-    rows += [*operator_steps, "", "| Option | Meaning |", "| --- | --- |"]
-    for option in OPTIONS.values():
-        default = f" (default: {option.default})" if option.default else ""
-        rows.append(f"| `{option.name}` | {option.text}{default} |")
-    reasons: dict[tuple[str, str], list[str]] = {}
-    for kind in CATALOGUE:
-        for reason in dict.fromkeys(kind.lacking.values()):
-            backends = ", ".join(name for name in kind.lacking if kind.lacking[name] == reason)
-            reasons.setdefault((backends, reason), []).append(f"`{kind.verb}`")
-    rows += ["", "| Faults | Not available on | Reason |", "| --- | --- | --- |"]
-    rows += [f"| {', '.join(verbs)} | {backends} | {reason} |" for (backends, reason), verbs in reasons.items()]
-    return "\n".join(rows)

@@ -1,4 +1,4 @@
-"""Runs the examples of docs/metrics.md and docs/checks.md. Run this file to print the reference table."""
+"""Runs the examples of docs/metrics.md and docs/checks.md. Run this file to print the reference list."""
 
 from __future__ import annotations
 
@@ -65,18 +65,17 @@ def simulate(text: str) -> Run:
 def kind_of(metric: Metric) -> str:
     if isinstance(metric, Gauge):
         if metric.of_whole_cluster:
-            return "gauge, active"
-        return "gauge" if metric.combine is sum else f"gauge, {metric.combine.__name__}"
+            return "gauge (active)"
+        return "gauge" if metric.combine is sum else f"gauge ({metric.combine.__name__})"
     return "counter" if isinstance(metric, Counter) else "latency"
 
 
 def reference_table() -> str:
-    rows = [("Name", "In Prometheus", "Kind", "Labels", "Meaning"), ("---",) * 5]
+    lists: dict[str, list[str]] = {}
     for name, metric in METRICS.items():
-        rows.append(
-            (f"`{name}`", f"`{metric.prometheus_name}`", kind_of(metric), ", ".join(metric.labels), metric.description)
-        )
-    return "\n".join(f"| {' | '.join(row)} |" for row in rows)
+        heading = f"**{kind_of(metric).capitalize()}, by {', '.join(metric.labels)}**"
+        lists.setdefault(heading, []).append(f"- `{name}`: {metric.description}")
+    return "\n\n".join("\n".join([heading, "", *lines]) for heading, lines in lists.items())
 
 
 def test_the_reference_lists_every_metric() -> None:

@@ -196,12 +196,11 @@ def markdown() -> str:
     tables: dict[str, tuple[type[Invariant], ...]] = {
         "Checked in every run": _WHITE_BOX,
         "Checked with a [dynamic quorum](quorum.md)": _OF_DYNAMIC_QUORUM,
-        "Checked with the [safeguards](behavior.md#when-the-safeguards-keep-a-record)": _OF_SAFEGUARDS,
+        "Checked with the [safeguards](behavior.md#safeguards)": _OF_SAFEGUARDS,
         "Checked on request": _ABOUT_BROKERS,
     }
     for heading, invariants in tables.items():
-        lines += ["", f"| {heading} | Requires that |", "| --- | --- |"]
-        lines += [f"| `{invariant.name}` | {_requirement(invariant)} |" for invariant in invariants]
+        lines += ["", f"{heading}: " + ", ".join(f"`{invariant.name}`" for invariant in invariants) + "."]
     return "\n".join(lines)
 
 
