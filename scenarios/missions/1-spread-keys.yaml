@@ -22,12 +22,16 @@ lesson:
       controls: [keys]
       goals:
         - text: Orders have different keys
-          when: [keys(p1) > 1]
+          when: [keys(p1) > 1, stored-keys(orders) > 1]
           hints:
             - when: [keys(p1) == 1]
               text: Every order has the same key. What if the shop had more customers?
               action: keys p1 6
-            - text: >-
+            - when: [pinned(p1)]
+              text: p1 writes to one fixed partition, whatever the key.
+              action: route p1 all
+            - when: [keys(p1) == 0]
+              text: >-
                 Without keys, p1 takes the partitions in turn. By default, a producer would switch about every 16 KB.
                 Either way, one customer's orders can be read out of order. Give them keys.
               action: keys p1 6

@@ -22,6 +22,7 @@ lesson:
       goals:
         - text: w1 is 8 orders behind
           when: [lag(w1) >= 8]
+          lasts: 50ms  # an order can arrive just before w1 finishes another
           hints:
             - when: [broken == none, load(w1) > 1]
               text: w1 is {lag(w1)} behind, and losing ground. Let it run.
@@ -34,7 +35,7 @@ lesson:
               action: speed w1 1
               blocks: true
             - when: [broken == none]
-              text: w1 is {lag(w1)} behind. It loses ground only while orders arrive faster than it processes them.
+              text: w1 loses ground only while orders arrive faster than it processes them.
               action: speed w1 1
         - text: w1 has caught up again
           when: [lag(w1) == 0]

@@ -22,7 +22,7 @@ lesson:
           when: [consumed(w1) > 0]
         - text: That order is not committed yet
           when: [uncommitted(billing) > 0]
-          lasts: 200ms
+          lasts: 20ms  # longer than a commit takes
           setbacks:
             - when: [w1 in crashed, uncommitted(billing) == 0]
               text: w1 had committed all of its work, so that crash repeats nothing. Crash it while the flag is behind.

@@ -19,7 +19,7 @@ lesson:
     mission:
       controls: [acks, split, brokers]
       goals:
-        - text: The leader acknowledges without waiting for a copy
+        - text: p1 is set to wait for the leader only
           when: [chosen-acks(p1) == 1]
           hints:
             - when: [broken == none]
@@ -53,6 +53,8 @@ lesson:
               text: p1 cannot reach the leader, {elected(orders-0)}. They have to be on the same side of the split.
               action: repair
               blocks: true
+            - when: [elected(orders-0) in available(brokers), available(brokers).size == 1, p1 in available(clients)]
+              text: "{elected(orders-0)} still acknowledges p1's orders. Let a few of them arrive."
             - when: [cut-off == none, down(brokers) != none]
               text: The leader has to keep running while its followers cannot copy from it. Try the network instead.
               action: repair

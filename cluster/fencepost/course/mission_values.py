@@ -36,11 +36,12 @@ class MissionValues:
         self._brokers = tuple(broker.name for broker in plan.cluster.brokers)
         self._controllers = tuple(name for name in plan.cluster.node_ids if name not in self._brokers)
         self._everyone = (*self._brokers, *self._controllers, *plan.clients)
+        self._topics = [topic.name for topic in plan.cluster.topics]
         self._partitions = [
             f"{topic.name}-{number}" for topic in plan.cluster.topics for number in range(topic.partitions)
         ]
         self._key_of: dict[str, str] = {}  # by record name, until it is acknowledged
-        self._stored_keys: defaultdict[str, set[str]] = defaultdict(set)
+        self._stored_keys: defaultdict[str, set[str]] = defaultdict(set)  # by partition and by topic
         self._furthest: dict[str, int] = {}  # by state key: a cursor goes back when its consumer restarts
         self._leaders: defaultdict[str, list[str]] = defaultdict(list)
 
@@ -66,6 +67,7 @@ class MissionValues:
                     == f"{topic}-{key_hash(key.encode()) % (self._frames.cluster.partition_count(topic) or 1)}"
                 ):
                     self._stored_keys[partition].add(key)
+                    self._stored_keys[topic].add(key)
 
     def on_reconfigured(self, change: Reconfiguration) -> None:
         """Note a client's new settings."""
@@ -86,7 +88,6 @@ class MissionValues:
             "auto-commits": lambda name: int(self._clients[name].commits_automatically),
         }
         of_partition: dict[str, Callable[[str], Value]] = {
-            "stored-keys": lambda name: len(self._stored_keys[name]),
             "min-isr": lambda name: self._state.get(f"partition/{name}/min-isr"),
             "leader-changes": lambda name: len(self._leaders[name][1:]),
             "unreplicated": self._unreplicated,
@@ -95,6 +96,7 @@ class MissionValues:
             "lost": self._frames.ledger.acknowledgements.lost_total,
             **_calls(of_client, self._clients),
             **_calls(of_partition, self._partitions),
+            **_calls({"stored-keys": lambda name: len(self._stored_keys[name])}, [*self._topics, *self._partitions]),
             **_calls({"repeated": self._repeated, "uncommitted": self._uncommitted}, groups),
         }
         names: dict[str, Callable[[], Value]] = {

@@ -9,6 +9,8 @@ import re
 from collections import deque
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from itertools import groupby
+from operator import attrgetter
 from typing import Any
 
 from fencepost.analysis.cluster.wording import listed
@@ -62,28 +64,40 @@ class MissionProgress:
         """The goals that have not been reached."""
         return self._mission.goals[len(self._baselines) - 1 :]
 
-    def frames(self, events: Iterable[Traced]) -> Iterator[Frame]:
+    def frames(self, events: Iterable[Traced], until_us: int = 0) -> Iterator[Frame]:
         """Fold events into frames. Their key `mission` has the number of goals `reached`, and the `hint`.
 
         After a value of `keeps` has grown, `setback` says so until a goal is reached again. One of a goal's
-        `setbacks` stays until the learner's next action.
+        `setbacks` stays until the learner's next action. `until_us` is how far the run has been simulated.
         """
-        for frame in self._frames.steps(self._noting_steps(events)):
-            self._values.on_frame(frame)
-            while self._fired and self._fired[0][0] <= frame.time_us:
-                self._on_step(*self._fired.popleft())
-            if self._frames.state.get("phase") == "faults" and self.unmet:
-                self._scope.now_us = frame.time_us
-                self._advance()
-                shown: dict[str, Any] = {
-                    "reached": len(self._baselines) - 1,
-                    "hint": self._hint() if self.unmet else None,
-                }
-                if self.unmet and (setback := self._setback or self._goal_setback):
-                    shown["setback"] = setback
-                if shown != self._shown:
-                    self._shown = frame.changes["mission"] = shown
-            yield frame
+        for time_us, simultaneous in groupby(events, key=attrgetter("time_us")):
+            yield from self._wait_until(time_us)
+            yield from map(self._with_progress, self._frames.steps(self._noting_steps(simultaneous)))
+        yield from self._wait_until(until_us)
+
+    def _wait_until(self, time_us: int) -> Iterator[Frame]:
+        """Add a frame if the open goal's `lasts` ends before a time, because the next event may come much later."""
+        if self._true_since_us is None:
+            return
+        due_us = self._true_since_us + self.unmet[0].lasts
+        if self._scope.now_us < due_us < time_us:
+            yield from map(self._with_progress, self._frames.metrics.advance(due_us))
+            yield self._with_progress(Frame(due_us, ""))
+
+    def _with_progress(self, frame: Frame) -> Frame:
+        self._values.on_frame(frame)
+        while self._fired and self._fired[0][0] <= frame.time_us:
+            self._on_step(*self._fired.popleft())
+        self._scope.now_us = frame.time_us
+        if self._frames.state.get("phase") != "faults" or not self.unmet:
+            return frame
+        self._advance()
+        shown: dict[str, Any] = {"reached": len(self._baselines) - 1, "hint": self._hint() if self.unmet else None}
+        if self.unmet and (setback := self._setback or self._goal_setback):
+            shown["setback"] = setback
+        if shown != self._shown:
+            self._shown = frame.changes["mission"] = shown
+        return frame
 
     def _noting_steps(self, events: Iterable[Traced]) -> Iterator[Traced]:
         for traced in events:
@@ -121,6 +135,8 @@ class MissionProgress:
         self._baselines[number:] = [{}]
         self._true_since_us = None
         if self.unmet:
+            if self._holds(self.unmet[0].when):
+                self._true_since_us = self._scope.now_us
             for text in self.unmet[0].grows:
                 self._baselines[-1][text] = self._number(text) or 0
 
@@ -146,7 +162,7 @@ class MissionProgress:
                     _, action = self._values.repair() or ("", [])
                 return {"text": text, "action": action, "blocks": hint.blocks}
         if repair := self._values.repair():
-            text = f"{repair[0]}, which is in the way of this goal."
+            text = f"{repair[0]}, which may be in the way of this goal."
             blocks = self._scope.now_us - self._foreseen_us >= _TRANSITION_US
             return {"text": text, "action": repair[1], "repairs": True, "blocks": blocks}
         self._foreseen_us = self._scope.now_us

@@ -135,7 +135,7 @@ class Playground:
         except BaseException:
             self.close()
             raise
-        for message in frame_messages(self._fold(experiment)):
+        for message in frame_messages(self._fold(experiment, run.began_us + run.now_us)):
             emit(message)
         emit({"now": run.began_us + run.now_us})
         self._events.clear()
@@ -157,13 +157,13 @@ class Playground:
             "answer": self._answer,
         }
 
-    def _fold(self, experiment: Experiment) -> Iterator[Frame]:
+    def _fold(self, experiment: Experiment, until_us: int) -> Iterator[Frame]:
         if self._progress is None:
             return self._frames.steps(self._events)
         for step in experiment.steps:
             if "reconfigure" in step.keys:
                 self._progress.changes[step.id] = Reconfiguration.model_validate(step.keys["reconfigure"])
-        return self._progress.frames(self._events)
+        return self._progress.frames(self._events, until_us)
 
     def _restart(self, experiment: Experiment, emit: Emit) -> SteppedRun:
         self.close()

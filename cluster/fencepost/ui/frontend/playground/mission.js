@@ -43,10 +43,11 @@ function hintBox(session, hint) {
   const level = hint.blocks ? total : Math.min(session.hintLevel, total);
   const instruction = level === 2 && instructionOf(session, hint);
   const perform = () => session.act(...hint.action);
+  const warning = hint.repairs ? "Is this what you intended?" : "This will not solve the mission";
   return h(
     "div.hint",
     { id: "hint", role: hint.blocks ? "status" : undefined },
-    h("b", {}, hint.blocks ? "This will not reach the goal" : total > 1 ? `Hint ${level} of ${total}` : "Hint"),
+    h("b", {}, hint.blocks ? warning : total > 1 ? `Hint ${level} of ${total}` : "Hint"),
     h("p", {}, hint.text),
     level === 2 &&
       h("p.bold", {}, instruction || button(hint.repairs ? "Repair it" : "Do it for me", perform, "outline")),
