@@ -55,5 +55,9 @@ def test_assignment_is_solved_in_an_exported_site(tmp_path_factory):
         page.reload()  # the code is kept, and does not run by itself
         expect(page.locator(".cm-content")).to_contain_text("None in ends")
         expect(page.locator("#run")).to_contain_text("Run")
-        expect(page.locator("#tally")).to_have_text("0 of 10 pass")
+        expect(page.locator("#tally")).to_have_text("10 of 10 pass")
+        page.click(".cm-content")
+        page.keyboard.insert_text("# changed")
+        page.reload()
+        expect(page.locator("#tally")).to_have_text("not run; your earlier code passed")
         assert [one for one in requests if not one.startswith((url, "data:", "blob:"))] == errors == []

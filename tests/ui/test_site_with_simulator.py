@@ -164,13 +164,16 @@ def test_what_if_is_simulated_and_saved_as_a_scenario(page):
     expect(page.locator("#results")).to_contain_text("Records lost", timeout=TIMEOUT_MS)
 
 
-def test_exercise_is_graded(page):
+def test_exercise_is_graded_and_reopens_with_its_verdict(page):
     open_run(page, scenario="task", predict="1")
     for answer, feedback in (("1", "Not solved yet"), ("all", "Solved (2 runs)")):
         page.locator("#answer textarea").fill(answer)
         page.get_by_role("button", name="Check answer").click()
         expect(page.locator("#grade")).to_contain_text(feedback, timeout=TIMEOUT_MS)
         page.wait_for_function("session.player.isComplete")
+    open_run(page, scenario="task", predict="1")
+    expect(page.locator("#grade")).to_contain_text("Solved (2 runs)", timeout=TIMEOUT_MS)
+    expect(page.locator("#stage")).to_contain_text("acks=all", timeout=TIMEOUT_MS)
 
 
 def test_invalid_link_is_reported_and_the_simulator_keeps_working(page):

@@ -135,6 +135,7 @@ class PartitionMonitor:
         replicas, isr, stale_leader = cluster.replicas(key), cluster.isr(key), cluster.zombie_leader(key)
         nodes = [cluster.node(name) for name in replicas]
         serving = {name: replica for name, replica in partition.replicas.items() if replica.is_open}
+        down = [node for node in nodes if node.is_restarting and node.name not in serving]
         min_isr = cluster.min_isr(cluster.active_controller() or leader or replicas[0], key.topic, len(replicas))
         if stale_leader is not None and cluster.node(stale_leader).state in ("paused", "unreachable"):
             stale_leader = None
@@ -149,7 +150,8 @@ class PartitionMonitor:
             isr=isr,
             elr=cluster.elr(key),
             min_isr=min_isr,
-            down=[node.name for node in nodes if node.is_restarting and node.name not in serving],
+            down=[node.name for node in down],
+            starting=[node.name for node in down if node.is_running],
             paused=[node.name for node in nodes if node.state == "paused"],
             unobserved=[node.name for node in nodes if node.state == "unreachable"],
             cut_off=[name for name in replicas if name in self.quorum.cut_off],

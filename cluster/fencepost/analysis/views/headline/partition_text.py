@@ -66,12 +66,14 @@ def _no_leader(now: PartitionStatus) -> Headline:
 def _leader_down(now: PartitionStatus) -> Headline:
     is_down = now.leader in now.down
     state, risk = "down" if is_down else "paused", ""
+    if now.leader in now.starting:
+        state = "still starting"
     if is_down and now.alone:
         risk = f", and {count_is(now.alone, 'acknowledged record')} on no other replica"
     return Headline(
         text=f"Leader {now.leader} is {state}{risk}.",
         detail=f"{now.partition} cannot be written or read. {_outlook(now, loses_records=bool(risk))}",
-        plain=f"The leader {now.leader} is down, so orders have to wait.",
+        plain=f"The leader {now.leader} is {state}, so orders have to wait.",
         plain_detail=_plain_outlook(now),
         label="no leader" if is_down else f"leader {now.leader} is paused",
         tone="loss",

@@ -55,6 +55,8 @@ class PartitionStatus:
     elr: Sequence[str]
     min_isr: int
     down: Sequence[str] = ()
+    starting: Sequence[str] = ()
+    """Those of `down` whose process runs again, but does not serve the partition yet."""
     paused: Sequence[str] = ()
     unobserved: Sequence[str] = ()
     """The replicas that do not respond to the watcher. They may still serve clients."""

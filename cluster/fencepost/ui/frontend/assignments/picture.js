@@ -76,7 +76,9 @@ function drawReplica(d, { frames, position, call, shown, time }, view, name, y, 
     faultLabel(d, view.x(end) + 14, y + 25, fault.label);
   } else if (fault) faultLabel(d, LOG_X, y + CELL + 14, fault.label);
   const isLosing = doomed > 0 && name === (call?.rule === "truncate_to" ? call.node : frame.metadata.leader);
-  const label = isLosing ? `${doomed} ${isAhead ? "will be lost" : "lost"}` : note;
+  // A count of only the records written so far would contradict the headline.
+  const figure = doomed === lost.size ? `${doomed} ` : "";
+  const label = isLosing ? `${figure}${isAhead ? "will be lost" : "lost"}` : note;
   d.text(right - 10, y - 9, label, `halo end ${isLosing ? "bold loss" : "small soft"}`);
 }
 

@@ -3,7 +3,7 @@
 import { canSimulate, token } from "../app/backend.js";
 import { openHelp } from "../app/help.js";
 import { linkTo } from "../app/url.js";
-import { course, isAssignmentSolved } from "../course/progress.js";
+import { course, solutionOf } from "../course/progress.js";
 import { button, h } from "../draw/dom.js";
 import { count, seconds } from "../format.js";
 import { sequencePicture } from "../sequence/picture.js";
@@ -73,6 +73,12 @@ function testList(attempt) {
 }
 
 /** @param {Attempt} attempt */
+function tallyOf({ entry, outcomes, passed, isRunning }) {
+  if (outcomes.length || isRunning) return `${passed} of ${entry.tests.length} pass`;
+  return solutionOf(entry.name) ? "not run; your earlier code passed" : "not run";
+}
+
+/** @param {Attempt} attempt */
 function workbench(attempt) {
   const { entry, isRunning, shown } = attempt;
   const line = attempt.source === attempt.gradedSource ? shown?.diagnosis?.line : 0;
@@ -98,7 +104,7 @@ function workbench(attempt) {
       "div.row.tally",
       {},
       h("h2.grow", {}, "Tests"),
-      h("span.soft", { id: "tally", role: "status" }, `${attempt.passed} of ${entry.tests.length} pass`),
+      h("span.soft", { id: "tally", role: "status" }, tallyOf(attempt)),
     ),
     testList(attempt),
   ];
@@ -204,7 +210,8 @@ function headlineOf({ shown, problem, isRunning, passed, entry }) {
   if (shown?.verdict === "inconclusive")
     return { text: "This test could not decide, so it is not a pass.", detail: `Reason: ${shown.summary}` };
   const showing = shown ? `Showing “${shown.title}” (${shown.summary}).` : "";
-  if (passed === entry.tests.length) return { text: `Your code passes all ${passed} tests.`, detail: showing };
+  if (passed === entry.tests.length)
+    return { text: `Your code passes all ${passed} tests.`, detail: showing || "Run it again to watch them." };
   if (shown) return { text: "Your code passes this test.", detail: showing };
   const detail = "Each test is a simulated cluster that calls your code while faults are injected.";
   const nodes = isAboutQuorum(entry) ? "controllers" : "brokers";
@@ -253,7 +260,7 @@ function listScreen(name) {
       {},
       h("span.ordinal", {}, String(i + 1)),
       h("div.grow", {}, h("b", {}, entry.title), h("p.soft", {}, entry.task)),
-      h("span.soft", {}, isAssignmentSolved(entry.name) ? "✓ solved" : count(entry.tests.length, "test")),
+      h("span.soft", {}, solutionOf(entry.name) ? "✓ solved" : count(entry.tests.length, "test")),
       h("a", { ...assignmentLink(entry.name), "aria-label": entry.title }, "Open"),
     ),
   );

@@ -1,12 +1,12 @@
 // An exercise: the learner edits the permitted parts of its scenario, and the server grades the result.
 
 import { canSimulate, embedded, watch } from "../app/backend.js";
-import { navigate } from "../app/url.js";
+import { navigate, queryOf } from "../app/url.js";
 import { button, h, onSubmit } from "../draw/dom.js";
 import { count } from "../format.js";
 import { saveAttempt, savedAttempt } from "./progress.js";
 
-/** @typedef {{solved: boolean, seed: number, runs: number, explains: string, unmet: string[]}} Grade */
+/** @typedef {{solved: boolean, seed: number, at_s: number, runs: number, explains: string, unmet: string[]}} Grade */
 
 /** It outlives the session, because the deciding run opens as a new one. */
 const attempt = {
@@ -14,6 +14,7 @@ const attempt = {
   answer: "",
   status: "",
   problem: "",
+  /** The answer being graded is from an earlier visit, or from the URL. */ isReopened: false,
   /** @type {Grade | null} */ grade: null,
   stop: () => {},
 };
@@ -26,33 +27,52 @@ export function cancelGrading() {
   attempt.status = "";
 }
 
-/** @param {Session} session @param {Record<string, string>} parts */
-function submit(session, parts) {
-  const source = { scenario: session.source.scenario, answer: JSON.stringify(parts) };
-  const name = source.scenario ?? "";
+/** Sessions that have had an answer graded. @type {WeakSet<Session>} */
+const graded = new WeakSet();
+
+/** Opens the run that decided a grade. @param {Session} session @param {Grade} grade */
+function openRun(session, { seed, at_s }) {
+  const source = { scenario: attempt.scenario, answer: attempt.answer, seed: String(seed), predict: "1" };
+  const { fragment } = session;
+  fragment.set("t", String(at_s));
+  fragment.delete("step");
+  if (!attempt.isReopened) navigate(source, null, String(fragment));
+  else if (!session.source.answer) {
+    history.replaceState(null, "", `?${queryOf(source)}#${fragment}`);
+    dispatchEvent(new PopStateEvent("popstate"));
+  }
+}
+
+/** @param {Session} session @param {string} answer The parts, as JSON. */
+function gradeAnswer(session, answer, isReopened = false) {
+  const { scenario = "" } = session.source;
+  graded.add(session);
   attempt.stop();
-  Object.assign(attempt, source, { status: "Grading…", problem: "", grade: null });
+  Object.assign(attempt, { scenario, answer, isReopened, status: "Grading your answer…", problem: "", grade: null });
+  session.update();
   if (!canSimulate) {
-    saveAttempt(name, parts);
-    attempt.status = "Saved, but not checked. To hand it in, use “Export progress” on the home page.";
-    session.update();
+    if (!isReopened) saveAttempt(scenario, JSON.parse(answer));
+    attempt.status =
+      "Saved, but not checked: the run shown is the original. To hand it in, use “Export progress” on the home page.";
     return;
   }
-  attempt.stop = watch({ ...source, grade: "1" }, ({ progress, end, error }) => {
-    if (progress) attempt.status = `Grading: ${progress.done} of ${count(progress.runs, "run")}…`;
+  attempt.stop = watch({ scenario, answer, grade: "1" }, ({ progress, end, error }) => {
+    if (progress) attempt.status = `Grading your answer: ${progress.done} of ${count(progress.runs, "run")}…`;
     if (error) Object.assign(attempt, { status: "", problem: `${error.cause} ${error.remedy}` });
     if (end) {
-      saveAttempt(name, parts, end.solved);
+      if (!isReopened) saveAttempt(scenario, JSON.parse(answer), end.solved);
       Object.assign(attempt, { status: "", grade: end });
-      navigate(
-        { ...source, seed: String(end.seed), predict: "1" },
-        null,
-        `t=${session.player.head.duration_s}&view=${session.view.name}`,
-      );
+      openRun(session, end);
     }
     session.update();
   });
-  session.update();
+}
+
+/** Grades are not stored, so the answer in the editors is graded again. @param {Session} session @param {string} answer */
+function reopen(session, answer) {
+  const { source } = session;
+  const hasGrade = attempt.grade && attempt.scenario === source.scenario && attempt.answer === source.answer;
+  if (!hasGrade && !graded.has(session)) gradeAnswer(session, answer, true);
 }
 
 /** @param {Session} session @returns {Child} */
@@ -91,6 +111,14 @@ export function exercisePanel(session, next) {
   /** @type {{task: string, conditions: string[], syntax: string[], hints: string[], commands: string[], parts: Record<string, string>, file?: string}} */
   const { task, conditions, syntax, hints, commands, parts, file } = player.head.exercise;
   const saved = source.answer ? undefined : savedAttempt(source.scenario ?? "");
+  const answer = source.answer ?? (saved && JSON.stringify(saved));
+  if (answer) reopen(session, answer);
+  const onsubmit = onSubmit((fields) => gradeAnswer(session, JSON.stringify(fields)));
+  // Opening the earlier answer's run would discard what the learner has typed since.
+  const oninput = () => {
+    if (attempt.isReopened && canSimulate) cancelGrading();
+    session.update();
+  };
   const editors = Object.entries(parts).map(([path, given]) => {
     const text = saved?.[path] ?? given;
     const rows = path === "steps" ? 5 : Math.min(10, text.split("\n").length + 1);
@@ -100,7 +128,7 @@ export function exercisePanel(session, next) {
   return [
     h(
       "form.text",
-      { id: "answer", onsubmit: onSubmit((fields) => submit(session, fields)) },
+      { id: "answer", onsubmit, oninput },
       h("p", { id: "task" }, task),
       editors,
       hintList(session, hints),

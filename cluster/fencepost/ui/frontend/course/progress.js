@@ -121,8 +121,8 @@ export const savedAttempt = (name) => saved("exercises", name);
 
 /** @param {string} name @returns {string | undefined} */
 export const savedAssignment = (name) => saved("drafts", name) ?? saved("assignments", name);
-/** @param {string} name */
-export const isAssignmentSolved = (name) => saved("passed", name) === true;
+/** The code that passed every test. @param {string} name @returns {string | undefined} */
+export const solutionOf = (name) => (saved("passed", name) ? saved("assignments", name) : undefined);
 
 /** @param {string} section */
 const byName = (section) =>
