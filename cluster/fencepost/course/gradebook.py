@@ -56,7 +56,7 @@ class Gradebook:
     def row(self, submission: Submission) -> Row:
         """Return a student's totals, and a cell for each lesson and exercise."""
         cells: Row = {}
-        problems = []
+        problems = [] if submission.student.strip() else ["the file has no student's name"]
         for name, lesson in self._lessons.items():
             if lesson.exercise is not None and name in submission.exercises:
                 cells[name], problem = self._exercise(name, lesson.exercise, submission.exercises[name])

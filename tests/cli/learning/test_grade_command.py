@@ -65,6 +65,15 @@ def test_folder_is_regraded_and_a_bad_file_affects_only_its_row(tmp_path):
     assert (earlier["keep-up"], earlier["exercises solved"]) == ("unverified", "0")
 
 
+@pytest.mark.thorough
+def test_blank_name_is_rejected_and_a_file_without_a_name_is_graded_with_a_problem(tmp_path):
+    rejected = fencepost("progress", tmp_path / "a.json", "--name", "  ")
+    assert "--name is blank" in str(rejected.exception) and not (tmp_path / "a.json").exists()
+    answer = document_of("leader-crash")["lesson"]["answer"]
+    row = graded_table(tmp_path, student=" ", lessons={"leader-crash": answer})
+    assert (row["leader-crash"], row["problems"]) == ("correct", "the file has no student's name")
+
+
 def graded_table(folder, *arguments, **answers):
     (folder / "a.json").write_text(json.dumps({"format": "fencepost-progress", **answers}))
     result = fencepost("grade", folder, *arguments, "--output", folder / "grades.csv")

@@ -27,7 +27,9 @@ def progress(
     """Write your answers to the lessons into a progress file for your teacher."""
     from fencepost.course.submissions import own_submission
 
-    submission = own_submission(name)
+    if not name.strip():
+        raise LabError("--name is blank.", "Give your name, as your teacher knows it.", USAGE)
+    submission = own_submission(name.strip())
     if file.exists():
         _keep_earlier_answers(file, submission)
     write_named(file, submission.model_dump_json(indent=2) + "\n")

@@ -7,6 +7,7 @@ import { submission } from "./progress.js";
 
 /** @param {string} student */
 async function download(student) {
+  if (!student) throw new Error("Enter your name, so that your teacher knows whose answers these are.");
   const text = JSON.stringify(await submission(student), null, 2);
   const href = URL.createObjectURL(new Blob([text], { type: "application/json" }));
   const name = `progress-${student.replace(/[^\p{L}\p{N}]+/gu, "-")}.json`;
