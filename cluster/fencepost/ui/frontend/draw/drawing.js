@@ -26,7 +26,7 @@ export const cleanupLegend = (logs) => ({
 /** An estimate of the space that a text element takes. @param {VNode} text @returns {Box} */
 function boxOf({ props, children }) {
   const styles = String(props.class).split(" ");
-  const size = styles.some((style) => ["small", "cell-label"].includes(style)) ? 12 : 14;
+  const size = styles.some((style) => ["small", "cell-label"].includes(style)) ? 12 : styles.includes("big") ? 18 : 14;
   const width = textWidth(children.join(""), styles.includes("bold") ? size * 1.1 : size);
   const isCentered = styles.some((style) => ["middle", "name", "cell-label"].includes(style));
   const x = Number(props.x) - (isCentered ? width / 2 : styles.includes("end") ? width : 0);
@@ -224,7 +224,7 @@ export class Drawing {
   callout(anchor, text) {
     const at = this.anchors.get(anchor);
     if (!at) return;
-    const labels = this.layers.text.map(boxOf);
+    const labels = [...this.layers.text, ...this.layers.nodes].filter(({ tag }) => tag === "text").map(boxOf);
     const centered = clamp(at.x, 26, this.width - 26);
     const centers = {
       above: { x: centered, y: at.y - 16 },

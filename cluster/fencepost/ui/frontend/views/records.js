@@ -291,7 +291,7 @@ export const recordsView = {
     const to = narrow || !readers.length ? d.width : d.width - CARD_WIDTH - GAP;
     const legend = cleanupLegend(partitions.map((partition) => partition.log));
     const top = narrow ? 4 : 36;
-    const above = narrow ? 30 : 42;
+    const above = narrow && session.other ? 30 : 46; // with room for the lesson's marker
     const below = readers.length ? 60 : 12;
     const stored = narrow ? undefined : storedBytes(scene, partitions);
     const available = scene.height - top - (narrow ? 30 : 40) - (stored ? STORED_HEIGHT : 0);

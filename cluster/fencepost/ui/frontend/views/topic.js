@@ -31,6 +31,9 @@ const BATCH_HEADER_BYTES = 61;
 const RECORD_OVERHEAD_BYTES = 7;
 const KEYS_MAX = 8;
 const PAGE = 12;
+/** The room between the producer and the brokers, and the least that a broker needs beside it. */
+const [LINK_WIDTH, BROKER_WIDTH_MIN] = [150, 230];
+const STACKED_BATCH_HEIGHT = 46;
 
 /** The producer that is drawn, and the page of partitions. */
 const shown = { producer: "", page: 0 };
@@ -328,20 +331,22 @@ export const topicView = {
     const keys = keysOf(scene, rows, producer);
     /** @param {SentRecord} [record] */
     const labelOf = (record) => (record ? (keys.get(record.key ?? "")?.letter ?? player.records.labelOf(record)) : "");
-    const isWide = d.width >= 900;
     const showsBatches = Boolean(producer && ["linger.ms", "batch.size"].some((name) => name in producer.config));
+    const producerWidth = producer ? (keys.size ? 200 : 130) + (showsBatches ? 240 : 0) : 0;
+    const isWide = d.width >= Math.max(720, producerWidth + LINK_WIDTH + BROKER_WIDTH_MIN);
+    /** The producer is above the brokers. */
     const isStacked = showsBatches && !isWide;
     const below = rows.some((row) => positionsIn(player, row.partition.name).size) ? 46 : 24;
-    const top = producer && isWide ? 28 : 4;
+    const top = isStacked ? 40 + rows.length * STACKED_BATCH_HEIGHT : producer && isWide ? 28 : 4;
     const spare = scene.height - top - (player.isLive ? 300 : session.other ? 40 : session.source.predict ? 130 : 180);
-    const least = 48 + below + (isStacked ? 46 : 0);
+    const least = 48 + below;
     const pitch = clamp(spare / Math.max(1, rows.length), least, least + 300);
     const cellHeight = clamp(pitch - least + 18, 28, 110);
     const bottom = top + rows.length * pitch;
     /** @param {Row} row */
     const yOf = (row) => top + rows.indexOf(row) * pitch + (pitch - least) / 2 + 34;
-    const edge = producer && isWide ? (keys.size ? 200 : 130) + (showsBatches ? 240 : 0) : 0;
-    const brokers = isWide ? edge + 150 : 0;
+    const edge = isWide ? producerWidth : isStacked ? d.width - 2 : 0;
+    const brokers = isWide ? edge + LINK_WIDTH : 0;
     const [newest] = rows.filter((row) => row.partition.log.end).sort((a, b) => (b.batch?.t ?? 0) - (a.batch?.t ?? 0));
     const chosen = player.records.find(session.selected).places.findLast((place) => topicOf(place.partition) === focus);
     const selected =
@@ -362,8 +367,11 @@ export const topicView = {
       };
       drawLog(d, scene, row, box, selected, labelOf);
     }
-    if (producer && isWide) {
-      d.panel(1, 1, edge, bottom - 5, "frame");
+    /** @param {Row} row */
+    const batchAt = (row) =>
+      isWide ? { x: edge - 252, y: yOf(row) } : { x: 82, y: 52 + rows.indexOf(row) * STACKED_BATCH_HEIGHT };
+    if (producer && (isWide || isStacked)) {
+      d.panel(1, 1, edge, isWide ? bottom - 5 : top - 10, "frame");
       d.add(
         "nodes",
         "text",
@@ -378,19 +386,18 @@ export const topicView = {
           `batch.size ${producer.config["batch.size"] ?? 16384}, linger.ms ${lingerOf(producer)} ▾`,
         );
       else if (!keys.size) d.text(12, 42, `${number(producer.sent)} sent`, "soft");
-      drawKeys(d, keys, yOf, bottom);
+      if (isWide) drawKeys(d, keys, yOf, bottom);
       const isBatching = showsBatches && rows.some((row) => row.open.length);
       d.anchors.set(
         producer.name,
-        isBatching ? { x: edge - 196, y: yOf(rows[0]) - 16 } : { x: 60, y: 26, side: "below" },
+        isBatching ? { x: batchAt(rows[0]).x + 56, y: batchAt(rows[0]).y - 16 } : { x: 60, y: 26, side: "below" },
       );
     }
     for (const row of rows) {
       const y = yOf(row);
       const { batch, partition, isInFlight } = row;
-      const stacked = { x: 50, y: y + cellHeight / 2 + below + 16 };
-      if (producer && showsBatches)
-        drawOpenBatch(d, scene, producer, row, isWide ? { x: edge - 252, y } : stacked, labelOf);
+      if (producer && showsBatches) drawOpenBatch(d, scene, producer, row, batchAt(row), labelOf);
+      if (isStacked) d.text(12, batchAt(row).y + 5, `partition ${numberOf(partition.name)}`, "small soft");
       if (!isWide) continue;
       if (producer && (showsBatches || keys.size))
         d.text(
@@ -399,7 +406,7 @@ export const topicView = {
           keys.size ? numberOf(partition.name) : "open batch",
           keys.size ? "bold end" : "small soft end",
         );
-      d.path(`M${edge} ${y}h150m-7 -4l7 4l-7 4`, "link", "back");
+      d.path(`M${edge} ${y}h${LINK_WIDTH}m-7 -4l7 4l-7 4`, "link", "back");
       if (!batch) continue;
       const size = batch.end - batch.first;
       if (isInFlight) drawBatch(d, { x: edge + 14, y }, row.pending.slice(0, size).map(labelOf), "frame");
