@@ -1,8 +1,9 @@
-"""`fencepost export`: custom exercises, teacher's notes, and invalid arguments."""
+"""`fencepost export`: custom exercises, teacher's notes, a site without a simulator, and invalid arguments."""
 
 from __future__ import annotations
 
 import base64
+import csv
 import gzip
 import json
 import re
@@ -11,7 +12,10 @@ import sys
 from pathlib import Path
 
 import pytest
+from playwright.sync_api import expect
 from tests.cli.in_process import run_in_process
+from tests.ui.exported_site import CHROMIUM, TIMEOUT_MS, browser_page
+from tests.ui.legibility import illegible
 
 from fencepost.scenario import read_document
 from fencepost.scenario.library import known_scenario
@@ -62,6 +66,34 @@ def test_custom_exercise_is_exported_with_its_file_and_notes(tmp_path: Path) -> 
     assert notes == private.read_text()
     for said in ("Lose nothing.", "&lt;b&gt;everything", "People change the consumer", "clients/p1/acks:</p><pre>all<"):
         assert said in notes
+
+
+@pytest.mark.live
+@pytest.mark.skipif(CHROMIUM is None, reason="no Chromium on PATH")
+def test_answer_on_a_site_without_a_simulator_is_kept_handed_in_and_graded(tmp_path: Path) -> None:
+    (tmp_path / "own.yaml").write_text(EXERCISE.replace("runs: 7", "runs: 1"))
+    exported = run_in_process("export", "site", "own.yaml", "--only", "none", "--jobs", 1, directory=tmp_path)
+    assert exported.returncode == 0, exported.stderr
+    with browser_page() as page:
+        page.goto((tmp_path / "site" / "index.html").as_uri())
+        page.get_by_role("link", name="Start", exact=True).click()
+        page.locator("#answer textarea").fill("all")
+        page.get_by_role("button", name="Save answer").click()
+        page.reload()
+        expect(page.locator("#grade")).to_contain_text("not checked: the run shown is the original", timeout=TIMEOUT_MS)
+        expect(page.locator("#answer textarea")).to_have_value("all")
+        assert illegible(page) == []
+
+        page.get_by_role("link", name="Fencepost", exact=True).click()
+        page.get_by_role("button", name="Export progress").click()
+        page.get_by_label("Your name").fill(" Ann Lee ")
+        with page.expect_download() as download:
+            page.get_by_role("button", name="Download").click()
+        download.value.save_as(tmp_path / "class" / download.value.suggested_filename)
+    graded = run_in_process("grade", "class", "own.yaml", "--output", "grades.csv", directory=tmp_path)
+    assert graded.returncode == 0, graded.stderr
+    (row,) = csv.DictReader((tmp_path / "grades.csv").read_text(encoding="utf-8-sig").splitlines())
+    assert (row["file"], row["student"], row["own"]) == ("progress-Ann-Lee.json", "Ann Lee", "solved")
 
 
 def test_invalid_arguments_are_rejected_before_export(tmp_path: Path) -> None:

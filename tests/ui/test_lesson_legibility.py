@@ -1,6 +1,7 @@
 """On a projector, every step of every lesson fits the screen, and its text is large enough and not covered."""
 
 import pytest
+from tests.ui.legibility import illegible
 from tests.ui.test_lesson_views import advance, open_lesson, pytestmark, rendered  # noqa: F401
 
 from fencepost.scenario.library import known_scenarios
@@ -18,33 +19,6 @@ ONE_FOR_EACH_VIEW = {
     "metrics": "latency-of-the-slowest",
     "records": "topics-and-offsets",
 }
-
-COLLISIONS = """() => [...document.querySelectorAll("#stage svg, #timeline")].flatMap((picture) => {
-  // A glyph fills only the middle of its line's height.
-  const inked = (text) => {
-    const { left, right, top, bottom, height } = text.getBoundingClientRect();
-    return { left: left + 1, right: right - 1, top: top + height / 4, bottom: bottom - height / 5 };
-  };
-  const overlap = (a, b) => a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
-  const elements = [...picture.querySelectorAll("text")];
-  const texts = elements.map((text) => ({ words: text.textContent, box: inked(text) }));
-  const marker = picture.querySelector("path.callout");
-  // The playhead may pass over the timeline's labels, and the step's marker is opaque.
-  const lines = picture.id === "timeline" ? [] : [...picture.querySelectorAll("path.watermark")];
-  const obstacles = lines.map((line) => ({ words: "a line", box: line.getBoundingClientRect() }));
-  if (marker) {
-    const [own] = texts.splice(elements.indexOf(marker.nextSibling), 1);
-    const { left, right, top, bottom } = own.box;
-    obstacles.push({ words: own.words, box: { left: left - 5, right: right + 5, top: top - 4, bottom: bottom + 4 } });
-  }
-  const { left, right } = picture.closest("main, footer").getBoundingClientRect();
-  return texts.flatMap(({ words, box }, index) => [
-    ...[...texts.slice(0, index), ...obstacles]
-      .filter((other) => overlap(box, other.box))
-      .map((other) => `${words} / ${other.words}`),
-    ...(box.left < left || box.right > right ? [`${words} / the edge`] : []),
-  ]);
-})"""
 
 WRONG_SIZES = """() => {
   const sizeOf = (element) => parseFloat(getComputedStyle(element).fontSize) * (element.getScreenCTM?.().a ?? 1);
@@ -65,7 +39,7 @@ CLIPPED = """() => [...document.querySelectorAll("main :is(text, p, li, td), .po
 def problems_of(page):
     """The last step shows all controls and figures, so it may scroll."""
     is_guided = page.locator("#next").count() > 0
-    return page.evaluate(COLLISIONS) + page.evaluate(WRONG_SIZES) + (page.evaluate(CLIPPED) if is_guided else [])
+    return illegible(page) + page.evaluate(WRONG_SIZES) + (page.evaluate(CLIPPED) if is_guided else [])
 
 
 @pytest.mark.parametrize(

@@ -5,6 +5,7 @@ import re
 import pytest
 from playwright.sync_api import expect
 from tests.ui.exported_site import CHROMIUM, TIMEOUT_MS, browser_page
+from tests.ui.legibility import illegible
 from tests.ui.test_page_in_browser import served
 
 pytestmark = [
@@ -13,13 +14,6 @@ pytestmark = [
     pytest.mark.skipif(CHROMIUM is None, reason="no Chromium on PATH"),
 ]
 expect.set_options(timeout=TIMEOUT_MS)
-
-OVERLAPPING_LABELS = """() => {
-  const texts = [...document.querySelectorAll("#stage text")], boxes = texts.map((one) => one.getBoundingClientRect());
-  const overlap = (a, b) => a.left < b.right && b.left < a.right && a.top + 3 < b.bottom && b.top + 3 < a.bottom;
-  return texts.flatMap((one, i) =>
-    texts.filter((_, j) => j < i && overlap(boxes[i], boxes[j])).map((other) => [one.textContent, other.textContent]));
-}"""
 
 
 @pytest.fixture(scope="module")
@@ -181,7 +175,7 @@ def test_group_with_a_former_member_fits_the_screen(open_lesson):
     page = open_lesson("rebalance-storm", 2)
     expect(page.locator("#stage")).to_contain_text("not a member")
     assert page.evaluate("main.scrollHeight - main.clientHeight") == 0
-    assert page.evaluate(OVERLAPPING_LABELS) == []
+    assert illegible(page) == []
 
 
 def test_comparison_has_one_legend_and_no_overlapping_labels(open_lesson):
@@ -189,7 +183,7 @@ def test_comparison_has_one_legend_and_no_overlapping_labels(open_lesson):
     run_change(page)
     expect(page.locator("#legend text")).to_have_text(["before the committed offset", "not committed by the group yet"])
     expect(page.locator("#legend")).to_be_in_viewport(ratio=0.99)
-    assert page.evaluate(OVERLAPPING_LABELS) == []
+    assert illegible(page) == []
 
 
 def test_isr_is_drawn_beside_the_majority_with_both_waits(open_lesson):

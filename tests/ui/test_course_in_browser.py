@@ -1,0 +1,171 @@
+"""What the course says agrees with what it draws."""
+
+import re
+
+import pytest
+from playwright.sync_api import expect
+from tests.course.assignments.assignment_answers import WRONG
+from tests.ui.legibility import illegible
+from tests.ui.test_assignment_page import run
+from tests.ui.test_lesson_views import advance, rendered, run_change
+from tests.ui.test_page_in_browser import click
+from tests.ui.test_progress_in_browser import home, pytestmark, reset, url, wait_until_saved  # noqa: F401
+
+from fencepost.course.progress import load_progress, save_answer
+
+CONFIG = "cluster/topics/orders/config"
+
+
+@pytest.fixture
+def visit(page, url):  # noqa: F811
+    page.set_viewport_size({"width": 1280, "height": 720})
+    page.emulate_media(reduced_motion="reduce")
+    return lambda query: page.goto(f"{url}&{query}")
+
+
+def act(page, *actions):
+    """Perform actions in a paused mission."""
+    for action in actions:
+        page.wait_for_function("() => globalThis.session?.status && !session.isWaiting")
+        done = page.evaluate("session.status.actions.length")
+        page.evaluate("(words) => session.act(...words)", action.split())
+        page.wait_for_function("(done) => session.status.actions.length > done && !session.isWaiting", arg=done)
+    rendered(page)
+
+
+def play_until(page, goals):
+    """Play until a number of goals is reached, and pause at the instant of the last tick."""
+    page.evaluate("() => { session.speed = 10; session.togglePlay(); }")
+    page.wait_for_function("(goals) => session.player.get('mission')?.reached >= goals", arg=goals)
+    tick = "(goals) => session.player.history('mission').find(({ value }) => value.reached >= goals).t"
+    seek(page, tick_us := page.evaluate(tick, goals))
+    return tick_us
+
+
+def seek(page, time_us):
+    page.evaluate("(time) => session.seek(time)", time_us)
+    rendered(page)
+
+
+def ticks(page):
+    return page.locator("#goals [aria-label='Reached:']").count()
+
+
+def test_different_keys_are_ticked_once_they_are_stored(page, visit):
+    visit("playground=mission&scenario=spread-keys#t=3.5")
+    act(page, "keys p1 2")
+    assert ticks(page) == 0
+    play_until(page, 1)
+    assert {"alice", "bob"} <= set(page.locator("#stage text").all_text_contents())
+
+
+def test_lag_that_is_ticked_stays_in_the_headline(page, visit):
+    visit("playground=mission&scenario=fall-behind#t=2")
+    act(page, "speed w1 1")
+    tick_us = play_until(page, 1)
+    for time_us in (tick_us, tick_us + 10_000):
+        seek(page, time_us)
+        assert page.locator("#headline").inner_text() == "w1 is 8 orders behind."
+
+
+def test_uncommitted_order_is_ticked_with_its_headline(page, visit):
+    visit("playground=mission&scenario=charge-twice#t=1.5")
+    page.wait_for_selector("#goals")
+    tick_us = play_until(page, 2)
+    assert "has not committed" in page.locator("#headline").inner_text()
+    seek(page, tick_us - 25_000)
+    assert "has committed every order" in page.locator("#headline").inner_text()
+
+
+def test_attempt_that_reaches_its_goal_gets_no_warning(page, visit):
+    visit("playground=mission&scenario=lose-an-order#t=2.5")
+    act(page, "acks p1 1", "kill b2")
+    expect(page.locator("#hint")).to_contain_text("This will not solve the mission")  # b3 still copies each order
+    act(page, "kill b3")
+    since_us = page.evaluate("session.player.time")
+    tick_us = play_until(page, 2)
+    for time_us in (since_us, tick_us - 1):
+        seek(page, time_us)
+        assert page.locator("#hint").count() == 0
+
+
+def test_producer_holds_its_batch_at_every_width(page, visit):
+    def is_batch_in_producer():
+        rendered(page)
+        producer, batch, broker = (
+            page.locator(f"#stage rect{style}").first.bounding_box()
+            for style in (".frame", ".wash.outlined", ".wash:not(.outlined)")
+        )
+        return contains(producer, batch) and not contains(broker, batch)
+
+    visit("scenario=batching&predict=1")
+    page.locator("button.choice").first.click()
+    advance(page)
+    for width in (375, 1024, 1280):
+        page.set_viewport_size({"width": width, "height": 720})
+        rendered(page)
+        assert is_batch_in_producer(), width
+    run_change(page)
+    assert is_batch_in_producer()
+
+
+def contains(outer, inner):
+    sides = (("x", "width"), ("y", "height"))
+    return all(0 <= inner[start] - outer[start] <= outer[size] - inner[size] for start, size in sides)
+
+
+def test_marker_covers_nothing_on_a_phone(page, visit):
+    page.set_viewport_size({"width": 375, "height": 667})
+    visit("scenario=topics-and-offsets&predict=1")
+    page.locator("button.choice").first.click()
+    for _ in range(2):
+        expect(page.locator("#stage .callout")).to_have_count(1)
+        assert illegible(page) == []
+        advance(page)
+
+
+def test_wrong_answer_opens_where_its_check_fails(page, visit):
+    visit("scenario=keep-writing&predict=1")
+    page.locator("#answer textarea").fill("min.insync.replicas=3")
+    click(page, "Check answer")
+    expect(page.locator("#grade")).to_contain_text("Not met: the producer keeps writing")
+    page.wait_for_function("() => session.player.isComplete")
+    expect(page.locator("#clock")).to_contain_text("14.0")
+    expect(page.locator("#headline")).to_contain_text("rejects acks=all writes")
+    seek(page, page.evaluate("session.player.zero") + 34_000_000)
+    assert re.fullmatch(r"Leader b\d is still starting\.", page.locator("#headline").inner_text())
+
+
+def test_solved_exercise_reopens_with_its_run_and_verdict(page, visit):
+    save_answer("exercises", "keep-writing", {CONFIG: "min.insync.replicas=2"}, is_solved=True)
+    before = load_progress()
+    visit("scenario=keep-writing&predict=1")
+    expect(page.locator("#grade")).to_contain_text("✓ Solved")
+    expect(page.locator("#stage")).to_contain_text("min.insync.replicas 2")
+    wait_until_saved(page)
+    assert load_progress() == before
+
+
+def test_answer_in_a_link_is_graded_but_not_saved(page, visit):
+    visit(f'scenario=keep-writing&predict=1&answer={{"{CONFIG}":"min.insync.replicas: 3"}}')
+    expect(page.locator("#grade")).to_contain_text("Not solved yet")
+    wait_until_saved(page)
+    assert load_progress().exercises == {}
+
+
+def test_headline_and_picture_give_one_number_of_lost_records(page, visit):
+    visit("assignment=high-watermark")
+    expect(page.locator("#tally")).to_have_text("not run")
+    run(page, WRONG["high-watermark"]["leader-only"][0])
+    expect(page.locator("#verdict")).to_contain_text("commits 8 records")
+    expect(page.locator(".graded text.loss")).to_have_text("will be lost")  # only four are written yet
+    page.get_by_role("button", name="b1 is killed").click()
+    expect(page.locator(".graded text.loss")).to_have_text("8 will be lost")
+
+
+def test_progress_is_not_exported_without_a_name(page, visit):
+    visit("")
+    click(page, "Export progress")
+    page.get_by_label("Your name").fill("   ")
+    click(page, "Download")
+    expect(page.locator("dialog [role=alert]")).to_contain_text("Enter your name")
