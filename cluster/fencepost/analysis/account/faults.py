@@ -198,7 +198,8 @@ def _is_between(run: Run, fault: StepFired, one: str, other: str) -> bool:
 
     if len(sides) == 1:
         is_between_nodes = {one, other} <= {*run.names.values()}
-        return (is_on(0, one) or is_on(0, other)) and not (group == "requests" and is_between_nodes)
+        is_only_for_clients = group == "requests" and fault.action != "limit"
+        return (is_on(0, one) or is_on(0, other)) and not (is_only_for_clients and is_between_nodes)
     is_overlapping = fault.action in ("partition", "ring") and any(one in side and other in side for side in sides)
     pairs = permutations(range(len(sides)), 2)
     return not is_overlapping and any(is_on(first, one) and is_on(second, other) for first, second in pairs)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from functools import partial
 
@@ -71,9 +71,14 @@ def account_of_failure(run: Run, harm: Harm, errors: set[str]) -> Account | None
     harm = replace(_of_record(harm, record), start_s=run.seconds(record.sent_us), end_s=run.seconds(end_us))
     blocker = SendWait(Partition(run, record.partition), harm.client, record.sent_us, end_us)
     last_reason = blocker(Now(end_us, end_us))  # a send can fail at once
-    return _account(
-        run, harm, blocker, [*_giving_up(run, record, end_us), *(last_reason.causes if last_reason else ())]
-    )
+    causes = _without_healing(run, last_reason.causes if last_reason else (), end_us)
+    return _account(run, harm, blocker, [*_giving_up(run, record, end_us), *causes])
+
+
+def _without_healing(run: Run, events: Iterable[Reason], end_us: int) -> list[Reason]:
+    """Omit the effects of the final healing, if the wait had ended before them."""
+    healings_us = [began.time_us for began in run.of(PhaseBegan, phase="heal")]
+    return [event for event in events if event.time_us <= end_us or event.time_us < min(healings_us, default=0)]
 
 
 def _of_record(harm: Harm, record: Record) -> Harm:
@@ -108,8 +113,7 @@ def _account(run: Run, harm: Harm, blocker: Blocker, endings: list[Reason] | Non
         if part.length_us >= min(OUTAGE_US, _TOLD_SHARE * (end_us - start_us)):
             told += part.causes
             told += (end for cause in part.causes for end in faults.ending(run, cause, part.start_us + part.length_us))
-    healings = [began.time_us for began in run.of(PhaseBegan, phase="heal")]
-    told = [event for event in told if event.time_us <= max(end_us, min(healings, default=event.time_us) - 1)]
+    told = _without_healing(run, told, end_us)
     links = [*event_links(run, [*told, *(endings or ())]), *_part_links(run, parts)]
     wait_s = round(harm.end_s - harm.start_s, 3)
     return Account(wait_title(harm, wait_s), tuple(sorted(links, key=lambda link: link.at_s)), harm, wait_s)
