@@ -47,7 +47,8 @@ def test_member_that_joins_a_working_group_is_not_excused_as_a_first_join():
     member = "consume: orders, group: g, config: {group.protocol: consumer}"
     text = SHOP + f"  a: {{{member}}}\n  b: {{{member}, starts: 3s}}"
     result = run(text, TWO_BROKERS, "cluster/profile=kafka", "duration=12s")
-    assert "a new member of g starts" in [one.text for one in outage_of(result, "g").events]
+    (event,) = outage_of(result, "g").events
+    assert event.text.startswith("b gets orders-1 only with its next heartbeat")
 
 
 def test_outage_lists_only_the_steps_that_were_active_during_it():
@@ -55,7 +56,7 @@ def test_outage_lists_only_the_steps_that_were_active_during_it():
 steps: [{id: other, at: 1s, slow: r -> b1, latency: 5ms, for: 500ms},
   {id: s, at: 2s, hold: r -> b2, apis: [Fetch], for: 3s}]"""
     events = outage_of(run(SHOP + text, TWO_BROKERS), "r").events
-    assert [one.text for one in events] == ["step s: hold r → b2 apis=Fetch"]
+    assert [one.text for one in events if one.kind == "fault"] == ["step s: hold r → b2 apis=Fetch"]
 
 
 def test_step_between_the_last_rejection_and_the_next_send_ended_the_outage():
@@ -88,7 +89,7 @@ def test_added_partition_without_an_owner_has_a_cause_and_waits_for_new_metadata
     result = run(SHOP + WORKER + steps + expecting("outage(worker) < 1m"))
     assert (outage_of(result, "billing").ended, result.checks[0].outcome) == ("itself", "violated")
     assert "add-partitions" in text_of(result)
-    assert "no member of billing is assigned orders-1" in terminal_text(result, verbose=True)
+    assert "No member of billing is assigned orders-1" in text_of(result)
 
 
 def test_copier_waits_for_the_partition_that_it_writes():

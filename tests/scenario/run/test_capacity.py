@@ -95,7 +95,7 @@ def test_request_that_waits_for_replicas_holds_no_handler():
     clients = "p1: {produce: orders, rate: 5/s}, p2: {produce: orders, rate: 5/s, acks: 1}"
     run = Observed("request-time: 10ms", **REPLICATED, clients=clients, steps="{id: a, at: 1s, pause: b2}")
     assert [one.client for one in run.events(ProduceCompleted, 2)] == ["p2"] * 10
-    assert "request handlers" not in run.facts("p1")
+    assert "limit of its capacity" not in run.facts("p1")
 
 
 def test_request_of_a_killed_client_is_still_executed():
@@ -163,16 +163,17 @@ def test_overlapping_changes_of_a_rate_end_separately():
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    ("limit", "subject", "wait"),
+    ("limit", "saturation"),
     [
-        ("b1, request-time: 1m", "p1", "for b1's request handlers (peak: 100% busy"),
-        ("b1, bandwidth: 1B/s", "p1", "p1 waits 2.0 s for b1's network card (peak: 100% of its inbound bandwidth)"),
-        ("b2, bandwidth: 1B/s", "orders-0", "follower b2 waits 2.0 s for b2's network card"),
+        ("b1, request-time: 1m", "b1 used all of its request handlers"),
+        ("b1, bandwidth: 1B/s", "b1 used all of its inbound bandwidth"),
+        ("b2, bandwidth: 1B/s", "b2 used all of its "),
     ],
 )
-def test_outage_names_the_capacity_that_it_waited_for(limit, subject, wait):
+def test_result_names_the_capacity_that_an_outage_waited_for(limit, saturation):
     run = Observed("", **REPLICATED, steps=f"{{id: a, at: 1s, limit: {limit}, for: 2s}}")
-    assert wait in run.facts(subject)
+    assert any(obstacle.startswith(saturation) for obstacle in run.result.obstacles), run.result.obstacles
+    assert run.result.accounts[0].steps == ("a",)
     assert run.outage("p1").until == "until step a ended"
 
 
@@ -181,7 +182,8 @@ def test_saturated_broker_is_not_blamed_for_a_client_that_cannot_reach_it():
     clients = producers(4, "rate: 10/s, config: {max.in.flight.requests.per.connection: 1}")
     run = Observed("request-time: 50ms", clients=clients, steps="{id: a, at: 2s, isolate: p1}", duration="6s")
     assert run.events(LoadMeasured)[-1].idle_percent == 0
-    assert "request handlers" not in run.facts("p1")
+    queued = [event for event in run.outage("p1").events if "limit of its capacity" in event.text]
+    assert all(event.at_s + event.lasted_s <= 2.01 for event in queued), "it queued only until it was cut off"
 
 
 @pytest.mark.thorough
@@ -272,5 +274,5 @@ def test_capacity_and_limit_apply_to_real_processes():
     clients = producers(1, "rate: 10/s, acks: 1")
     capacity = "request-time: 1ms, bandwidth: 1MB/s"
     run = Observed(capacity, on="local", **REPLICATED, clients=clients, steps=steps, duration="6s")
-    assert "for b1's request handlers" in run.facts("p1")
+    assert "The requests of p1 to b1 are held up" in run.facts("p1")
     assert [run.timed(LoadMeasured, node)[0][1].bandwidth for node in ("b1", "b2")] == [1_000_000] * 2

@@ -29,16 +29,14 @@ CLUSTER_HARMS: dict[Problem, str] = {
 
 @dataclass(frozen=True, slots=True)
 class OutageEvent:
-    """A fact of an outage's time. `kind` is fault (a step), cluster, client (an error that it got) or recovery."""
+    """A fact of an outage's time. `kind` is fault (a step), cluster, recovery, or client (from its account)."""
 
     at_s: float
     kind: str
     text: str
     count: int = 1
-    obstacle: int | None = None
-    """The index of the same failure in the result's `obstacles`."""
     lasted_s: float = 0.0
-    """How long the state lasted, if the event is a state of the cluster."""
+    """How long it lasted, if it is a state of the cluster or a part of a wait."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -136,7 +134,7 @@ class ClientService:
     is_degraded: bool = False
     is_affected: bool = False
     events: tuple[OutageEvent, ...] = ()
-    """If it is degraded: the steps that were active at the time of the peak, and its waits for capacity."""
+    """If it is degraded: the steps that were active at the time of the peak."""
 
     @property
     def sentence(self) -> str:

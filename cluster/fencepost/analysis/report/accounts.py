@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import replace
+from operator import attrgetter
 
 from fencepost.analysis.account.harm import Harm
-from fencepost.analysis.account.link import Account
+from fencepost.analysis.account.link import UNEXPLAINED, Account
 from fencepost.analysis.account.of_record import (
     account_of_record,
     group_history,
@@ -15,6 +17,7 @@ from fencepost.analysis.account.of_record import (
 )
 from fencepost.analysis.account.of_wait import account_of_failure, account_of_wait
 from fencepost.analysis.account.run import Run
+from fencepost.analysis.outages.outage import CLIENT_KINDS, Outage, OutageEvent
 from fencepost.analysis.report.result import RecordStory, RunResult
 from fencepost.analysis.report.worst_harm import REORDERINGS, ranked_harms
 
@@ -35,6 +38,22 @@ def accounts_of(result: RunResult, run: Run, end_us: int) -> tuple[Account, ...]
         leading = 1 if result.failed_checks or result.lost else 0
         accounts[leading:leading] = overtaken
     return tuple(accounts or [what_happened(run, end_us)])
+
+
+def with_parts(outage: Outage, accounts: Iterable[Account]) -> Outage:
+    """Add to the events of a client's outage what it waited for, if that wait has an account."""
+    if outage.kind not in CLIENT_KINDS:
+        return outage
+    parts = next((account.parts for account in accounts if _is_during(account.harm, outage)), ())
+    explained = (part for part in parts if part.kind != UNEXPLAINED)
+    added = (OutageEvent(part.at_s, "client", part.text, lasted_s=part.wait_s or 0) for part in explained)
+    return replace(outage, events=tuple(sorted((*outage.events, *added), key=attrgetter("at_s"))))
+
+
+def _is_during(harm: Harm | None, outage: Outage) -> bool:
+    if harm is None or outage.name != (harm.group if outage.kind == "group" else harm.client):
+        return False
+    return harm.start_s < outage.end_s and outage.start_s < harm.end_s
 
 
 def _longer_wait_first(accounts: list[Account]) -> list[Account]:

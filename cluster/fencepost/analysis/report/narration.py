@@ -47,7 +47,7 @@ class Narrator:
         if not changes or self._phase not in _NARRATED_PHASES:
             return []
         text = self._text(changes)
-        return timed_lines([OutageEvent(changes[0].at_s, "cluster", text)]) if text else []
+        return timed_lines([Moment(changes[0].at_s, text)]) if text else []
 
     def _introduction(self) -> Iterator[str]:
         nodes = [

@@ -368,6 +368,10 @@ class RunResult:
         unknown = () if self.is_read_back else ("lost", "duplicates")
         drawn = {"step_times": dict(self.step_times)} if self.step_times else {}
         document = RESULT_FIELDS.object_of(self) | {name: getattr(self, name) or None for name in unknown} | drawn
+        changes = {own.group: own for own in self.timeline.groups}
+        for group in document["groups"]:
+            own = changes.get(group["group"])
+            group |= {"rebalances": own and own.rebalances, "moved": own and own.moved}
         if self.kafka_versions:
             document["kafka_versions"] = list(self.kafka_versions)
         if self.checked_topics:
@@ -414,7 +418,7 @@ RESULT_FIELDS = JsonFields(
         Outage: """
             kind name problem start_s end_s duration_s harm ended until records failed partitions waited_for events
             is_lower_bound""",
-        OutageEvent: "at_s kind text count obstacle lasted_s",
+        OutageEvent: "at_s kind text count lasted_s",
         ClientService: "kind name measure unit before peak is_degraded is_affected events",
         Delay: "name kind longest_s failed pending records topics errors source arrived unknown unsent is_lower_bound",
         SendErrors: "error count first_s last_s",

@@ -74,7 +74,7 @@ def _latency(explanation: Explanation, producer: ProducerWaits, slowest: Period)
         degraded_from_us = max(DEGRADED_FACTOR * before.length_us, DEGRADED_LATENCY_US)
     if slowest.length_us < degraded_from_us:
         return service
-    return replace(service, is_degraded=True, events=explanation.events_at_peak(slowest, sorted(producer.names)))
+    return replace(service, is_degraded=True, events=explanation.step_events(slowest))
 
 
 def _lag(explanation: Explanation, reader: Reader) -> ClientService:
@@ -99,7 +99,7 @@ def _lag(explanation: Explanation, reader: Reader) -> ClientService:
     has_multiplied = peak.records >= DEGRADED_FACTOR * (peak_before or samples[0].records)
     if not had_old_records or may_be_startup or not has_multiplied:
         return service
-    events = explanation.events_at_peak(Period(peak.time_us - old_after_us, peak.time_us), sorted(reader.names))
+    events = explanation.step_events(Period(peak.time_us - old_after_us, peak.time_us))
     return replace(service, is_degraded=True, events=events)
 
 

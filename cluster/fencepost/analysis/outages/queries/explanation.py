@@ -1,7 +1,6 @@
 """Turns the periods that a tracker has measured into the outages of a result.
 
-An outage lists facts of its own time: the steps that were active, and its subject's errors or states.
-It names no cause.
+An outage lists facts of its own time: the steps that were active, and the states of the cluster. It names no cause.
 """
 
 from __future__ import annotations
@@ -10,6 +9,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
+from operator import attrgetter
 
 from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.outages.outage import (
@@ -26,19 +26,17 @@ from fencepost.analysis.outages.outage import (
     duration_text,
 )
 from fencepost.analysis.outages.periods import Period, simultaneous
+from fencepost.analysis.outages.queries.absences import Absences
 from fencepost.analysis.outages.queries.active_steps import StepPeriod, last_to_end, steps_of
 from fencepost.analysis.outages.queries.deletions import until_deletion
 from fencepost.analysis.outages.queries.elections import Elections, elections_of
 from fencepost.analysis.outages.queries.obstacles import obstacle_of, obstacles
-from fencepost.analysis.outages.queries.overload import Overloads
-from fencepost.analysis.outages.queries.related_events import EventIndex, RelatedEvent, collapsed, step_event
 from fencepost.analysis.outages.thresholds import HANDOVER_US, OUTAGE_US
 from fencepost.analysis.outages.tracking.producers import ProducerWaits
 from fencepost.analysis.outages.tracking.reader import Reader
 from fencepost.analysis.outages.tracking.tracker import OutageTracker
 from fencepost.base.ids import TRANSACTION_TOPIC, TopicPartition
 from fencepost.base.key_hash import key_hash
-from fencepost.base.plain_text import shown
 from fencepost.base.trace.clients import LoginFailed, RequestFailed
 from fencepost.base.trace.event import Traced
 from fencepost.base.trace.selection import select
@@ -58,13 +56,9 @@ class Explanation:
         self._unwritable_periods: dict[TopicPartition, list[Period]] = {}
 
     @cached_property
-    def _index(self) -> EventIndex:
+    def _absences(self) -> Absences:
         """Built on first use, because a run without outages does not need it."""
-        return EventIndex(self._trace, self.tracker.state, self.steps)
-
-    @cached_property
-    def _overloads(self) -> Overloads:
-        return Overloads(self._trace, self.tracker.state)
+        return Absences(self._trace, self.tracker.state.brokers, self.steps)
 
     def outages(self) -> tuple[Outage, ...]:
         """Return all outages: of clients, then of topics and controllers, of internal topics, and of brokers.
@@ -184,9 +178,12 @@ class Explanation:
         change = f"step {step.name}" if step.is_instantaneous else f"step {step.name} ended"
         return "step", _until_text(period.ended_us - step.ended_us, change)
 
-    def events_at_peak(self, period: Period, names: Collection[str]) -> tuple[OutageEvent, ...]:
-        """Return the steps that were active at a client's peak, and its waits for a broker's capacity."""
-        return self._events([*map(step_event, self.active_steps(period)), *self._overloads.waits(names, period)])
+    def step_events(self, period: Period) -> tuple[OutageEvent, ...]:
+        """Return the steps that were active in a period. The firings of a step that are alike are one event."""
+        steps = self.active_steps(period)
+        return _counted(
+            OutageEvent(self.seconds(one.fired_us), "fault", f"step {one.name}: {one.text}") for one in steps
+        )
 
     # --- the cluster --------------------------------------------------------------------------------
 
@@ -220,37 +217,31 @@ class Explanation:
         for kind, subject, problem, period in self._reported_periods():
             if period.length_us >= OUTAGE_US:
                 keys = [subject] if isinstance(subject, TopicPartition) else []
-                outage = self._outage(kind, str(subject), [period], keys, self._state_events(period))
+                outage = self._outage(kind, str(subject), [period], keys)
+                events = sorted((*outage.events, *_counted(self._states(period))), key=attrgetter("at_s"))
                 yield replace(
                     outage,
                     problem=problem,
+                    events=tuple(events),
                     harm=f"{CLUSTER_HARMS[problem]} for {outage.length.phrase(duration_text)}",
                     waited_for=tuple(name for name in self._missing_nodes(period) if name != subject),
                 )
 
-    def _state_events(self, period: Period) -> Iterator[RelatedEvent]:
-        """Yield the events that an outage of a partition, a broker or the controllers lists.
-
-        These are the states that prevented service (its `reasons`), what happened to the nodes that they name, and the
-        recovery. Of several states, those that lasted less than half a second are only transitions, and are left out.
-        """
+    def _states(self, period: Period) -> Iterator[OutageEvent]:
+        """Yield the states that prevented service, and the recovery. Those under half a second are only transitions."""
         ends_us = [*(time_us for time_us, _ in period.reasons[1:]), period.ended_us]
-        first_named_us: dict[str, int] = {}
         for (time_us, reason), end_us in zip(period.reasons, ends_us, strict=True):
             is_transition = end_us - time_us < OUTAGE_US / 2 and len(period.reasons) > 1
             if reason.text and not is_transition:
-                yield RelatedEvent(time_us, "cluster", reason.text, lasted_us=end_us - time_us)
-            first_named_us = dict.fromkeys(reason.nodes, time_us) | first_named_us
-        for node, time_us in first_named_us.items():
-            yield from self._index.of_process(node, time_us, period.ended_us)
-        yield from self._overloads.waits(first_named_us, period)
+                lasted_s = round((end_us - time_us) / US_PER_SECOND, 3)
+                yield OutageEvent(self.seconds(time_us), "cluster", reason.text, lasted_s=lasted_s)
         if period.recovery:
-            yield RelatedEvent(period.ended_us, "recovery", period.recovery)
+            yield OutageEvent(self.seconds(period.ended_us), "recovery", period.recovery)
 
     def _missing_nodes(self, period: Period) -> list[str]:
         """Return the nodes that an outage's states name and that were out too, and `controllers` if those were."""
         named = dict.fromkeys(node for _, reason in period.reasons for node in reason.nodes)
-        missing = [node for node in named if self._index.of_process(node, period.began_us, period.ended_us)]
+        missing = [node for node in named if self._absences.of_process(node, period.began_us, period.ended_us)]
         needs_controller = any(reason.needs_controller for _, reason in period.reasons)
         return [*missing, "controllers"] if needs_controller and self._lacked_controller(period) else missing
 
@@ -262,7 +253,7 @@ class Explanation:
             return []
         _, reason = reasons[-1]
         needed = (node for node in reason.nodes if node not in reason.ineligible)
-        missing = [node for node in needed if self._index.of_process(node, heal_us, heal_us)]
+        missing = [node for node in needed if self._absences.of_process(node, heal_us, heal_us)]
         lacks_controller = any(map(self.tracker.is_cut_short, self.tracker.cluster.controllers.periods(self.now_us)))
         waits_for_controller = reason.needs_controller and lacks_controller and self._lacked_controller(period)
         return [*missing, "controllers"] if waits_for_controller else missing
@@ -301,18 +292,14 @@ class Explanation:
         return replace(outage, problem="unwritable", records=records, failed=failed)
 
     def _of_reader(self, reader: Reader, waits: Sequence[Period]) -> Outage:
-        """Return one outage for the simultaneous stalls of a group or consumer, with its members' events and peak lag.
+        """Return one outage for the simultaneous stalls of a group or consumer, with its peak lag.
 
         `waits` has the stall in each partition, the longest first. The problem is `stopped` if faults kept all members
         from running, and otherwise `stalled`.
         """
         longest, keys, members = waits[0], self._partitions(waits), sorted(reader.names)
-        since_us = longest.began_us - OUTAGE_US
-        related = [event for name in members for event in self._index.of_process(name, since_us, longest.ended_us)]
-        if reader.kind == "group":
-            related += self._membership_events(reader, waits)
         coordinator = self._coordinator_partition(OFFSETS_TOPIC, reader.name if reader.kind == "group" else "")
-        outage = self._of_client(reader.kind, reader.name, waits, members, coordinator, related=related)
+        outage = self._of_client(reader.kind, reader.name, waits, members, coordinator)
 
         # The lag peaks when the first partition resumes, or else when the longest stall ends.
         possible_peaks_us = min(wait.ended_us for wait in waits), longest.ended_us
@@ -328,10 +315,8 @@ class Explanation:
         waits: Sequence[Period],
         names: Collection[str],
         coordinator: Sequence[TopicPartition],
-        *,
-        related: Sequence[RelatedEvent] = (),
     ) -> Outage:
-        """Return a client's outage with its errors, and with the partitions and nodes that were out at the same time.
+        """Return a client's outage, with the partitions and nodes that were out at the same time.
 
         `waits` are the client's simultaneous waits, the longest first. `names` are the names under which its errors are
         recorded, such as those of a group's members.
@@ -342,8 +327,7 @@ class Explanation:
         """
         period, keys = waits[0].until_resumed(), self._partitions(waits)
         since_us = period.began_us - OUTAGE_US  # its errors may begin a little before its wait does
-        errors = [error for client in names for error in self._index.of_client(client, since_us, period.ended_us)]
-        if any(error.is_about_coordinator for error in errors):
+        if any(self._absences.lacked_coordinator(client, since_us, period.ended_us) for client in names):
             keys += coordinator
         waited_for: list[str] = []
         still_missing: list[str] = []
@@ -354,7 +338,7 @@ class Explanation:
                     if self.tracker.is_cut_short(partition_outage) or key not in coordinator:
                         still_missing += (str(key), *self._missing_at_healing(partition_outage))
         no_longer_awaited = tuple(node for node in waited_for if node not in still_missing)
-        outage = self._outage(kind, name, waits, keys, [*related, *errors, *self._overloads.waits(names, period)])
+        outage = self._outage(kind, name, waits, keys)
         if outage.is_lower_bound:
             targets = {target for step in self.active_steps(period) for target in step.targets}
             stopped = targets & self.tracker.faulted_clients
@@ -386,29 +370,6 @@ class Explanation:
         partitions = self.tracker.state.partition_count(topic)
         return [TopicPartition(topic, key_hash(name) % partitions)] if partitions and name else []
 
-    def _membership_events(self, reader: Reader, waits: Sequence[Period]) -> Iterator[RelatedEvent]:
-        """Yield the changes of a group's membership that happened during a stall, for its outage to list.
-
-        These are each member that was between its start and its first assignment, and the stalled
-        partitions if no member owned them. `waits` are simultaneous stalls, the longest first.
-        """
-        period, group = waits[0], shown(reader.name)
-        for name, started_us in reader.members.items():
-            # A member that never got a partition counts as joining for a second.
-            assigned_us = reader.assigned_us.get(name, started_us + OUTAGE_US)
-            was_joining = started_us <= period.began_us + OUTAGE_US and period.began_us <= assigned_us
-            if was_joining:
-                yield RelatedEvent(started_us, "client", f"a new member of {group} starts")
-        progressed_elsewhere = any(period.contains_any(progress.times_us) for progress in reader.progress.values())
-        # A wait's `clients` are its partition's owners. Only for built-in consumers are those known from assignments.
-        owned_us = (
-            reader.positions[wait.partition].first_assigned_us for wait in waits if wait.clients and wait.partition
-        )
-        was_unowned = all(time_us >= period.ended_us - OUTAGE_US for time_us in owned_us)
-        if reader.is_built_in and progressed_elsewhere and was_unowned:
-            text = f"no member of {group} is assigned {_partitions_text(waits)}"
-            yield RelatedEvent(period.began_us, "cluster", text, lasted_us=period.length_us)
-
     def _were_stopped(self, reader: Reader, period: Period) -> bool:
         """Whether faults kept every member of a group, or a lone consumer, from running for most of a stall.
 
@@ -420,9 +381,9 @@ class Explanation:
         until_us = period.began_us + period.length_us * 2 // 3
 
         def was_stopped(name: str) -> bool:
-            events = self._index.of_process(name, period.began_us, until_us)
-            is_from_the_start = bool(events) and events[0].time_us <= period.began_us + OUTAGE_US
-            return is_from_the_start and all(event.kind == "fault" for event in events)
+            changes = self._absences.of_process(name, period.began_us, until_us)
+            is_from_the_start = bool(changes) and changes[0].time_us <= period.began_us + OUTAGE_US
+            return is_from_the_start and all(change.is_fault for change in changes)
 
         stopped = [was_stopped(name) for name in members]
         return bool(stopped) and all(stopped)
@@ -430,17 +391,11 @@ class Explanation:
     # --- all outages --------------------------------------------------------------------------------
 
     def _outage(
-        self,
-        kind: SubjectKind,
-        name: str,
-        periods: Sequence[Period],
-        keys: Sequence[TopicPartition],
-        related: Iterable[RelatedEvent],
+        self, kind: SubjectKind, name: str, periods: Sequence[Period], keys: Sequence[TopicPartition]
     ) -> Outage:
         """Return the outage of the first of some simultaneous periods. The caller sets its problem and harm.
 
-        It lists the scenario's steps that were active, and the `related` events. `keys` are the partitions that it
-        depended on, which help to tell how it ended.
+        `keys` are the partitions that it depended on, which help to tell how it ended.
         """
         period = periods[0]
         ended, until = self.ending(period, keys)
@@ -456,28 +411,20 @@ class Explanation:
             ended=ended,
             until=until,
             partitions=tuple(str(key) for key in waited_partitions if key.partition >= 0),
-            events=self._events([*map(step_event, self.active_steps(period.until_resumed())), *related]),
+            events=self.step_events(period.until_resumed()),
             is_lower_bound=any(map(self.tracker.is_cut_short, periods)),
         )
 
-    def _events(self, related: Iterable[RelatedEvent]) -> tuple[OutageEvent, ...]:
-        """Return an outage's events as a result lists them: in order, and with repeats counted.
 
-        An obstacle is a failure that the result also lists separately, such as a rejected login. An event that is one
-        has its index in that list.
-        """
-        obstacle_indexes = {obstacle: index for index, obstacle in enumerate(self.obstacles)}
-        return tuple(
-            OutageEvent(
-                self.seconds(event.time_us),
-                event.kind,
-                event.text,
-                event.times,
-                obstacle_indexes.get(event.obstacle),
-                round(event.lasted_us / US_PER_SECOND, 3),
-            )
-            for event in collapsed(related)
-        )
+def _counted(events: Iterable[OutageEvent]) -> tuple[OutageEvent, ...]:
+    """Return the first of the events that are alike, with their number."""
+    alike: dict[str, list[OutageEvent]] = {}
+    for event in events:
+        alike.setdefault(event.text, []).append(event)
+    return tuple(
+        replace(own[0], text=f"{text} ({len(own):,} times)", count=len(own)) if len(own) > 1 else own[0]
+        for text, own in alike.items()
+    )
 
 
 def _until_text(delay_us: int, change: str) -> str:

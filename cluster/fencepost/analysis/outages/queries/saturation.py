@@ -22,14 +22,9 @@ _SATURATED_PERCENT = 98
 _RESOURCES = {HANDLERS: "request handlers", INBOUND: "inbound bandwidth", OUTBOUND: "outbound bandwidth"}
 
 
-def busy_percent(load: LoadMeasured, resource: str) -> int:
+def _busy_percent(load: LoadMeasured, resource: str) -> int:
     """Return how much of one resource was in use."""
     return {HANDLERS: 100 - load.idle_percent, INBOUND: load.inbound_percent, OUTBOUND: load.outbound_percent}[resource]
-
-
-def saturated_resources(load: LoadMeasured) -> list[str]:
-    """Name the resources that a broker used fully."""
-    return [name for resource, name in _RESOURCES.items() if busy_percent(load, resource) >= _SATURATED_PERCENT]
 
 
 def saturations(trace: Sequence[Traced], since_us: int, start_us: int) -> Iterator[str]:
@@ -72,17 +67,11 @@ def _saturated(trace: Sequence[Traced]) -> Iterator[Traced[CapacityAwaited]]:
 
     One request can fill a short interval, so those of less than half a second do not count.
     """
-    for wait, load in capacity_waits(trace):
-        if wait.event.interval_us >= OUTAGE_US / 2 and busy_percent(load, wait.event.resource) >= _SATURATED_PERCENT:
-            yield wait
-
-
-def capacity_waits(trace: Sequence[Traced]) -> Iterator[tuple[Traced[CapacityAwaited], LoadMeasured]]:
-    """Yield each interval's waits for a broker's capacity with that broker's load, unless it was paused."""
     loads: dict[str, LoadMeasured] = {}
     for traced in select(trace, LoadMeasured, CapacityAwaited):
         match event := traced.event:
             case LoadMeasured():
                 loads[traced.node] = event
-            case CapacityAwaited() if traced.node in loads and event.interval_us <= MEASUREMENT_US_MAX:
-                yield Traced(traced.time_us, traced.node, event), loads[traced.node]
+            case CapacityAwaited() if traced.node in loads and OUTAGE_US / 2 <= event.interval_us <= MEASUREMENT_US_MAX:
+                if _busy_percent(loads[traced.node], event.resource) >= _SATURATED_PERCENT:
+                    yield Traced(traced.time_us, traced.node, event)
