@@ -19,6 +19,8 @@ class GroupChanges:
     rebalances: int | None
     moved: int | None
     partitions: int
+    has_had_several_members: bool = True
+    """If not, a partition only went from one member to its successor, as in a restart."""
 
 
 class _Generations:
@@ -66,6 +68,7 @@ class Rebalances:
         self.first_stable_us: int | None = None
         """When the last rebalance of the start-up was complete."""
         self._is_disturbed = False
+        self._members_max = 0
 
     def changes(self, group: str) -> GroupChanges | None:
         """Return the figures, or None before the group has formed. Without its assignments, the moves are unknown."""
@@ -74,7 +77,7 @@ class Rebalances:
             return None if completed is None else GroupChanges(group, completed, None, 0)
         if not self._is_known:
             return GroupChanges(group, None, None, len(self._last_owners))
-        return GroupChanges(group, self._completed, self._moved, len(self._last_owners))
+        return GroupChanges(group, self._completed, self._moved, len(self._last_owners), self._members_max > 1)
 
     def reset(self, *, has_members: bool) -> None:
         """Count from now on. A group without members has its start-up ahead of it."""
@@ -99,6 +102,8 @@ class Rebalances:
         """Apply a change of the group's state."""
         self._generations.on_state(event)
         before, self._state = self._state, event
+        if event.state == "Stable":
+            self._members_max = max(self._members_max, len(event.members))
         if event.state == "Dead":  # a new group of this name counts its generations from the start
             self._generation = -1
         if event.leader:  # only a classic group has one

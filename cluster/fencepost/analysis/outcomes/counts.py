@@ -103,7 +103,7 @@ class GroupRecords:
         return "processed" if self.is_reported else "received"
 
     def __str__(self) -> str:
-        always = ("skipped", "pending", *(("processed", "repeated") if self.is_reported else ("delivered",)))
+        always = ("processed" if self.is_reported else "delivered",)
         return f"{shown(self.group)}: {self._listed(GROUP_OUTCOMES, always, {})}"
 
     def _listed(self, outcomes: Sequence[str], always: Collection[str], labels: Mapping[str, str]) -> str:

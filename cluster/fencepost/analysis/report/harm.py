@@ -110,7 +110,7 @@ def _rebalances(result: RunResult) -> Iterator[str]:
     if changes is None or not changes.rebalances:
         return
     start = f"Group {shown(changes.group)} rebalanced {_times(changes.rebalances)}"
-    if changes.moved is None:
+    if changes.moved is None or not changes.has_had_several_members:
         yield f"{start}."
         return
     if not changes.moved:

@@ -20,14 +20,14 @@ from typing import NamedTuple, TypeVar
 
 from fencepost.analysis.outages.amount import AT_LEAST, Amount
 from fencepost.analysis.outages.delay import Delay
-from fencepost.analysis.outages.outage import Problem
+from fencepost.analysis.outages.outage import COORDINATOR_TOPICS, Problem
 from fencepost.analysis.report.figures.definitions import wait_text
 from fencepost.analysis.report.figures.measurement import waited_longest_at_startup
 from fencepost.analysis.report.harm import arrival_text
 from fencepost.analysis.report.layout import WIDTH, padded, shortened
 from fencepost.analysis.report.result import RunResult
 from fencepost.analysis.report.time_axis import TimeAxis, load_lanes
-from fencepost.analysis.report.timeline import OwnerLane, StateLane, StepLane
+from fencepost.analysis.report.timeline import Interruption, OwnerLane, StateLane, StepLane, Timeline
 from fencepost.base.columns import columns_of
 from fencepost.base.plain_text import shown
 
@@ -109,13 +109,15 @@ class _Axis(NamedTuple):
         return range(first, min(max(ceil(self._place(end_s)), first + 1), self.columns))
 
 
-def lane_lines(result: RunResult, *, verbose: bool = False, omits_quiet: bool = False) -> list[str]:
+def lane_lines(result: RunResult, *, verbose: bool = False, is_brief: bool = False) -> list[str]:
     """Return the axis, the lanes and their legend.
 
-    With `verbose`, only lanes that look alike share a row. A quiet lane shows no interruption, wait or error.
+    With `verbose`, only lanes that look alike share a row. `is_brief` omits the lanes that show no interruption, wait
+    or error, and those that add nothing to the account.
     """
-    timeline = result.timeline
-    labels = [step.name for step in (*timeline.steps, *load_lanes(result))] + [lane.name for lane in timeline.states]
+    timeline = _essential_lanes(result) if is_brief else result.timeline
+    loads = [] if is_brief else load_lanes(result)
+    labels = [step.name for step in (*timeline.steps, *loads)] + [lane.name for lane in timeline.states]
     labels += [_label([delay]) for delay in result.delays]
     labels += [partitions_label([lane]) for lane in timeline.owners]
     if not labels:
@@ -128,15 +130,15 @@ def lane_lines(result: RunResult, *, verbose: bool = False, omits_quiet: bool = 
     axis = _Axis(TimeAxis.of(result).in_columns(columns), columns)
     limits = _RowLimits() if verbose else _USUAL_LIMITS
     rows = [
-        *_state_rows(timeline.states, axis, limits.states),
+        *_state_rows(timeline.states, axis, limits.states, is_brief=is_brief),
         *_client_rows(result.delays, axis, limits.clients, label_width),
     ]
-    if omits_quiet:
+    if is_brief:
         rows = [row for row in rows if not _is_quiet(row)]
-    steps = [*_step_rows(timeline.steps, axis, limits.steps), *_step_rows(load_lanes(result), axis, None)]
+    steps = [*_step_rows(timeline.steps, axis, limits.steps), *_step_rows(loads, axis, None)]
     scale = _scale(axis, heading)
     owners, owner_notes = _owner_rows(timeline.owners, axis, limits.owners, label_width)
-    if omits_quiet and not (steps or rows or owners):
+    if is_brief and not (steps or rows or owners):
         return []
     lines = [
         f"  {padded(row.label, label_width)}  {row.cells.ljust(axis.columns)}  {row.figures}".rstrip()
@@ -144,6 +146,27 @@ def lane_lines(result: RunResult, *, verbose: bool = False, omits_quiet: bool = 
     ]
     notes = ["LONGEST omits the start-up"] if any(map(waited_longest_at_startup, result.delays)) else []
     return [*lines, *_legend([scale, *rows, *owners], [*owner_notes, *notes], label_width + 4)]
+
+
+def _essential_lanes(result: RunResult) -> Timeline:
+    """Omit brokers that are out during a step, and coordinators and owners that the account is not about."""
+    timeline, accounts = result.timeline, result.accounts[:1]
+    events = (link for account in accounts for link in account.links if link.wait_s is None)
+    named = {name for event in events for name in event.partitions}
+    groups = {account.harm.group for account in accounts if account.harm}
+    step_periods = [period for step in timeline.steps for period in step.periods]
+
+    def is_essential(lane: StateLane) -> bool:
+        if lane.topic:
+            return lane.topic not in COORDINATOR_TOPICS or lane.name in named
+        return not all(map(repeats_step, lane.interruptions))
+
+    def repeats_step(period: Interruption) -> bool:
+        is_during_step = any(start_s <= period.end_s and period.start_s <= end_s for start_s, end_s in step_periods)
+        return period.problem == "unavailable" and is_during_step
+
+    owners = tuple(lane for lane in timeline.owners if lane.longest.value and lane.group in groups)
+    return replace(timeline, states=tuple(filter(is_essential, timeline.states)), owners=owners)
 
 
 def _is_quiet(row: _Row) -> bool:
@@ -189,9 +212,14 @@ def _captioned(marks: str, text: str, width: int) -> str:
     return marks[: first + 2] + caption + marks[first + 2 + len(caption) :]
 
 
-def _state_rows(lanes: Sequence[StateLane], axis: _Axis, limit: int | None) -> Iterator[_Row]:
+def _state_rows(lanes: Sequence[StateLane], axis: _Axis, limit: int | None, *, is_brief: bool) -> Iterator[_Row]:
+    def likeness(lane: StateLane, marks: str) -> str:
+        """In a brief result, the partitions of a topic share a row if they were out equally long."""
+        is_by_length = is_brief and lane.topic and lane.longest.value
+        return lane.longest.text(wait_text) if is_by_length else _with_leaders(lane, marks, axis)
+
     drawn = [(lane, _state_marks(lane, axis)) for lane in lanes]
-    groups = _grouped(drawn, [(lane.topic, _with_leaders(lane, marks, axis)) for lane, marks in drawn])
+    groups = _grouped(drawn, [(lane.topic, likeness(lane, marks)) for lane, marks in drawn])
     if limit is not None and len(groups) > limit:
         groups = _grouped(drawn, [lane.topic or lane.interruptions[0].problem for lane in lanes])
     for group in _limited(groups, limit):

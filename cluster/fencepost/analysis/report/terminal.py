@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 from fencepost.analysis.account.link import Account
 from fencepost.analysis.cluster.wording import count, listed
+from fencepost.analysis.outages.outage import CLIENT_KINDS
 from fencepost.analysis.outcomes.counts import ShareGroupRecords
 from fencepost.analysis.plurals import noun_for
 from fencepost.analysis.report import harm
@@ -22,6 +23,7 @@ from fencepost.analysis.report.layout import WIDTH, shortened, wrapped
 from fencepost.analysis.report.leading_check import failure_sentence, leading_check
 from fencepost.analysis.report.narration import timed_lines
 from fencepost.analysis.report.result import Anomaly, CheckResult, ProvenFact, RunResult
+from fencepost.analysis.report.unacknowledged import UnacknowledgedRecords
 from fencepost.analysis.verdicts import BY_NAME, FAIL, PASS, VerdictWords, worst
 
 REPLAY_PREFIX = "  replay: "
@@ -43,11 +45,9 @@ class _Brevity(IntEnum):
 
     FULL = 0
     BRIEF = 1
-    """Quiet lanes, and the minor parts of the wait."""
+    """Lanes that are quiet or repeat others, the minor parts of the wait, and the failures that the account tells."""
     TERSE = 2
-    """The details of the checks that went as expected, and the lanes of partitions that always had a reader."""
-    WITHOUT_OWNERS = 3
-    """The lanes of all owners, which give way only to lost, skipped or repeated records."""
+    """The details of the checks that went as expected. Owners give way to lost, skipped or repeated records."""
 
 
 class CheckText(NamedTuple):
@@ -66,35 +66,27 @@ def terminal_text(result: RunResult, *, verbose: bool = False) -> str:
     lines = _lines(result, verbose, _Brevity.FULL)
     if len(lines) <= _LINES_MAX or verbose or not result.replay:
         return "\n".join(lines)
-    shorter = [_lines(result, verbose, brevity) for brevity in _brevities(result)]
-    return "\n".join(next((lines for lines in shorter if len(lines) <= _LINES_MAX), shorter[0]))
+    brief, terse = (_lines(result, verbose, brevity) for brevity in (_Brevity.BRIEF, _Brevity.TERSE))
+    needs_terse = len(terse) <= _LINES_MAX < len(brief)
+    return "\n".join(terse if needs_terse and _has_verbose(result) else brief)
 
 
-def _brevities(result: RunResult) -> list[_Brevity]:
-    """Return the levels that a result may use. A test has no `--verbose`, so it keeps the details of its checks."""
-    if not result.replay.startswith("fencepost "):
-        return [_Brevity.BRIEF]
-    return [_Brevity.BRIEF, _Brevity.TERSE, *([_Brevity.WITHOUT_OWNERS] if result.anomalies else [])]
+def _has_verbose(result: RunResult) -> bool:
+    """A test has no `--verbose`, so its message keeps the whole account and the details of its checks."""
+    return result.replay.startswith("fencepost ")
 
 
 def _lines(result: RunResult, verbose: bool, brevity: _Brevity) -> list[str]:
     """Return the sections of a result, with a blank line between them."""
-    is_long = brevity >= _Brevity.BRIEF
+    is_long, is_terse = brevity >= _Brevity.BRIEF, brevity >= _Brevity.TERSE
+    drawn = replace(result, timeline=replace(result.timeline, owners=())) if is_terse and result.anomalies else result
     sections = (
         list(_head_lines(result, verbose)),
-        lane_lines(_with_shown_owners(result, brevity), verbose=verbose, omits_quiet=is_long),
-        list(_body_lines(result, verbose=verbose, is_long=is_long)),
-        [*_check_lines(result, verbose, is_terse=brevity >= _Brevity.TERSE), *_note_lines(result)],
+        lane_lines(drawn, verbose=verbose, is_brief=is_long),
+        list(_body_lines(result, verbose=verbose, is_brief=is_long and _has_verbose(result))),
+        [*_check_lines(result, verbose, is_terse=is_terse), *_note_lines(result)],
     )
     return [line for section in sections if section for line in ("", *section)][1:]
-
-
-def _with_shown_owners(result: RunResult, brevity: _Brevity) -> RunResult:
-    if brevity < _Brevity.TERSE:
-        return result
-    interrupted = tuple(lane for lane in result.timeline.owners if lane.longest.value)
-    owners = interrupted if brevity is _Brevity.TERSE else ()
-    return replace(result, timeline=replace(result.timeline, owners=owners))
 
 
 def _head_lines(result: RunResult, verbose: bool) -> Iterator[str]:
@@ -110,16 +102,25 @@ def _head_lines(result: RunResult, verbose: bool) -> Iterator[str]:
         yield from wrapped(sentence, 4) if index else wrapped(sentence)
 
 
-def _body_lines(result: RunResult, *, verbose: bool, is_long: bool) -> Iterator[str]:
+def _body_lines(result: RunResult, *, verbose: bool, is_brief: bool) -> Iterator[str]:
     accounts = [account for account in result.accounts if account.harm] if verbose else result.accounts[:1]
     for account in accounts:
-        yield from account_lines(account, verbose=verbose, is_brief=is_long)
+        yield from account_lines(account, verbose=verbose, is_brief=is_brief)
     if verbose:
         yield from (*wrapped("All events"), *timed_lines(result.moments)) if result.moments else ()
         yield from _outage_lines(result)
     yield from _anomaly_lines(result, accounts, verbose)
+    if is_brief:
+        untold = (records for records in result.given_up if not _is_told(records, accounts))
+        result = replace(result, given_up=tuple(untold))
     for sentence in (*record_sentences(result, verbose=verbose), *result.obstacles):
         yield from wrapped(sentence)
+
+
+def _is_told(records: UnacknowledgedRecords, accounts: Sequence[Account]) -> bool:
+    """Whether an account ends with the error of some sends. The summary has their number."""
+    endings = (link for account in accounts for link in account.links if link.kind == "gave-up")
+    return any(link.subject == records.client and link.events[0]["error"] == records.error for link in endings)
 
 
 def _change_lines(result: RunResult, verbose: bool) -> list[str]:
@@ -205,10 +206,10 @@ def _outage_lines(result: RunResult) -> Iterator[str]:
     """Describe every outage and peak."""
     for outage in result.outages:
         yield from wrapped(f"{outage.subject} {outage.harm}, from {outage.start_s:.1f}s {outage.until}")
-        yield from timed_lines(outage.events)
+        if outage.kind not in CLIENT_KINDS:  # the events of a client are those of its account
+            yield from timed_lines(outage.events)
     for client in result.clients:
         yield from wrapped(client.sentence)
-        yield from timed_lines(client.events)
 
 
 def record_sentences(result: RunResult, *, verbose: bool = False) -> Iterator[str]:
@@ -218,7 +219,8 @@ def record_sentences(result: RunResult, *, verbose: bool = False) -> Iterator[st
         if verbose or is_one_of_several or topic.blocked or topic.aborted or topic.removed or topic.unknown:
             yield str(topic)
     for group in result.groups:
-        if verbose or isinstance(group, ShareGroupRecords) or group.processed != group.total or group.aborted:
+        has_processed_all = group.processed + group.repeated == group.total
+        if verbose or isinstance(group, ShareGroupRecords) or not has_processed_all or group.aborted:
             yield str(group)
     for records in result.given_up:
         yield records.sentence
@@ -326,8 +328,11 @@ def _check_lines(result: RunResult, verbose: bool, *, is_terse: bool) -> Iterato
 
 def _lines_of_check(check: CheckResult, verbose: bool) -> Iterator[str]:
     line, outcome, details = check_text(check, verbose=verbose)
+    is_failed_condition = check.outcome == "violated" and check.expected == "holds" and not check.violations
+    if is_failed_condition and details:  # the mark already says that it failed
+        outcome, details = f"→ {details[0]}", details[1:]
     together = wrapped(f"{line}  {outcome}")
-    yield from together if len(together) == 1 else (*wrapped(line), *wrapped(outcome, 4))
+    yield from together if len(together) == 1 else (*wrapped(line), *wrapped(outcome, 4, 6))
     for detail in details:
         yield from wrapped(detail, 4, 6)
 
