@@ -4,10 +4,14 @@
 
 The parts must add up to the wait that the clients reported, and their evidence must be in the trace. The scenario then
 runs twice more. Without the steps that the account names, the wait must shrink. With only those, it must remain.
+
+An earlier step also shifts timers, such as that of a consumer's next commit. That does not make it a cause, so a wait
+also remains if the named steps lead to it with other phases of the timers, which other seeds have.
 """
 
 import logging
 import sys
+from dataclasses import replace
 from math import inf
 from random import Random
 from typing import NamedTuple
@@ -37,8 +41,9 @@ PHASE_S = {"fast": 1.5, "kafka": 3.5}
 NEIGHBORHOOD_S = 0.7
 """Another run may put a record in another partition, so the records that are sent this soon after it count too."""
 
-SLOW_FOLLOWER_RETURNS, FORMER_LEADER_WITHOUT_QUORUM = 250, 320
-"""The seeds of two rare cases."""
+OTHER_PHASES = 4
+
+RESTART_SHIFTS_A_COMMIT, SLOW_FOLLOWER_RETURNS, FORMER_LEADER_WITHOUT_QUORUM = RARE_CASES = 241, 250, 320
 
 LEADER, FOLLOWER = "leader(orders-0)", "one(followers(orders-0))"
 FAULTS = [
@@ -141,11 +146,11 @@ def refutations(document, seed, run, account):
             yield f"root: without {sorted(named)}, the wait is still {without_s:.1f} s"
     if named != all_steps:
         least_s = (1 - SHRINKAGE) * account.wait_s - PHASE_S[document["cluster"]["profile"]]
-        for repeated in (document, with_same_targets(document, run)):
-            if (only_s := longest_wait_near(run_with(repeated, named, seed), account.harm)) >= least_s:
-                break
-        else:
-            yield f"omitted: without {sorted(all_steps - named)}, the wait is only {only_s:.1f} s"
+        repeats = [(document, seed), (with_same_targets(document, run), seed)]
+        repeats += [(document, seed + 1 + number) for number in range(OTHER_PHASES)]
+        waits_s = (longest_wait_near(run_with(repeated, named, own), account.harm) for repeated, own in repeats)
+        if all(wait_s < least_s for wait_s in waits_s):
+            yield f"omitted: without {sorted(all_steps - named)}, the wait stays below {least_s:.1f} s"
 
 
 class Trial(NamedTuple):
@@ -167,10 +172,21 @@ def trial(seed):
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("seed", [*range(6), SLOW_FOLLOWER_RETURNS, FORMER_LEADER_WITHOUT_QUORUM])
+@pytest.mark.parametrize("seed", [*range(6), *RARE_CASES])
 def test_account_adds_up_and_names_the_steps_that_its_wait_needs(seed):
     tried = trial(seed)
     assert tried.problems == [], tried.text
+
+
+@pytest.mark.thorough
+def test_account_without_a_needed_step_is_refuted():
+    document = generated(RESTART_SHIFTS_A_COMMIT)
+    run = run_with(document, {"f11", "f19", "f20"}, RESTART_SHIFTS_A_COMMIT)
+    account = run.result.accounts[0]
+    assert account.steps == ("f19", "f20")
+    incomplete = replace(account, links=tuple(link for link in account.links if "f20" not in link.steps))
+    *_, last = refutations(document, RESTART_SHIFTS_A_COMMIT, run, incomplete)
+    assert last.startswith("omitted: without ['f11', 'f20']")
 
 
 if __name__ == "__main__":
