@@ -23,7 +23,7 @@ from tests.scenario.why.test_why_experiment import ONE_OF_TWO
 from tests.ui.exported_site import CHROMIUM
 
 import fencepost
-from fencepost.analysis.report.player import pack, run_messages, standalone_page
+from fencepost.analysis.report.player import pack, report_page, run_messages
 from fencepost.analysis.views.encoding import encode_message
 from fencepost.base.trace.clients import ProduceAppended
 from fencepost.base.trace.events import (
@@ -189,7 +189,8 @@ def own_scenario(address: str, path: Path, text: str) -> str:
 
 def open_trace(page: Page, path: Path, trace: list[Traced], name: str = "trace") -> None:
     packed = pack(map(encode_message, run_messages({"name": name}, {"seed": 1, "target": "local"}, trace)))
-    path.write_text(standalone_page({"runs": [{"source": {"run": name}, "packed": packed}]}), encoding="utf-8")
+    source = {"run": name}
+    path.write_text(report_page(name, "", {"source": source, "runs": [{"source": source, "packed": packed}]}), "utf-8")
     visit(page, f"{path.as_uri()}#t=999")
 
 
@@ -596,15 +597,14 @@ def test_a_report_plays_its_run_without_a_server(page: Page, tmp_path: Path) -> 
     command = [sys.executable, "-m", "fencepost", "run", "loses.yaml", "--report", "kept"]
     subprocess.run(command, cwd=tmp_path, check=True, capture_output=True, timeout=120)
     page.goto((tmp_path / "kept" / "report.html").as_uri())
-    page.get_by_role("button", name="Watch this run").click()
-    played = page.frame_locator("iframe.player")
-    expect(played.locator("#clock")).to_have_text(re.compile(r"^[01]\.\d*[1-9]"))  # before the loss
-    played.locator("#timeline .sign.cut").first.click()
-    expect(played.locator("#step")).to_contain_text("truncates")
+    click(page, "Watch from just before")
+    expect(page.locator("#clock")).to_have_text(re.compile(r"^[01]\.\d*[1-9]"))  # before the loss
+    page.locator("#timeline .sign.cut").first.click()
+    expect(page.locator("#step")).to_contain_text("truncates")
     page.reload()
-    expect(played.locator("#step")).to_contain_text("truncates")
-    played.get_by_role("button", name="Back to the report").click()
-    expect(page.locator("iframe")).to_have_count(0)
+    expect(page.locator("#step")).to_contain_text("truncates")
+    click(page, "Result")
+    expect(page.locator("#commands")).to_contain_text("fencepost run loses.yaml")
 
 
 @pytest.mark.thorough

@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from hashlib import sha256
 from pathlib import Path
 from typing import Any
+from urllib.parse import urlencode
 
 import pytest
 from starlette.testclient import TestClient
@@ -151,7 +152,12 @@ def test_saved_scenario_expects_the_observed_verdicts(client: TestClient, tmp_pa
 @pytest.mark.parametrize("route", ["scenario", "html"])
 def test_programs_are_never_started(client: TestClient, scenario: Path, tmp_path: Path, route: str) -> None:
     change = f"clients/app={{run: [touch, {tmp_path / 'ran'}]}}"
-    response = client.get(f"/api/{route}", params={"token": TOKEN, "scenario": str(scenario), "set": change})
+    source = {"scenario": str(scenario), "set": change}
+    if route == "html":
+        body = {"name": "", "text": "", "queries": [urlencode(source)]}
+        response = client.post("/api/html", params={"token": TOKEN}, json=body)
+    else:
+        response = client.get("/api/scenario", params={"token": TOKEN, **source})
     assert response.status_code == 400
     assert "never start programs" in response.json()["cause"]
     assert not (tmp_path / "ran").exists()

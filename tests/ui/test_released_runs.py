@@ -2,10 +2,13 @@
 
 import json
 import tarfile
+import zipfile
 from pathlib import Path
 
 import pytest
 from tests.ui.test_page_server import client, steps_of, watched  # noqa: F401  # `client` is a fixture
+
+from fencepost.ui.runs.saved_results import saved_comparison
 
 RELEASED = Path(__file__).parents[1] / "server" / "storage" / "released"
 RELEASES = [
@@ -26,3 +29,15 @@ def test_released_run_plays_to_its_stored_result(client, tmp_path, release):  # 
     (summary,) = [message["summary"] for message in messages if "summary" in message]
     assert summary["sentences"][0].startswith("Sends of p1 waited up to 1.")
     assert summary["closing"] == f"PASS: {len(stored['checks'])} checks hold."
+
+
+def test_released_sweep_without_a_summary_is_read_from_its_report(tmp_path):
+    with zipfile.ZipFile(Path(__file__).parent / "released" / "sweep-0555ec8.zip") as archive:
+        archive.extractall(tmp_path)
+    comparison = saved_comparison(tmp_path)
+    assert comparison["sentences"][0].startswith("4 of 6 runs lost records")
+    assert [(row["labels"], row["cells"][0]["text"]) for row in comparison["rows"]] == [
+        (["0"], "4"),
+        (["1"], "4"),
+        (["all"], "0"),
+    ]

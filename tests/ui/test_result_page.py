@@ -8,7 +8,7 @@ import pytest
 from playwright.sync_api import expect
 from tests.cli.in_process import run_in_process
 from tests.ui.exported_site import CHROMIUM, browser_page
-from tests.ui.test_page_in_browser import AXE, click, download, served
+from tests.ui.test_page_in_browser import AXE, click, served
 
 from fencepost.analysis.report.player import asset
 from fencepost.analysis.report.summary.of_table import comparison_summary
@@ -169,14 +169,6 @@ def test_link_to_a_comparison_has_the_figures_of_the_same_variants(visit):
     expect(page.locator("#results td:has(.amount)")).to_have_text(saved)
     click(page, "Follow a lost record")
     expect(page.locator(".outcome").last).to_contain_text("Acknowledged, then lost")
-
-
-def test_downloaded_comparison_has_the_same_headline_and_figures(visit, tmp_path):
-    page = visit("scenario=demo&b-scenario=demo&b-variant=acks-1", "#results td:has(.amount)")
-    stated = page.locator("#headline, #results td")
-    online = stated.all_text_contents()
-    page.goto(download(page, "Download as HTML", tmp_path / "run.html").as_uri())
-    expect(stated).to_have_text(online)
 
 
 def test_messages_open_on_the_failed_check(visit):

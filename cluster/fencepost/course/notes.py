@@ -92,7 +92,7 @@ def teachers_notes(lessons: Sequence[RecordedLesson]) -> str:
     runs = [{"source": {"scenario": one.name}, "packed": one.packed} for one in lessons if one.moments]
     if runs:
         data = f'<script type="application/json" id="embedded">{script_json({"runs": runs})}</script>'
-        parts += [_HATCH, import_map(), data, '<script type="module">import "notes.js";</script>']
+        parts += [_HATCH, import_map("notes.js"), data, '<script type="module">import "notes.js";</script>']
     return "".join(parts) + "</html>\n"
 
 

@@ -6,7 +6,8 @@ from dataclasses import replace
 from pathlib import Path
 
 from fencepost.analysis.report import CheckResult
-from fencepost.analysis.report.html.page import render_page, summarize_run
+from fencepost.analysis.report.html.page import ReportedRun, render_page
+from fencepost.analysis.report.html.replay import replay_of
 from fencepost.lab.output_files import write_page
 from fencepost.scenario import Document, Run
 
@@ -20,7 +21,7 @@ def with_failure(run: Run, failure: str) -> Run:
 def render_report(document: Document, run: Run) -> str:
     """Return the report as one self-contained page."""
     document = {"clients": {}, **document}
-    return render_page(document, [summarize_run(run.result, document, run.trace, ())])
+    return render_page(document, [ReportedRun(run.result, replay_of(run.result, document, run.trace).packed)])
 
 
 def write_report(path: Path, document: Document, run: Run) -> Path:

@@ -18,7 +18,6 @@ from tests.analysis.outcomes.traced_partition import commit
 import fencepost
 from fencepost.analysis.causes import contract
 from fencepost.analysis.report import terminal_text
-from fencepost.analysis.report.html.page import render_page, summarize_run
 from fencepost.base.trace.clients import ProduceCompleted
 from fencepost.scenario import make_plan, read_document, run_in_simulation, run_story
 from fencepost.testing.sim import Sim
@@ -505,15 +504,13 @@ def test_leader_that_missed_a_compacted_marker_is_the_cause(successor, anomaly, 
 
 
 @pytest.mark.thorough
-def test_json_and_report_refer_to_the_events_of_a_cause():
+def test_json_refers_to_the_events_of_a_cause():
     case = CASES["acks=1"]
-    plan, run = simulate(case.text, *case.broken)
+    _, run = simulate(case.text, *case.broken)
     (fact,) = next(one for one in run.result.to_json()["anomalies"] if one["name"] == "unseen")["proof"]
     (event,) = json.loads(json.dumps(fact["events"]))
     assert (fact["kind"], event["kind"], event["role"]) == ("TookOver", "PartitionRoleChanged", "leader")
     assert event in [one.to_json() for one in run.trace]
-    page = render_page(plan.document, [summarize_run(run.result, plan.document, run.trace)])
-    assert f'href="#watch=1&amp;t={fact["at_s"]:.6f}"' in page
 
 
 @pytest.mark.thorough

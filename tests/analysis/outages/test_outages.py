@@ -10,7 +10,6 @@ from tests.scenario.run.test_what_a_result_says import HEADER, run
 from fencepost.analysis.outages.periods import Period, simultaneous
 from fencepost.analysis.report import terminal_text
 from fencepost.analysis.report.terminal import closing_line
-from fencepost.analysis.report.variants import compare
 from fencepost.scenario import ScenarioError, read_document, run_story
 
 SHOP = "clients:\n  shop: {produce: orders, rate: 5/s}\n"
@@ -46,7 +45,6 @@ def test_group_waits_for_its_offsets_partition_and_the_verdict_stays():
     assert closing_line([broken]) == "PASS: 3 checks hold. None of them limits outages."
     assert json.loads(json.dumps(broken.to_json()))["outages"][0]["kind"] == "group"
     assert fixed.outages == ()
-    assert compare([broken, fixed]).clients == [("group", "billing")]
 
 
 @pytest.mark.thorough

@@ -152,12 +152,6 @@ def test_comparison_states_both_sides_of_a_trade_off():
     assert headline[1].startswith("With acks=all, sends of shop waited up to 20 s.")
 
 
-def test_comparison_shows_the_client_that_differs_and_not_only_the_slowest():
-    slowest = delay("bulk", [30] * 10)
-    results = [variant("all", slowest, delay(waits=[5] * 10)), variant("1", slowest, delay())]
-    assert compare(results).clients == [("producer", "shop")]
-
-
 def test_variants_with_several_differences_keep_their_names():
     other = replace(variant("1", delay()), changes=("clients/shop/acks=1", "duration=9s"))
     assert compare([variant("all", delay()), other]).labels == ["as written", "acks-1"]

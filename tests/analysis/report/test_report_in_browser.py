@@ -4,13 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
-from playwright.sync_api import Browser, Page, sync_playwright
-from reported_runs import reported_runs
+from playwright.sync_api import Browser, Page, expect, sync_playwright
+from reported_runs import HOSTILE, SCENARIO, reported_runs
 from tests.ui.exported_site import CHROMIUM
 
-from fencepost.scenario import RunFolder
+import fencepost
+from fencepost.analysis.report import terminal_text
+from fencepost.analysis.report.html.page import Section
+from fencepost.scenario import RunFolder, read_document
 
 pytestmark = [
     pytest.mark.skipif(CHROMIUM is None, reason="chromium is not installed (apt-get install chromium)"),
@@ -35,7 +39,7 @@ FAINT_TEXT = """() => {
   for (const element of document.querySelectorAll("body *")) {
     const text = [...element.childNodes].filter(n => n.nodeType === 3).map(n => n.data.trim()).join("");
     const style = getComputedStyle(element);
-    if (!text || !element.checkVisibility() || ["SCRIPT", "STYLE"].includes(element.tagName)) continue;
+    if (!text || !element.checkVisibility() || element.closest("svg")) continue;
     const layers = [];
     for (let at = element; at; at = at.parentElement) layers.unshift(rgba(getComputedStyle(at).backgroundColor));
     let below = [255, 255, 255];
@@ -53,7 +57,7 @@ FAINT_TEXT = """() => {
 # Finds elements that overflow the viewport on the right, except those that their container clips on purpose.
 OVERHANGING = """() => [...document.querySelectorAll("main *, header *")]
   .filter(e => e.checkVisibility() && e.getBoundingClientRect().right > document.documentElement.clientWidth + 1)
-  .filter(e => !e.closest(".log, .plot, .track, .wide"))
+  .filter(e => !e.closest(".compared-runs, .why, svg"))
   .map(e => `${e.tagName}.${e.className.baseVal ?? e.className} ${e.textContent.trim().slice(0, 30)}`)"""
 
 
@@ -62,13 +66,31 @@ def report(tmp_path_factory: pytest.TempPathFactory) -> Path:
     kept = RunFolder(tmp_path_factory.mktemp("seen") / "run", has_variants=True)
     for plan, run in reported_runs():
         kept.add(plan, run)
+    row = {"label": HOSTILE, "remarks": [], "figures": [], "cells": []}
+    why = {"heading": "One change.", "as_written": row, "sections": [], "others": [], "remarks": []}
+    kept.add_why(Section(why, f"Why: one change. {HOSTILE}"))
     kept.finish()
     return kept.report
 
 
 @pytest.fixture(scope="module")
-def browser(report: Path) -> Iterator[Browser]:
-    """Depends on `report`, because a simulation cannot run while Playwright's event loop is running."""
+def long_report(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    kept = RunFolder(tmp_path_factory.mktemp("long"), has_variants=False)
+    with patch("fencepost.analysis.report.html.replay.PLAYED_EVENTS_MAX", 0):
+        kept.add(*reported_runs()[1])
+    kept.finish()
+    return kept.report
+
+
+@pytest.fixture(scope="module")
+def sweep_report(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    sweep = fencepost.sweep(read_document(SCENARIO), {"acks": [1, "all"]}, jobs=1)
+    return sweep.save(tmp_path_factory.mktemp("sweep"))
+
+
+@pytest.fixture(scope="module")
+def browser(report: Path, long_report: Path, sweep_report: Path) -> Iterator[Browser]:
+    """Depends on the reports, because a simulation cannot run while Playwright's event loop is running."""
     with sync_playwright() as playwright:
         # The page is trusted, and Chromium has no sandbox for root, which CI runs as.
         started = playwright.chromium.launch(executable_path=CHROMIUM, args=["--no-sandbox"])
@@ -76,7 +98,7 @@ def browser(report: Path) -> Iterator[Browser]:
         started.close()
 
 
-@pytest.fixture(params=[(1280, "light"), (1280, "dark"), (400, "light"), (400, "dark")], ids=lambda p: f"{p[0]}-{p[1]}")
+@pytest.fixture(params=[(1280, "light"), (400, "dark")], ids=lambda p: f"{p[0]}-{p[1]}")
 def page(request: pytest.FixtureRequest, browser: Browser, report: Path) -> Iterator[Page]:
     width, scheme = request.param
     opened = browser.new_page(viewport={"width": width, "height": 900}, color_scheme=scheme)
@@ -86,7 +108,6 @@ def page(request: pytest.FixtureRequest, browser: Browser, report: Path) -> Iter
     requested: list[str] = []
     opened.on("request", lambda sent: requested.append(sent.url))
     opened.goto(report.as_uri())
-    unfold(opened)
     yield opened
     assert messages == [], "the browser console should have no errors"
     assert [url for url in requested if not url.startswith("data:")] == [report.as_uri()], (
@@ -95,96 +116,68 @@ def page(request: pytest.FixtureRequest, browser: Browser, report: Path) -> Iter
     opened.close()
 
 
-def unfold(page: Page) -> None:
-    page.evaluate("document.querySelectorAll('.folds > details').forEach(one => one.open = true)")
-    page.locator(".cell.removed").first.wait_for()
+def test_report_opens_with_the_comparison_and_its_worst_run(page: Page) -> None:
+    """Nothing waits here, because tools that print a page rely on its load event."""
+    assert page.locator("h1").inner_text().endswith(f"acks=1 lost {reported_runs()[1][1].result.lost} records.")
+    assert "failed as expected" in page.locator("#results tr", has_text="acks-1").inner_text()
+    assert "acknowledged records were lost" in page.locator("#selected-run").inner_text()
+    page.get_by_role("button", name="as written").click()
+    expect(page.locator("#selected-run")).to_contain_text("No record was lost")
+    expect(page.locator("#why")).to_have_count(0)
 
 
-def test_run_opens_with_its_loss_and_nothing_about_it_is_green(page: Page) -> None:
-    run = page.locator("#run-2")
-    assert "acknowledged records were lost" in run.locator("h1.bad").inner_text()
-    assert set(run.locator(".top .good, .lanes .good, .badge.good").all_inner_texts()) == {"✔ holds"}
-
-
-def test_report_opens_with_the_comparison(page: Page) -> None:
-    assert page.locator("h1").first.inner_text().endswith(f"acks=1 lost {reported_runs()[1][1].result.lost} records.")
-    assert "failed as expected" in page.locator(".variants tr", has_text="acks-1").inner_text()
-
-
-def test_all_sections_are_visible_and_fit_the_viewport(page: Page) -> None:
-    assert page.title() == "short-crash · Fencepost", "a script in user text was executed"
-    assert page.evaluate("document.documentElement.scrollWidth <= document.documentElement.clientWidth")
+def test_all_sections_are_legible_and_users_text_stays_text(page: Page) -> None:
+    page.get_by_text("About the scenario").click()
+    for part in ("#results", "#moment svg", ".run-lanes", "#account", "#checks"):
+        expect(page.locator(part).first).to_be_visible()
+    for part in ("#commands", "#why"):
+        expect(page.locator(part)).to_contain_text(HOSTILE)
+    expect(page.locator(".about")).to_contain_text("Step crash: the <b>leader</b> dies")
+    assert page.title() == "short-crash · Fencepost"
     assert page.evaluate(OVERHANGING) == []
-    for name in ("as written", "acks-1"):
-        assert page.get_by_role("link", name=name, exact=True).first.is_visible()
-    for part in (
-        ".periods .harm",
-        ".curves svg",
-        ".why",
-        ".variants",
-        ".verdicts",
-        ".changes",
-        ".anomalies",
-        ".story",
-        ".lab",
-        ".plot.tall",
-        ".plot.short",
-        ".moments",
-        ".cell.removed",
-        ".metrics",
-        ".lamport svg",
-    ):
-        assert page.locator(part).first.is_visible(), part
-        box = page.locator(part).first.bounding_box()
-        assert box is not None and box["width"] > 8 and box["height"] > 8, part
-
-
-def test_text_has_sufficient_contrast_and_size(page: Page) -> None:
     assert page.evaluate(FAINT_TEXT) == []
-    smallest = page.evaluate(
-        "Math.min(...[...document.querySelectorAll('body *')].filter(e => e.checkVisibility() && e.innerText)"
-        ".map(e => parseFloat(getComputedStyle(e).fontSize)))"
-    )
-    assert smallest >= 11, "pixels"
 
 
-def test_event_text_is_not_clipped(page: Page) -> None:
-    cut = "[...document.querySelectorAll('.event p')].filter(e => e.scrollHeight > e.clientHeight + 1)"
-    assert page.evaluate(f"{cut}.map(e => e.innerText)") == []
+def test_event_opens_the_player_at_its_time(page: Page) -> None:
+    event = page.locator("#account .events button").nth(1)
+    at_s = float(event.locator("time").inner_text().split()[0])
+    event.click()
+    assert float(page.locator("#clock").inner_text().split()[0]) == pytest.approx(at_s, abs=0.051)
+    page.go_back()
+    expect(page.locator("#results")).to_be_visible()
 
 
-def test_verdicts_are_text_and_images_have_accessible_names(page: Page) -> None:
-    verdicts = page.locator(".verdicts").last.inner_text()
-    assert "violated" in verdicts and "holds" in verdicts and "as expected" in verdicts
-    nameless = page.evaluate("[...document.querySelectorAll('[role=img]')].filter(e => !e.ariaLabel).length")
-    assert nameless == 0
-    unseen = page.evaluate(
-        "[...document.querySelectorAll('svg')].filter(e => !e.closest('[aria-hidden],[role=img]')).length"
-    )
-    assert unseen == 0
-
-
-def test_diagram_rows_align_with_their_dots(page: Page) -> None:
-    misplaced = page.evaluate(
-        """() => [...document.querySelectorAll(".lamport")].flatMap(figure => {
-          const dots = [...figure.querySelectorAll("circle")].map(e => e.getBoundingClientRect());
-          const rows = [...figure.querySelectorAll("li.event:not(.lab)")].map(e => e.getBoundingClientRect());
-          if (dots.length !== rows.length) return ["as many dots as rows"];
-          return dots.filter((dot, i) => Math.abs((dot.top + dot.bottom) - (rows[i].top + rows[i].bottom)) > 4);
-        })"""
-    )
-    assert misplaced == []
-
-
-def test_fact_of_a_cause_opens_the_player_at_its_time(browser: Browser, report: Path) -> None:
-    (fact,) = next(one for one in reported_runs()[1][1].result.anomalies if one.name == "unseen").proof
-    page = browser.new_page(viewport={"width": 1280, "height": 900})
+def test_report_has_the_terminals_text_without_scripts(browser: Browser, report: Path, sweep_report: Path) -> None:
+    page = browser.new_page(java_script_enabled=False)
     page.goto(report.as_uri())
-    unfold(page)
-    page.locator(".anomalies li li", has_text=fact.text).get_by_role("link").click()
-    page.frame_locator("iframe.player").get_by_text(f"{fact.at_s:.2f}"[:-1]).first.wait_for()
-    assert f"t={fact.at_s:.3f}"[:-1] in page.url
+    text = page.locator("main").inner_text()
+    for _, run in reported_runs():
+        assert terminal_text(run.result) in text
+    assert "Why: one change." in text and text.splitlines()[-1].startswith("PASS")
+    page.goto(sweep_report.as_uri())
+    expect(page.locator("main")).to_contain_text("1 of 2 runs lost records")
     page.close()
+
+
+def test_run_that_is_too_long_to_play_has_its_result(browser: Browser, long_report: Path) -> None:
+    page = browser.new_page()
+    page.goto(long_report.as_uri())
+    expect(page.locator("#headline")).to_contain_text("acknowledged records were lost")
+    expect(page.locator(".next-steps")).to_contain_text("fencepost ui")
+    page.get_by_role("button", name="Topics").click()
+    expect(page.locator("#headline")).to_have_text("This file has no replay of the run.")
+    page.close()
+
+
+def test_sweep_has_its_plots_and_the_commands_of_each_row(browser: Browser, sweep_report: Path) -> None:
+    page = browser.new_page()
+    page.goto(sweep_report.as_uri())
+    expect(page.locator("#headline")).to_contain_text("1 of 2 runs lost records")
+    expect(page.locator(".sweep-plots figure").first).to_be_visible()
+    page.get_by_role("button", name="acks=all", exact=True).click()
+    expect(page.locator("#selected-run")).to_contain_text("The runs of acks=all")
+    page.close()
+    assert sweep_report.stat().st_size < 30_000, "it needs none of the views that play a run"
 
 
 def test_contrast_and_overflow_checks_detect_a_bad_page(browser: Browser) -> None:

@@ -8,8 +8,7 @@ from tests.analysis.report.test_lanes import crash, delay, row
 from tests.scenario.run.test_what_a_result_says import run
 
 from fencepost.analysis.outages.delay import Lane
-from fencepost.analysis.report.html.chart_page import time_ticks
-from fencepost.analysis.report.html.lane_chart import lane_chart
+from fencepost.analysis.report.html.lane_chart import lane_chart, time_ticks
 from fencepost.analysis.report.lanes import lane_lines
 from fencepost.analysis.report.result import Overtime
 from fencepost.analysis.report.time_axis import TimeAxis

@@ -47,7 +47,7 @@ def test_result_prints_the_command_for_its_lost_record_and_the_saved_run_agrees(
     of_folder = Shell(home).run("trace", str(folder), "--json")
     assert messages_in(of_scenario.stdout)[0]["fields"]["acks"] == 1
     assert (of_folder.stdout, of_folder.stderr) == (of_scenario.stdout, "")
-    assert "Each arrow is a recorded message" in (folder / "report.html").read_text()
+    assert '"api": "Produce"' in (folder / "report.html").read_text()
 
 
 @pytest.mark.parametrize("reason", ["another trace hash", "starts programs"])

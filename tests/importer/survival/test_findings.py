@@ -5,7 +5,7 @@ import re
 
 import pytest
 import yaml
-from playwright.sync_api import sync_playwright
+from playwright.sync_api import expect, sync_playwright
 from tests.importer.survival.generated_clusters import document_of, results_of
 from tests.scenario.run.test_run_command import fencepost
 from tests.ui.exported_site import CHROMIUM
@@ -266,14 +266,14 @@ def test_matrix_is_filtered_by_topic_failure_and_effect(saved):
         page = playwright.chromium.launch(executable_path=CHROMIUM, args=["--no-sandbox"]).new_page()
         page.goto((saved[0] / "report.html").as_uri())
         assert page.locator("main h1").first.inner_text().startswith("3 of 6 topics do not survive")
-        assert page.locator("header.top:visible").count() == 1, "the runs are folded"
+        assert page.locator("#results tbody tr").count() == len(list(saved[0].glob("*/result.json")))
         names = page.locator("#matrix tbody th")
         assert sorted(names.all_text_contents()) == sorted([*TOPICS, "__transaction_state"])
         page.select_option("#matrix [name=failure]", label="b3")
         page.select_option("#matrix [name=effect]", label="stays down")
-        assert names.all_text_contents() == ["tmp.a", "strict"]
+        expect(names).to_have_text(["tmp.a", "strict"])
         page.fill("#matrix [name=topic]", "TMP")
-        assert page.locator("#matrix td").all_text_contents() == ["RW"]
+        expect(page.locator("#matrix td")).to_have_text(["RW"])
 
 
 @pytest.mark.thorough

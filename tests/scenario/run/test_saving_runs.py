@@ -4,7 +4,6 @@ import base64
 import gzip
 import json
 from dataclasses import replace
-from functools import partial
 from unittest.mock import Mock
 
 import pytest
@@ -12,7 +11,7 @@ import typer
 
 from fencepost.analysis.clients.trace_model import TraceModel
 from fencepost.analysis.report.html import replay
-from fencepost.analysis.report.html.page import render_page, summarize_run
+from fencepost.analysis.report.html.replay import replay_of
 from fencepost.base.trace.events import RecordConsumed
 from fencepost.base.trace_lines import decode_lines
 from fencepost.cli.experiments.check import check
@@ -21,7 +20,6 @@ from fencepost.cli.runs.single_run import run_and_save
 from fencepost.lab.errors import LabError
 from fencepost.lab.output_files import write_own
 from fencepost.lab.text_files import file_lines
-from fencepost.runtime.cache_directory import CacheDirectory
 from fencepost.scenario import RunFolder, make_plan, read_document, run_in_simulation
 from fencepost.scenario.run.output import run_files, run_folder
 from fencepost.scenario.run.output.message_log import MessageLog
@@ -46,9 +44,10 @@ def finished():
     return plan, run_in_simulation(plan, 1, "", on_message=messages.append), messages
 
 
-def unpacked(report):
-    head, *batches, summary, end = map(json.loads, gzip.decompress(base64.b64decode(report.packed)).splitlines())
-    return replace(report, packed=""), head, [frame for batch in batches for frame in batch["steps"]], end | summary
+def frames_of(packed):
+    head, *batches, summary, end = map(json.loads, gzip.decompress(base64.b64decode(packed)).splitlines())
+    assert "head" in head and "summary" in summary and "end" in end
+    return [frame for batch in batches for frame in batch["steps"]]
 
 
 @pytest.mark.thorough
@@ -58,9 +57,9 @@ def test_saving_a_run_does_not_change_it(finished, tmp_path):
     assert replace(again.result, wall_s=run.result.wall_s) == run.result
     assert run.trace == decode_lines((tmp_path / "events.jsonl").read_bytes())
     assert decode_lines((tmp_path / "messages.jsonl").read_bytes()) == messages
-    expected = summarize_run(run.result, plan.document, run.trace, messages)
+    expected = replay_of(run.result, plan.document, run.trace, messages)
     played = base64.b64encode((tmp_path / run_folder.PLAYED_FILE).read_bytes())
-    assert unpacked(replace(expected, packed=played))[2] == unpacked(expected)[2]
+    assert frames_of(played) == frames_of(expected.packed)
 
 
 EVENTFUL = [
@@ -79,9 +78,8 @@ def test_report_from_the_model_of_the_checks_equals_that_of_the_saved_trace(chan
     monkeypatch.setattr(TraceModel, "apply", lambda model, *events: (applied.extend(events), apply(model, *events)))
     run = run_and_save("sim", plan, 1, "", saved)
     (_, _, messages), shared = saved.add.call_args.args, saved.add.call_args.kwargs["replay"]
-    report = summarize_run(run.result, plan.document, run.trace, messages, replay=shared)
     assert applied == run.trace, "each event is applied once"
-    assert report == summarize_run(run.result, plan.document, run.trace, messages)
+    assert shared == replay_of(run.result, plan.document, run.trace, messages)
     assert replace(run_in_simulation(plan, 1, "").result, wall_s=run.result.wall_s) == run.result
 
 
@@ -103,14 +101,13 @@ def test_verdict_is_shown_before_the_report_is_built_and_a_closed_pipe_loses_no_
 def test_only_a_run_beyond_the_limit_has_a_report_without_frames(finished, monkeypatch):
     plan, run, messages = finished
     monkeypatch.setattr(replay, "PLAYED_EVENTS_MAX", len(run.trace))
-    full = summarize_run(run.result, plan.document, run.trace, messages)
-    assert unpacked(full)[2]
+    full = replay_of(run.result, plan.document, run.trace, messages)
+    assert full.has_frames and frames_of(full.packed)
     monkeypatch.setattr(replay, "PLAYED_EVENTS_MAX", len(run.trace) - 1)
-    assert summarize_run(run.result, plan.document, run.trace, messages) == replace(full, packed="")
     saved = Mock()
     run_and_save("sim", plan, 1, "", saved)
-    dropped = saved.add.call_args.kwargs["replay"]
-    assert summarize_run(run.result, plan.document, run.trace, messages, replay=dropped) == replace(full, packed="")
+    for dropped in (replay_of(run.result, plan.document, run.trace, messages), saved.add.call_args.kwargs["replay"]):
+        assert (dropped.has_frames, frames_of(dropped.packed), dropped.metric_rows) == (False, [], full.metric_rows)
 
 
 @pytest.mark.thorough
@@ -122,9 +119,9 @@ def test_messages_in_a_temporary_file_change_neither_the_run_nor_its_frames(fini
     again = run_and_save("sim", plan, 1, "", SavedRuns.of(tmp_path, plan, 1, has_variants=False))
     assert again.result.trace_hash == run.result.trace_hash
     assert (tmp_path / run_folder.MESSAGES_FILE).read_text().count("\n") == len(list(messages))
-    expected = summarize_run(run.result, plan.document, run.trace, messages)
+    expected = replay_of(run.result, plan.document, run.trace, messages)
     played = base64.b64encode((tmp_path / run_folder.PLAYED_FILE).read_bytes())
-    assert unpacked(replace(expected, packed=played))[2] == unpacked(expected)[2] != []
+    assert frames_of(played) == frames_of(expected.packed) != []
 
 
 @pytest.mark.thorough
@@ -234,11 +231,11 @@ def test_restarted_broker_does_not_count_as_leader_until_it_serves():
 @pytest.mark.thorough
 def test_a_compressed_trace_gives_the_same_result_and_report(finished, monkeypatch):
     plan, run, _ = finished
-    events, report = list(run.trace), summarize_run(run.result, plan.document, run.trace)
+    events, report = list(run.trace), replay_of(run.result, plan.document, run.trace)
     monkeypatch.setattr("fencepost.base.trace.selection._BLOCK_SIZE", 100)
     again = run_in_simulation(plan, 1, "")
     assert again.trace == events and again.trace[0] is not next(iter(again.trace))
-    assert summarize_run(replace(again.result, wall_s=run.result.wall_s), plan.document, again.trace) == report
+    assert replay_of(replace(again.result, wall_s=run.result.wall_s), plan.document, again.trace) == report
 
 
 @pytest.mark.thorough
@@ -256,18 +253,3 @@ def test_saving_into_a_used_folder_removes_the_files_of_the_earlier_run(finished
         write_own(tmp_path / name, "stale")
     run_folder.RunFolder(tmp_path, has_variants=False).add(plan, run)
     assert [path.name for path in tmp_path.iterdir() if path.read_bytes() == b"earlier"] == []
-
-
-@pytest.mark.thorough
-def test_report_is_the_same_with_an_empty_a_filled_a_damaged_and_an_unwritable_template_cache(finished, tmp_path):
-    plan, run, _ = finished
-    render = partial(render_page, plan.document, [summarize_run(run.result, plan.document, run.trace)])
-    expected = render()
-    assert render(CacheDirectory(tmp_path)) == render(CacheDirectory(tmp_path)) == expected
-    (cached,) = (one for one in tmp_path.iterdir() if b"<html" in one.read_bytes())
-    intact = cached.read_bytes()
-    for damaged in (intact[:30], intact[:200], intact.replace(b"<html", b"<lost")):
-        cached.write_bytes(damaged)
-        assert render(CacheDirectory(tmp_path)) == expected
-        assert cached.read_bytes() != damaged
-    assert render(CacheDirectory(cached / "unwritable")) == expected

@@ -11,13 +11,13 @@ import pytest
 
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.report import CheckResult, Outcome, terminal_text
-from fencepost.analysis.report.html.page import render_page, summarize_run
 from fencepost.base.trace.events import StepFired
 from fencepost.scenario import ScenarioError, make_plan, read_document, run_in
 from fencepost.scenario.language.conditions.expressions import Scope
 from fencepost.scenario.run.checks.doubts import Found, RunFacts, settle
 from fencepost.scenario.run.checks.lower_bounds import LongerWaits
 from fencepost.scenario.run.checks.verdicts import checks_of_steps
+from fencepost.testing.html_report import render_report
 
 SCENARIO = """
 lab: v1
@@ -45,7 +45,7 @@ def test_unfired_steps_are_reported_with_reason() -> None:
     reported = terminal_text(run.result)
     assert "○ step crash did not fire" in reported
     assert "? steps: finally every required step ran" in reported and "without crash, wrong-way" in reported
-    page = render_page(document, [summarize_run(run.result, {"clients": {}, **document}, run.trace)])
+    page = render_report(document, run)
     assert "step crash did not fire" in page
     assert re.search(r"slow b\d, b\d → b\d", page), "a link's two ends are shown separately"
 

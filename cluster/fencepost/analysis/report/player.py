@@ -12,9 +12,10 @@ import json
 import posixpath
 import re
 import zlib
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from hashlib import blake2b
+from html import escape
 from pathlib import Path
 from typing import Any
 
@@ -52,8 +53,13 @@ _CLIENT_CONFIGS = (
 """The client configs that the views need. Others, such as passwords and environments, stay out of HTML files."""
 
 _EMBEDDED = "<!-- embedded -->"
+_MAIN_SCRIPT = '<script type="module" src="static/main.js"></script>'
+_REPORT_POLICY = (
+    '<meta http-equiv="Content-Security-Policy" '
+    """content="default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline' data:">"""
+)
 _ICON = re.compile(r'<link rel="icon"[^>]*>\n')
-_STYLESHEET = re.compile(r'<link rel="stylesheet" href="static/([a-z]+\.css)">')
+_STYLESHEET = re.compile(r'<link rel="stylesheet" href="static/([a-z]+\.css)">\n')
 _IMPORT = re.compile(r'from "(\.[\w./-]+\.js)";')
 _JSDOC = re.compile(r"/\*\*.*?\*/", re.DOTALL)
 _INDENTATION_AND_COMMENT = re.compile(r"\n *(?://.*)?")
@@ -148,32 +154,70 @@ def script_json(value: object) -> str:
     return json.dumps(value).replace("<", "\\u003c")
 
 
-def import_map() -> str:
-    """Return a script element that holds all modules as data URLs, because a local file cannot import other files."""
-    names = sorted(path.relative_to(ASSETS).as_posix() for path in ASSETS.rglob("*.js"))
-    imports = script_json({"imports": {name: _data_url(name) for name in names}})
-    return f'<script type="importmap" id="modules">{imports}</script>'
+def import_map(entry: str) -> str:
+    """Return a script element that holds modules as data URLs, because a local file cannot import other files."""
+    urls = {
+        name: f"data:text/javascript;base64,{base64.b64encode(source.encode()).decode()}"
+        for name, source in _modules(entry).items()
+    }
+    return f'<script type="importmap">{script_json({"imports": urls})}</script>'
 
 
-def _data_url(name: str) -> str:
-    folder = posixpath.dirname(name)
-    source = _IMPORT.sub(lambda match: f'from "{posixpath.normpath(posixpath.join(folder, match[1]))}";', asset(name))
-    source = _JSDOC.sub("", _INDENTATION_AND_COMMENT.sub("\n", f"\n{source}")[1:])
-    return f"data:text/javascript;base64,{base64.b64encode(source.encode()).decode()}"
+def _modules(entry: str) -> dict[str, str]:
+    """Return the source of a module and of all that it imports, by the names that those sources use."""
+    sources: dict[str, str] = {}
+    pending = [entry]
+    while pending:
+        name = pending.pop()
+        if name not in sources:
+            sources[name], imported = _linked(name)
+            pending += imported
+    return sources
 
 
-def page_shell() -> str:
-    """Return the UI's page with its styles inline. The import map and the data still have to be inserted."""
-    page = _STYLESHEET.sub(lambda match: f"<style>\n{asset(match[1])}</style>", _ICON.sub("", asset("index.html")))
-    return page.replace(' src="static/main.js">', '>import "main.js";')
+def _linked(name: str) -> tuple[str, list[str]]:
+    """Return a module without comments and relative imports, and the modules that it imports."""
+    imported = []
+
+    def absolute(match: re.Match[str]) -> str:
+        imported.append(posixpath.normpath(posixpath.join(posixpath.dirname(name), match[1])))
+        return f'from "{imported[-1]}";'
+
+    source = _JSDOC.sub("", _INDENTATION_AND_COMMENT.sub("\n", f"\n{asset(name)}")[1:])
+    return _IMPORT.sub(absolute, source), imported
 
 
 def standalone_page(embedded: Mapping[str, Any]) -> str:
-    """Return the UI as one file. `embedded` has `runs` or a `library`, as app/backend.js describes."""
-    data = f'<script type="application/json" id="embedded">{script_json(embedded)}</script>'
+    """Return the UI of an exported course as one file. app/backend.js describes `embedded`."""
+    page = _STYLESHEET.sub(lambda match: f"<style>\n{asset(match[1])}</style>", _ICON.sub("", asset("index.html")))
     # This module starts loading the simulator, which then need not wait for all the others.
     engine = '<script type="module">import "app/backend.js";</script>' if embedded.get("engine") else ""
-    return page_shell().replace(_EMBEDDED, import_map() + data + engine)
+    scripts = import_map("main.js") + _data_script(embedded) + engine
+    return page.replace(_MAIN_SCRIPT, '<script type="module">import "main.js";</script>').replace(_EMBEDDED, scripts)
+
+
+def report_page(
+    name: str, text: str, embedded: Mapping[str, Any], *, entry: str = "main.js", stylesheets: Sequence[str] = ()
+) -> str:
+    """Return the Result page as one file, which shows `text` if scripts are off. app/backend.js describes `embedded`.
+
+    The file has the modules that `entry` needs, and by default all stylesheets. report.js unpacks them.
+    """
+    page = asset("index.html")
+    style = "".join(map(asset, stylesheets or _STYLESHEET.findall(page)))
+    code = pack([json.dumps({"entry": entry, "modules": _modules(entry), "style": style})], level=4)
+    parts = {
+        "<title>Fencepost</title>": f"{_REPORT_POLICY}\n<title>{escape(name)} · Fencepost</title>",
+        "<noscript>The web UI needs JavaScript.</noscript>": f'<pre id="text">{escape(text, quote=False)}</pre>',
+        _EMBEDDED: _data_script(embedded),
+        _MAIN_SCRIPT: f'<script data-code="{code}">\n{asset("report.js")}</script>',
+    }
+    page = _STYLESHEET.sub("", _ICON.sub("", page))
+    return re.sub("|".join(map(re.escape, parts)), lambda match: parts[match[0]], page)
+
+
+def _data_script(embedded: Mapping[str, Any]) -> str:
+    return f'<script type="application/json" id="embedded">{script_json(embedded)}</script>'
 
 
 def asset(name: str) -> str:

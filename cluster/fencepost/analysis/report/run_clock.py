@@ -29,8 +29,3 @@ class RunClock(Struct, frozen=True):
     def seconds(self, time_us: int) -> float:
         """Seconds since the faults began."""
         return (time_us - self.start_us) / US_PER_SECOND
-
-    @property
-    def end_s(self) -> float:
-        """The run's duration since the faults began. It is never zero, so it is safe to divide by."""
-        return max(self.seconds(self.end_us), 0.001)

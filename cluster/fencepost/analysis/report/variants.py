@@ -7,7 +7,6 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from fencepost.analysis.outages.amount import Amount
-from fencepost.analysis.outages.delay import Delay
 from fencepost.analysis.plurals import noun_for
 from fencepost.analysis.report.fault_duration import is_among
 from fencepost.analysis.report.figures.definitions import LOST, Figure
@@ -25,7 +24,6 @@ from fencepost.analysis.verdicts import BY_NAME, PASS
 _SETTING_LENGTH_MAX = 40
 _HEADLINE_FIGURES_MAX = 2
 _HEADLINE_VARIANTS_MAX = 3
-_DRAWN_CLIENTS_MAX = 3
 _WAIT_SHARE = 0.2
 """The headline compares two times if they are `NOTABLE_WAIT_S` and this share of the longer one apart."""
 
@@ -36,12 +34,11 @@ _OTHER_DAMAGE = ("dropped", "skipped", "failed", "unknown")
 
 
 class Comparison(NamedTuple):
-    """`labels` stand for the table's rows in the headline. `clients` are those whose waits are worth drawing."""
+    """`labels` stand for the table's rows in the headline."""
 
     table: Table
     labels: Sequence[str]
     headline: Sequence[str]
-    clients: Sequence[tuple[str, str]]
 
     @property
     def legend(self) -> list[str]:
@@ -91,7 +88,7 @@ def compare_runs(runs: Sequence[ComparedRun]) -> Comparison:
     names = [f"{run.name} on {run.target}" if has_targets else run.name for run in runs]
     rows = [Row([name], [run.figures], run.verdict_label) for name, run in zip(names, runs, strict=True)]
     table, labels = _with_cost_of_moves(table_of(["variant"], rows)), _labels(runs, names)
-    return Comparison(table, labels, _headline(labels, table), _clients(table))
+    return Comparison(table, labels, _headline(labels, table))
 
 
 def _with_cost_of_moves(table: Table) -> Table:
@@ -138,12 +135,6 @@ def _labels(results: Sequence[ComparedRun], names: list[str]) -> list[str]:
     return labels if is_clear else names
 
 
-def delay_of(result: RunResult, client: tuple[str, str]) -> Delay | None:
-    """Return the delay of a client, given by kind and name, if the run has it. Of instances it is the worst."""
-    delays = (delay for delay in result.delays if (delay.kind, delay.stated_name) == client)
-    return max(delays, key=lambda delay: delay.longest_after_startup, default=None)
-
-
 def _spread(table: Table, figure: Figure) -> float:
     values = table.values(figure)
     return max(values, default=0) - min(values, default=0)
@@ -157,15 +148,6 @@ def _stands_out(table: Table, figure: Figure) -> bool:
     if amounts and not min(amounts).is_as_exact_as(max(amounts)):
         return True
     return _spread(table, figure) >= max(NOTABLE_WAIT_S, _WAIT_SHARE * max(table.values(figure), default=0))
-
-
-def _clients(table: Table) -> list[tuple[str, str]]:
-    """Return the clients whose waits differ most. If none differs, return the client that waited longest."""
-    waits = [figure for figure in (*table.columns, *table.others) if figure.kind == "wait"]
-    waits.sort(key=lambda figure: -max(table.values(figure)))
-    differing = [figure for figure in waits if _stands_out(table, figure)]
-    differing.sort(key=lambda figure: -_spread(table, figure))
-    return [(figure.role, figure.subject) for figure in differing[:_DRAWN_CLIENTS_MAX] or waits[:1]]
 
 
 def _headline(labels: Sequence[str], table: Table) -> list[str]:

@@ -15,7 +15,7 @@ from fencepost.cli.runs.result_output import ResultOutput
 from fencepost.cli.runs.saved_runs import SavedRuns
 from fencepost.cli.runs.screen import shown
 from fencepost.cli.runs.variant_pool import Finished
-from fencepost.importer.survival.exports import findings_html, findings_json, reassignment_json, run_json
+from fencepost.importer.survival.exports import findings_json, findings_section, reassignment_json, run_json
 from fencepost.importer.survival.findings import SurvivalResults
 from fencepost.importer.survival.summary import summarize
 
@@ -73,7 +73,7 @@ class FindingsOutput(ResultOutput):
         place = "is written only with a saved run."
         if saved is not None:
             documents = {"findings.json": findings_json(self.survival, findings), _PLAN_FILE: plan}
-            if saved.add_findings(findings_html(self.survival, described), documents):
+            if saved.add_findings(findings_section(self.survival, described), documents):
                 place = f"(not applied): {saved.place / _PLAN_FILE}"
         if not self.as_json:
             print(f"\n{shown(described.text())}", flush=True)

@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING
 import typer
 
 from fencepost.lab.output_files import require_own
-from fencepost.runtime.python_process import compiled_code_directory
 
 if TYPE_CHECKING:
+    from fencepost.analysis.report.html.page import Section
     from fencepost.analysis.report.html.replay import Replay
     from fencepost.base.trace.events import Traced
     from fencepost.scenario import Plan, Run, RunFolder
@@ -51,7 +51,6 @@ class SavedRuns:
             has_variants=has_variants,
             has_targets=len(targets) > 1,
             may_compress=directory is None,
-            cache=compiled_code_directory(),
             scenario=plan.scenario.name,
         )
         if directory is not None:
@@ -77,14 +76,14 @@ class SavedRuns:
         """Include a worker's run in the report."""
         self._folder.merge(part._folder)
 
-    def add_findings(self, html: str, documents: Mapping[str, object]) -> bool:
+    def add_findings(self, findings: Section, documents: Mapping[str, object]) -> bool:
         """Save the findings of an imported cluster, and return whether that worked. Raises OSError as `add` does."""
-        self._try(lambda: self._folder.add_findings(html, documents))
+        self._try(lambda: self._folder.add_findings(findings, documents))
         return not self._is_broken
 
-    def add_why(self, html: str, findings: Mapping[str, object]) -> None:
+    def add_why(self, findings: Section) -> None:
         """Save what `--why` found about the run that was added last. Raises OSError as `add` does."""
-        self._try(lambda: self._folder.add_why(html, findings))
+        self._try(lambda: self._folder.add_why(findings))
 
     def write(self) -> Path | None:
         """Write the report of what was added so far, and return where it is. Raises OSError as `add` does."""

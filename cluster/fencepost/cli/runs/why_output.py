@@ -13,6 +13,7 @@ import typer
 from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.report import RunResult
 from fencepost.analysis.report.figures.text import TextRow, grid_lines
+from fencepost.analysis.report.html import page
 from fencepost.analysis.report.layout import wrapped
 from fencepost.cli.runs.progress_bar import clear_progress, draw_progress
 from fencepost.cli.runs.saved_runs import SavedRuns
@@ -21,7 +22,6 @@ from fencepost.scenario import Plan
 from fencepost.scenario.explore.process_pool import usable_cores
 from fencepost.scenario.why.experiment import RUNS_MAX, Experiment
 from fencepost.scenario.why.findings import Findings, MergedRow, Row, Section, findings_of
-from fencepost.scenario.why.html import findings_html
 from fencepost.scenario.why.ranking import Advice, by_advice
 from fencepost.scenario.why.variants import variants_text
 
@@ -59,7 +59,7 @@ class WhyRequest:
         text = f"\n{findings_text(findings, verbose=self.verbose)}\n"
         print(json.dumps({"why": findings.to_json()}) if self.as_json else text, flush=True)
         if saved is not None:
-            saved.add_why(findings_html(findings), findings.to_json())
+            saved.add_why(page.Section(findings.to_json(), findings_text(findings, verbose=True)))
         if self.variants_file is None:
             return
         if findings.changes:

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import asdict
 from math import ceil
 from typing import Any
 
 from fencepost.analysis.report import RunResult, TopicResult
-from fencepost.analysis.report.html.templates import environment
+from fencepost.analysis.report.html.page import Section
 from fencepost.analysis.report.result import RESULT_FIELDS
 from fencepost.importer.survival import unknowns
 from fencepost.importer.survival.classes import INTERNAL_TOPICS
@@ -97,8 +98,8 @@ def reassignment_json(results: SurvivalResults, findings: Sequence[Finding]) -> 
     return {"version": 1, "partitions": partitions} if partitions else None
 
 
-def findings_html(results: SurvivalResults, summary: Summary) -> str:
-    """Return the summary and the matrix, whose worst topics come first. All names are escaped."""
+def findings_section(results: SurvivalResults, summary: Summary) -> Section:
+    """Return the summary and the matrix, whose worst topics come first."""
 
     def rank(name: str) -> int:
         return -EFFECTS.index(
@@ -115,5 +116,4 @@ def findings_html(results: SurvivalResults, summary: Summary) -> str:
         "cells": [{"effect": impact.effect, "seconds": ceil(impact.unwritable_s)} for impact in cells],
         "rows": rows,
     }
-    template = environment(__package__).get_template("findings.html")
-    return template.render(name=results.name, summary=summary, matrix=matrix)
+    return Section(asdict(summary) | {"matrix": matrix}, summary.text())

@@ -14,8 +14,7 @@ from fencepost.analysis.report.html.templates import environment
 from fencepost.analysis.report.remarks import sentences
 from fencepost.analysis.report.terminal import closing_line, counts_line
 from fencepost.scenario.run.output.records import RecordRow
-from fencepost.scenario.sweep.one_table import fitted
-from fencepost.scenario.sweep.page import notebook_html, save_sweep
+from fencepost.scenario.sweep.page import notebook_html, save_sweep, sweep_text
 from fencepost.scenario.sweep.results import SweepResults
 
 
@@ -78,10 +77,7 @@ class Sweep:
         return len(self.rows)
 
     def __repr__(self) -> str:
-        results = self._results
-        ending = filter(None, (results.moments_hint(), results.closing_line()))
-        lines = fitted(results.table(), results.plan).lines
-        return "\n".join([results.headline(), *lines, *results.footnotes(), *results.remarks(), *ending])
+        return sweep_text(self._results)
 
     def _repr_html_(self) -> str:
         return notebook_html(self._results)

@@ -13,12 +13,13 @@ from markupsafe import Markup
 from fencepost.analysis.report.csv_rows import save_csv
 from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.analysis.report.figures.text import time_legend
-from fencepost.analysis.report.html.templates import environment, source
+from fencepost.analysis.report.html.templates import environment
+from fencepost.analysis.report.player import report_page
 from fencepost.lab.output_files import free_path, require_own, write_own, writing
 from fencepost.scenario.language.programs.secret_values import without_secrets
 from fencepost.scenario.run.output.run_folder import REPORT, SUMMARY_FILE, save_summary
 from fencepost.scenario.sweep import plots
-from fencepost.scenario.sweep.remarks import settings_of
+from fencepost.scenario.sweep.one_table import fitted
 from fencepost.scenario.sweep.results import SweepResults
 from fencepost.scenario.sweep.summary import sweep_summary
 
@@ -27,6 +28,7 @@ if TYPE_CHECKING:
 
 _ROWS_FILE = "sweep.csv"
 _NAME_LENGTH_MAX = 80
+_STYLESHEETS = ("drawing.css", "page.css", "result.css")
 
 
 def prepare_folder(folder: Path) -> None:
@@ -40,32 +42,31 @@ def save_sweep(results: SweepResults, folder: Path) -> Path:
     prepare_folder(folder)
     with writing(folder, [_ROWS_FILE]):
         save_csv(results.rows(), folder / _ROWS_FILE)
-    files: dict[Figure, str] = {}
+    names: list[str] = []
     table = results.table()
     for figure in _figures_with_files(results):
         stem = "-".join(re.findall(r"[a-z0-9_]+", figure.name.lower()))[:_NAME_LENGTH_MAX]
-        name = f"{stem}.{len(files)}.svg" if f"{stem}.svg" in files.values() else f"{stem}.svg"
+        name = f"{stem}.{len(names)}.svg" if f"{stem}.svg" in names else f"{stem}.svg"
         path = free_path(folder / name)  # the names depend on the results, so they were not checked before the runs
-        files[figure] = path.name
+        names.append(path.name)
         write_own(path, plot_svg(plots.plot_of(results, table, figure)))
     plan, page = results.plan, folder / REPORT
     scenario = yaml.safe_dump(
         without_secrets(plan.document), sort_keys=False, allow_unicode=True, default_flow_style=None
     )
-    save_summary(folder, comparison=sweep_summary(results), scenario=scenario)
-    html = _template("sweep.html").render(
-        results=results,
-        table=table,
-        detail=results.detail,
-        time_legend=time_legend,
-        files={files[plot.figure]: plot for plot in plots.plots_of(results)},
-        plot_svg=plot_svg,
-        settings_of=settings_of,
-        scenario=scenario,
-        style=Markup(source("report.css")),
-    )
-    write_own(page, html)
+    summary = sweep_summary(results)
+    save_summary(folder, comparison=summary, scenario=scenario)
+    embedded = {"comparison": summary, "scenario": scenario, "files": [_ROWS_FILE, *names]}
+    text = sweep_text(results)
+    write_own(page, report_page(summary["name"], text, embedded, entry="report-sweep.js", stylesheets=_STYLESHEETS))
     return page
+
+
+def sweep_text(results: SweepResults) -> str:
+    """Return the headline, table and verdict as the terminal has them."""
+    ending = filter(None, (results.moments_hint(), results.closing_line()))
+    lines = fitted(results.table(), results.plan).lines
+    return "\n".join([results.headline(), *lines, *results.footnotes(), *results.remarks(), *ending])
 
 
 def _figures_with_files(results: SweepResults) -> list[Figure]:
@@ -75,9 +76,9 @@ def _figures_with_files(results: SweepResults) -> list[Figure]:
     return list(dict.fromkeys(filter(table.differs, figures)))
 
 
-def plot_svg(plot: plots.Plot, *, is_in_page: bool = False) -> Markup:
-    """Return a plot as an SVG document. In the page, it has the page's colors, and each point links to its runs."""
-    return Markup(_template("plot.svg").render(plot=plot, area=plots, is_in_page=is_in_page))
+def plot_svg(plot: plots.Plot) -> Markup:
+    """Return a plot as an SVG document."""
+    return Markup(_template("plot.svg").render(plot=plot, area=plots))
 
 
 def notebook_html(results: SweepResults) -> str:

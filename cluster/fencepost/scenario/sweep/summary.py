@@ -26,7 +26,10 @@ def sweep_summary(results: SweepResults, titles: Collection[str] = ()) -> dict[s
     plan, table = results.plan, results.table()
     if chosen := [figure for figure in in_order([*table.columns, *table.others]) if figure.title in titles]:
         table = replace(table, columns=chosen)
-    runs_by_row = [list(map(_run, sorted(runs, key=_severity, reverse=True))) for runs in results.by_combination()]
+    runs_by_row = [
+        [_run(run, results.replay(run)) for run in sorted(runs, key=_severity, reverse=True)]
+        for runs in results.by_combination()
+    ]
     nearest_failures = [run for result in results.ranges() if (run := result.nearest_failure)]
     worst = max(nearest_failures or results.runs(), key=_severity, default=None)
     shown = {(figure.kind, table.cells(figure)) for figure in table.columns}
@@ -81,10 +84,10 @@ def _severity(run: MeasuredRun) -> tuple[list[float], bool, float]:
     return harm_amounts(run.figures), bool(run.problem), run.figures.amount(Figure("wait"))
 
 
-def _run(run: MeasuredRun) -> dict[str, Any]:
+def _run(run: MeasuredRun, replay: str) -> dict[str, Any]:
     overrides = tuple(map(saved_override, run.combination.overrides))
     source = {"variant": run.combination.variant or "", "seed": str(run.seed), "set": overrides}
-    return {"source": source, "verdict": run.label, "problem": run.problem}
+    return {"source": source, "verdict": run.label, "problem": run.problem, "replay": replay}
 
 
 def _plot(plot: plots.Plot) -> dict[str, Any]:

@@ -10,7 +10,6 @@ from pathlib import Path
 
 from fencepost.lab.targets.kafka.distribution import KafkaDistribution
 from fencepost.runtime.live.processes.zygote_start import StartedZygote, start_zygote
-from fencepost.runtime.python_process import compiled_code_directory
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.run.backends.launch import run_on_kafka, run_on_processes
@@ -32,7 +31,7 @@ def _zygote() -> StartedZygote:
 
 def schedule_folder(directory: Path) -> RunFolder:
     """Return where a schedule's run is saved. The suite adds the schedule's own page."""
-    return RunFolder(directory, has_variants=False, cache=compiled_code_directory(), report_name=CLUSTER_PAGE)
+    return RunFolder(directory, has_variants=False, report_name=CLUSTER_PAGE)
 
 
 def run_schedule(

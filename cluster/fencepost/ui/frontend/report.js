@@ -1,69 +1,26 @@
-// The entry point of the HTML report: draws its replica logs, and plays a run in a frame.
+// Starts a report, whose modules and styles are compressed. analysis/report/player.py inlines it as a classic script.
 
-import { byId, h, patch } from "./draw/dom.js";
-import { Drawing } from "./draw/drawing.js";
-import { partitionOf } from "./model/state.js";
-import { drawReplicas, replicasText } from "./views/replica-rows.js";
+/** @param {string} tag @param {Record<string, string>} properties */
+const addToHead = (tag, properties) => document.head.append(Object.assign(document.createElement(tag), properties));
 
-/** @param {string} selector */
-const all = (selector) => /** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll(selector));
-
-function drawSnapshots() {
-  for (const element of all("[data-snapshot]")) {
-    if (element.closest("details:not([open])")) continue;
-    const state = JSON.parse(element.dataset.snapshot ?? "");
-    const partition = partitionOf((key) => state[key], element.dataset.partition ?? "");
-    const d = new Drawing(element.clientWidth);
-    const height = drawReplicas(d, partition);
-    // A shadow root keeps the styles of the drawing and of the report apart.
-    const root = element.shadowRoot ?? element.attachShadow({ mode: "open" });
-    patch(
-      root.firstElementChild ?? root.appendChild(document.createElement("div")),
-      h("style", {}, byId("drawing-style").textContent),
-      d.svg(height, { role: "img", "aria-label": replicasText(partition) }),
-    );
-  }
+/** @param {string} packed */
+async function startReport(packed) {
+  const bytes = Uint8Array.from(atob(packed), (char) => char.charCodeAt(0));
+  const unpacked = new Response(new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip")));
+  const { entry, modules, style } = await unpacked.json();
+  for (const name in modules) modules[name] = `data:text/javascript,${encodeURIComponent(modules[name])}`;
+  addToHead("script", { type: "importmap", textContent: JSON.stringify({ imports: modules }) });
+  await import(entry);
+  addToHead("style", { textContent: style });
+  while (!document.querySelector('#stage, #result:not([aria-busy="true"])')) await new Promise(requestAnimationFrame);
 }
 
-/** The URL's fragment says which run is playing, so that links and the Back button work. */
-function showPlayer() {
-  document.querySelector("iframe.player")?.remove();
-  const run = new URLSearchParams(location.hash.slice(1)).get("watch") ?? "";
-  const data = document.getElementById(`embedded-${run}`);
-  if (!data) return;
-  /** @type {string} */ const page = JSON.parse(byId("player").textContent ?? "");
-  const scripts = `${byId("modules").outerHTML}<script type="application/json" id="embedded">${data.textContent}</script>`;
-  const frame = Object.assign(document.createElement("iframe"), {
-    className: "player",
-    title: "Replay of the run",
-    srcdoc: page.replace("<!-- embedded -->", () => scripts),
-  });
-  frame.dataset.run = run;
-  document.body.append(frame);
-  frame.focus();
-}
-
-for (const button of all("[data-copy]")) {
-  button.hidden = false;
-  button.onclick = async () => {
-    const code = byId(button.dataset.copy ?? "");
-    getSelection()?.selectAllChildren(code);
-    try {
-      await navigator.clipboard.writeText(code.textContent ?? "");
-      button.textContent = "copied";
-    } catch {
-      button.textContent = "selected"; // a local file may have no access to the clipboard
-    }
-  };
-}
-for (const button of all("[data-watch]")) {
-  button.hidden = false;
-  button.onclick = () => {
-    location.hash = `watch=${button.dataset.watch}`;
-  };
-}
-addEventListener("hashchange", showPlayer);
-addEventListener("resize", drawSnapshots);
-addEventListener("toggle", drawSnapshots, true); // a folded section has no width to draw in
-drawSnapshots();
-showPlayer();
+// Tools that print a page or take its picture wait for its load event, which an open frame postpones.
+const openFrame = document.head.appendChild(document.createElement("iframe"));
+openFrame.contentDocument?.open();
+document.body.style.opacity = "0";
+startReport(document.currentScript?.dataset.code ?? "").finally(() => {
+  document.body.style.opacity = "";
+  openFrame.contentDocument?.close();
+  openFrame.remove();
+});

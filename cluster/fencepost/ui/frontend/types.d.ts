@@ -127,6 +127,8 @@ type Check = {
 };
 type Result = {
   verdict: string;
+  replay?: string;
+  changes?: string[];
   checks?: Check[];
   acked: number;
   failed: number;

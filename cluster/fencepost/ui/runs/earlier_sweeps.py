@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import csv
 import html
+import json
 import re
 import shlex
 from collections.abc import Mapping, Sequence
@@ -34,6 +35,8 @@ _RENAMED_TITLES = {
 def restored_sweep(folder: Path) -> dict[str, Any]:
     """Return what `save_sweep` now saves. Raises OSError, ValueError and LookupError for missing or damaged files."""
     page = (folder / REPORT).read_text(encoding="utf-8")
+    if embedded := re.search('id="embedded">([^<]*)', page):  # since 0.12.0
+        return dict(json.loads(embedded[1]))
     with (folder / "sweep.csv").open(encoding="utf-8", newline="") as file:
         rows = list(csv.DictReader(file))
     scenario = _texts("<pre><code>", page)[0]

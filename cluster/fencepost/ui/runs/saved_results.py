@@ -8,9 +8,8 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from fencepost.analysis.report.html.overview import TONES
 from fencepost.analysis.report.summary.of_run import run_summary
-from fencepost.analysis.report.summary.of_table import comparison_summary
+from fencepost.analysis.report.summary.of_table import comparison_summary, led_by_incident
 from fencepost.base.release import __version__
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.scenario.run.output.run_folder import SUMMARY_FILE
@@ -51,15 +50,11 @@ def saved_comparison(folder: Path) -> dict[str, Any] | None:
             # A sweep keeps no traces, so its runs are simulated from the scenario in its folder.
             subfolder = run["source"].get("run")
             run["source"] |= {"run": str(folder / subfolder)} if subfolder else {"run": "", "scenario": str(folder)}
-    if not is_sweep_folder(folder) and _starts_with_incident(comparison):
-        comparison["worst_row"] = 0  # the fix may have the longer wait, but the page is about the incident
-    return comparison
+    is_incident = not is_sweep_folder(folder) and _starts_with_incident(comparison)
+    return led_by_incident(comparison) if is_incident else comparison
 
 
 def _starts_with_incident(comparison: dict[str, Any]) -> bool:
-    """Whether all runs of a folder went as expected, and the first is of an incident."""
-    if comparison["tone"] in TONES.values():
-        return False
     first = comparison["rows"][0]["runs"][0]["source"]["run"]
     return bool(_saved(Path(first)).get("summary", {}).get("incident"))
 

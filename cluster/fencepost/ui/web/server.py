@@ -5,7 +5,7 @@ GET  /api/library                  the course, scenarios, saved runs, running cl
 POST /api/progress                 see `progress_route`
 GET  /api/watch?SOURCE             the messages of a source as server-sent events, numbered for Last-Event-ID
 GET  /api/scenario?SOURCE          a changed run, or a cluster's faults, as a scenario file
-GET  /api/html?SOURCE              a run as one HTML file; parameters that start with b- add a run to compare
+POST /api/html                     {"name": ..., "text": ..., "queries": [SOURCE]}: the parts of result/download.js
 POST /api/jobs, /api/sessions      see `job_routes`
 POST /api/clusters                 starts the default cluster
 GET  /api/clusters/NAME/samples    its sample clients
@@ -39,8 +39,7 @@ from starlette.routing import BaseRoute, Mount, Route
 from starlette.staticfiles import StaticFiles
 from starlette.types import ASGIApp
 
-from fencepost.analysis.report.player import ASSETS, pack, standalone_page
-from fencepost.analysis.report.summary.of_table import comparison_summary
+from fencepost.analysis.report.player import ASSETS, pack, report_page
 from fencepost.course.lookup.index import course_index
 from fencepost.course.lookup.search import for_browser
 from fencepost.lab.errors import USAGE, LabError
@@ -55,7 +54,7 @@ from fencepost.ui.console.routes import console_routes
 from fencepost.ui.live.sequences import LiveSequences
 from fencepost.ui.runs.library import faults, library
 from fencepost.ui.runs.plans import changed_document, given_steps
-from fencepost.ui.runs.sources import Source, read_source
+from fencepost.ui.runs.sources import Source, parse_source, read_source
 from fencepost.ui.web.cluster_start import start_default_cluster
 from fencepost.ui.web.guard import Guard
 from fencepost.ui.web.job_routes import job_routes
@@ -65,7 +64,6 @@ from fencepost.ui.web.record_routes import read_records, search_records, send_re
 from fencepost.ui.web.streams import Streams
 from fencepost.ui.workers.worker import problem_of
 
-_CHANGED = "b-"
 _TOPIC = r"^[A-Za-z0-9._-]{1,249}$"
 
 
@@ -89,6 +87,12 @@ class _SampleRequest(BaseModel, extra="forbid"):
     action: Literal["start", "change", "stop"]
     topic: str | None = Field(None, pattern=_TOPIC)
     acks: str | None = None
+
+
+class _Download(BaseModel):
+    name: str
+    text: str
+    queries: list[str]
 
 
 class _RecordRange(BaseModel):
@@ -136,7 +140,7 @@ def make_app(
             Route("/api/progress", save_progress, methods=["POST"]),
             Route("/api/watch", _watch),
             Route("/api/scenario", _scenario),
-            Route("/api/html", _html),
+            Route("/api/html", _html, methods=["POST"]),
             *job_routes(streams.workers, allows_code=not cluster),
             Route("/api/clusters", _start_cluster, methods=["POST"]),
             Route("/api/clusters/{name}/samples", _list_samples),
@@ -243,29 +247,17 @@ async def _checked_text(streams: Streams, **arguments: Document) -> str:
 
 
 async def _html(request: Request) -> Response:
-    parameters = request.query_params.multi_items()
-    changed = [(name.removeprefix(_CHANGED), value) for name, value in parameters if name.startswith(_CHANGED)]
-    runs, compared = [], []
-    for label, source in zip("AB", map(read_source, [parameters, changed] if changed else [parameters]), strict=False):
+    wanted = _Download.model_validate_json(await request.body())
+    packed = []
+    for source in map(parse_source, wanted.queries):
         if source.cluster or source.grade:
             raise LabError("Only a finished run can be downloaded.", "Save it as a scenario instead.", USAGE)
         messages = [text async for _, text in _streams(request).open(source).follow()]
         if problem := json.loads(messages[-1]).get("error"):
             raise LabError(problem["cause"], problem["remedy"])
-        described = {"run": label, "variant": source.variant, "set": source.changes, "steps": source.steps}
-        runs.append({"source": described, "packed": await asyncio.to_thread(pack, messages)})
-        if changed and (summary := await asyncio.to_thread(_summary_in, messages)):
-            name = request.query_params.get(f"name-{label}", label)
-            compared.append(summary["compared"] | {"name": name, "changes": []})
-    comparison = comparison_summary(compared, [{}, {}]) if len(compared) > 1 else None
-    page = standalone_page(
-        {"runs": runs, "comparison": comparison, "fragment": request.query_params.get("fragment", "")}
-    )
-    return HTMLResponse(page, headers=_attachment("run.html"))
-
-
-def _summary_in(messages: Sequence[str]) -> dict[str, Any] | None:
-    return next((message["summary"] for message in map(json.loads, reversed(messages)) if "summary" in message), None)
+        packed.append(await asyncio.to_thread(pack, messages))
+    page = await asyncio.to_thread(report_page, wanted.name, wanted.text, {})
+    return JSONResponse({"page": page, "packed": packed})
 
 
 def _attachment(name: str) -> dict[str, str]:

@@ -1,26 +1,32 @@
-"""The geometry of the report's lanes, which draw the terminal's values. Places are percentages of the axis."""
+"""The geometry of a result's lanes, which draw the terminal's values. Places are percentages of the axis."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from itertools import zip_longest
+from math import ceil
 from typing import NamedTuple
 
 from fencepost.analysis.outages.delay import Delay, Lane
 from fencepost.analysis.report.figures.definitions import wait_text
 from fencepost.analysis.report.figures.measurement import NOTABLE_WAIT_S, waited_longest_at_startup
 from fencepost.analysis.report.harm import arrival_text
-from fencepost.analysis.report.html.chart_page import Tick, time_ticks
 from fencepost.analysis.report.lanes import PROBLEM_NAMES, partitions_label
 from fencepost.analysis.report.result import RunResult
 from fencepost.analysis.report.time_axis import TimeAxis, load_lanes
 from fencepost.analysis.report.timeline import Interruption, OwnerLane, StateLane, StepLane
-from fencepost.analysis.report.variants import Comparison, delay_of
-
-OVERLAID_RUNS_MAX = 4
 
 _STEPS_MAX, _STATES_MAX, _CLIENTS_MAX, _OWNERS_MAX = 12, 6, 12, 12
 _HEIGHT_PX_MIN, _HEIGHT_PX_MAX = 26, 96
+_TICK_STEPS_S = (1, 2, 5, 10, 15, 20, 30, 60, 120, 300, 600, 1200, 3600)
+_TICKS_MAX = 8
+
+
+class Tick(NamedTuple):
+    """An axis label."""
+
+    place: float
+    label: str
 
 
 class Box(NamedTuple):
@@ -49,12 +55,11 @@ class Curve(NamedTuple):
     longest: str
     failed: str
     is_harm: bool
-    run: int
     unknown: int
 
 
 class ClientRow(NamedTuple):
-    """A client with a curve for each run. All rows of a chart have the same scale."""
+    """A client with one curve, in a list as in saved summaries. All rows of a chart have the same scale."""
 
     name: str
     verb: str
@@ -79,7 +84,7 @@ def lane_chart(result: RunResult) -> LaneChart:
     steps = [_step_row(step, axis) for step in timeline.steps[:_STEPS_MAX]]
     states = [_state_row(lane, axis) for lane in timeline.states[:_STATES_MAX]]
     delays = sorted(result.delays[:_CLIENTS_MAX], key=lambda delay: delay.kind != "producer")
-    clients = list(_client_rows([{0: delay} for delay in delays], axis))
+    clients = list(_client_rows(delays, axis))
     hidden = len(timeline.steps) + len(timeline.states) + len(result.delays) - len([*steps, *states, *clients])
     owners = list(_owner_rows(timeline.owners, axis))
     hidden += len(owners[_OWNERS_MAX:])
@@ -87,29 +92,15 @@ def lane_chart(result: RunResult) -> LaneChart:
     return LaneChart(time_ticks(axis), boxes, clients, axis.is_compressed, hidden)
 
 
-def overlaid_chart(results: Sequence[RunResult], comparison: Comparison) -> LaneChart | None:
-    """Return the compared clients with a curve for each run, and the steps that the runs have in common."""
-    if len(results) > OVERLAID_RUNS_MAX or not comparison.clients:
-        return None
-    axis = TimeAxis.of(*results)
-    first, *others = (result.timeline.steps for result in results)
-    common = [step for step in first if all(_has_step(steps, step, axis) for steps in others)]
-    by_run = [
-        {index: delay for index, result in enumerate(results) if (delay := delay_of(result, client))}
-        for client in comparison.clients
-    ]
-    loads = dict.fromkeys(load for result in results for load in load_lanes(result))
-    boxes = [_step_row(step, axis) for step in (*common[:_STEPS_MAX], *loads)]
-    return LaneChart(time_ticks(axis), boxes, list(_client_rows(by_run, axis)), axis.is_compressed)
-
-
-def _has_step(steps: Sequence[StepLane], wanted: StepLane, axis: TimeAxis) -> bool:
-    """Whether a run has a step that would be drawn the same, to one percent of the axis."""
-
-    def picture(step: StepLane) -> object:
-        return step.name, step.text, [round(axis.percent(time_s)) for period in step.periods for time_s in period]
-
-    return picture(wanted) in map(picture, steps)
+def time_ticks(axis: TimeAxis) -> tuple[Tick, ...]:
+    """Return ticks at round numbers of seconds. A compressed part has one at each of its ends instead."""
+    linear_s = axis.duration_s / axis.share_min if axis.is_compressed else axis.length_s
+    step = next((step for step in _TICK_STEPS_S if linear_s / step <= _TICKS_MAX), _TICK_STEPS_S[-1])
+    labels: dict[float, str] = {at_s: f"{at_s} s" for at_s in range(0, ceil(linear_s), step)}
+    if axis.is_compressed:
+        labels = {at_s: label for at_s, label in labels.items() if at_s + step / 2 < axis.duration_s}
+        labels |= {at_s: wait_text(at_s) for at_s in (axis.duration_s, axis.length_s)}
+    return tuple(Tick(round(axis.percent(at_s), 3), label) for at_s, label in labels.items())
 
 
 def _box(start_s: float, end_s: float, axis: TimeAxis, tone: str, text: str) -> Box:
@@ -162,32 +153,29 @@ def _outside(start_s: float, end_s: float, gaps: Sequence[Interruption]) -> Iter
         start_s = max(start_s, gap_end_s)
 
 
-def _client_rows(clients: Sequence[dict[int, Delay]], axis: TimeAxis) -> Iterator[ClientRow]:
-    """Each client is given by its delay in each run, by the index of the run."""
-    longest_s = [max(delay.longest_s or 0 for delay in by_run.values()) for by_run in clients]
-    px_per_s = _HEIGHT_PX_MAX / max([3 * NOTABLE_WAIT_S, *longest_s])
-    for by_run, own_longest_s in zip(clients, longest_s, strict=True):
-        first = next(iter(by_run.values()))
-        note = "longest omits the start-up" if any(map(waited_longest_at_startup, by_run.values())) else ""
-        if first.source == "brokers":
+def _client_rows(delays: Sequence[Delay], axis: TimeAxis) -> Iterator[ClientRow]:
+    px_per_s = _HEIGHT_PX_MAX / max([3 * NOTABLE_WAIT_S, *(delay.longest_s or 0 for delay in delays)])
+    for delay in delays:
+        note = "longest omits the start-up" if waited_longest_at_startup(delay) else ""
+        if delay.source == "brokers":
             note = "only the brokers' times are known"
         yield ClientRow(
-            first.name,
-            "writes" if first.kind == "producer" else "reads",
-            arrival_text(first) if first.arrived is not None and len(by_run) == 1 else note,
-            max(_HEIGHT_PX_MIN, round(own_longest_s * px_per_s) + 2),
-            [_curve(delay, run, axis, px_per_s) for run, delay in by_run.items()],
+            delay.name,
+            "writes" if delay.kind == "producer" else "reads",
+            arrival_text(delay) if delay.arrived is not None else note,
+            max(_HEIGHT_PX_MIN, round((delay.longest_s or 0) * px_per_s) + 2),
+            [_curve(delay, axis, px_per_s)],
         )
 
 
-def _curve(delay: Delay, run: int, axis: TimeAxis, px_per_s: float) -> Curve:
+def _curve(delay: Delay, axis: TimeAxis, px_per_s: float) -> Curve:
     errors = enumerate(zip_longest(delay.lane.failed, delay.lane.unknown))
     errors_s = (delay.lane.time_at(index + 0.5) for index, counts in errors if any(counts))
     failures = "".join(f"M{axis.percent(time_s):.2f} 0v12" for time_s in errors_s)
     longest = "–" if delay.longest_s is None else delay.longest_after_startup.text(wait_text)
     failed = f"{delay.certainly_failed:,}" if delay.kind == "producer" else ""
     waits = _outline(delay.lane, axis, px_per_s)
-    return Curve(waits, failures, longest, failed, bool(delay.unusual_s), run, delay.unknown)
+    return Curve(waits, failures, longest, failed, bool(delay.unusual_s), delay.unknown)
 
 
 def _outline(lane: Lane, axis: TimeAxis, px_per_s: float) -> str:

@@ -1,4 +1,4 @@
-"""The first screen of a report: the comparison of its variants, and each run's harm, lanes and events."""
+"""A run's harm, lanes and events, for its Result page and for a notebook."""
 
 from __future__ import annotations
 
@@ -7,19 +7,18 @@ from typing import NamedTuple
 
 from fencepost.analysis.report import harm
 from fencepost.analysis.report.account_text import AccountRow, account_rows
-from fencepost.analysis.report.html.lane_chart import LaneChart, lane_chart, overlaid_chart
+from fencepost.analysis.report.html.lane_chart import LaneChart, lane_chart
 from fencepost.analysis.report.incident import IncidentStory
 from fencepost.analysis.report.result import RunResult
 from fencepost.analysis.report.terminal import (
     checks_text,
-    closing_line,
     headline,
     is_proven_by,
     unchecked_loss,
     why_command,
 )
-from fencepost.analysis.report.variants import Comparison, compare, verdict_label
-from fencepost.analysis.verdicts import BY_NAME, FAIL, INCONCLUSIVE, VerdictWords, worst
+from fencepost.analysis.report.variants import verdict_label
+from fencepost.analysis.verdicts import BY_NAME, FAIL, INCONCLUSIVE, VerdictWords
 
 _STORIES_MAX = 4
 _SUGGESTED_LIMITS_S = (10, 5, 2, 1)
@@ -42,15 +41,6 @@ class Overview(NamedTuple):
     incident: IncidentStory | None
 
 
-class ComparisonView(NamedTuple):
-    """Several runs. There are no `lanes` if their curves would be too many to tell apart."""
-
-    comparison: Comparison
-    closing: str
-    tone: str
-    lanes: LaneChart | None
-
-
 def overview(result: RunResult) -> Overview:
     """Return the first screen of a run, from the values that the terminal shows."""
     verdict = BY_NAME[result.verdict]
@@ -68,14 +58,6 @@ def overview(result: RunResult) -> Overview:
         why_command=why_command(result),
         suggested_check=_suggested_check(result),
         incident=result.incident,
-    )
-
-
-def comparison_view(results: Sequence[RunResult]) -> ComparisonView:
-    """Return what opens the report of several runs."""
-    comparison, verdict = compare(results), worst(BY_NAME[result.verdict] for result in results)
-    return ComparisonView(
-        comparison, closing_line(results), TONES.get(verdict, ""), overlaid_chart(results, comparison)
     )
 
 

@@ -1,4 +1,4 @@
-"""The part of a report that follows every event: frames, metrics, snapshots and the clients' points.
+"""The part of a report that follows every event: its frames and metrics.
 
 In a simulated run, it subscribes to the same `TraceModel` as the checks. On real processes, it is built after the run,
 because it would delay the workloads, which share the event loop.
@@ -12,21 +12,13 @@ from typing import Any
 from msgspec import Struct
 
 from fencepost.analysis.clients.trace_model import TraceModel
-from fencepost.analysis.cluster.leader_gaps import LeaderGap
 from fencepost.analysis.cluster.metrics.series import Sample
-from fencepost.analysis.report.html.client_points import ClientPointFold, ClientPoints
-from fencepost.analysis.report.html.snapshots import PartitionSnapshot, Snapshots
-from fencepost.analysis.report.player import Packer, head_of
+from fencepost.analysis.report.player import Packer, head_of, pack
 from fencepost.analysis.report.result import RunResult
-from fencepost.analysis.report.run_clock import RunClock
 from fencepost.analysis.report.summary.of_run import run_summary
-from fencepost.analysis.scenario_defaults import DEFAULT_PARTITIONS, with_counts
 from fencepost.analysis.views.encoding import FRAMES_PER_MESSAGE, encode_message, frame_messages
 from fencepost.analysis.views.frames import Frame, Frames, model_for_frames
-from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import Traced
-
-PARTITIONS_MAX = 4
 
 PLAYED_EVENTS_MAX = 200_000
 """The maximum trace length that is embedded in the report's player. `fencepost ui` plays longer ones."""
@@ -35,26 +27,11 @@ _NEVER = 2**63
 
 
 class Replay(Struct, frozen=True):
-    """The folded run. `packed` is in the player's format, or empty if the run is too long."""
+    """The folded run. `packed` is in the player's format, and has no frames if the run is too long."""
 
     packed: str
+    has_frames: bool
     metric_rows: Sequence[tuple[float, Sample]]
-    leader_gaps: Sequence[LeaderGap]
-    snapshots: Mapping[TopicPartition, Sequence[PartitionSnapshot]]
-    clients: Sequence[ClientPoints]
-
-
-def partitions_of(scenario: Mapping[str, Any]) -> list[TopicPartition]:
-    """Return the partitions that a scenario declares."""
-    topics = scenario.get("cluster", {}).get("topics", {})
-    counts = {name: with_counts(topic).get("partitions", DEFAULT_PARTITIONS) for name, topic in topics.items()}
-    return [TopicPartition(name, at) for name, count in counts.items() for at in range(count)]
-
-
-def ranked_partitions(scenario: Mapping[str, Any], result: RunResult) -> list[TopicPartition]:
-    """Return the declared partitions, beginning with those in which a check was violated."""
-    named = {location.partition for check in result.checks for location in check.sightings}
-    return sorted(partitions_of(scenario), key=lambda partition: str(partition) not in named)
 
 
 class ReplayFold:
@@ -64,20 +41,13 @@ class ReplayFold:
     come, because they take a hundred times as much memory as objects.
     """
 
-    def __init__(
-        self,
-        model: TraceModel,
-        head: Mapping[str, Any],
-        partitions: Sequence[TopicPartition],
-        messages: Iterator[Traced | None],
-    ) -> None:
+    def __init__(self, model: TraceModel, head: Mapping[str, Any], messages: Iterator[Traced | None]) -> None:
+        self._head = encode_message({"head": head})
         self._messages = messages
         self._next_message: Traced | None = None
         self._frames = Frames(model)
-        self._snapshots = Snapshots(model, partitions)
-        self._clients = ClientPointFold(model.ledger.clients)
         self._packer: Packer | None = Packer()
-        self._packer.add(encode_message({"head": head}))
+        self._packer.add(self._head)
         self._ended: list[Frame] = []
         self._time_us, self._node = -1, ""
         self._events = 0
@@ -88,18 +58,16 @@ class ReplayFold:
         self._frames.stop()
         self._packer, self._ended = None, []
 
-    def finish(self, result: RunResult, shown: Sequence[TopicPartition], clock: RunClock) -> Replay:
-        """Return the replay, with the snapshots of the `shown` partitions."""
-        packed = ""
-        if self._packer is not None:
-            self._end_frame(_NEVER)
-            self._pack(self._packer)
-            self._packer.add(encode_message({"summary": run_summary(result)}))
-            self._packer.add(encode_message({"end": result.to_json()}))
-            packed = self._packer.finish()
-        snapshots = {key: self._snapshots.finish(key, clock.end_us) for key in shown}
-        gaps = self._frames.cluster.leader_gaps.gaps
-        return Replay(packed, self._frames.metrics.rows, gaps, snapshots, self._clients.points(clock))
+    def finish(self, result: RunResult) -> Replay:
+        """Return the replay."""
+        ending = [encode_message({"summary": run_summary(result)}), encode_message({"end": result.to_json()})]
+        if self._packer is None:
+            return Replay(pack([self._head, *ending]), False, self._frames.metrics.rows)
+        self._end_frame(_NEVER)
+        self._pack(self._packer)
+        for line in ending:
+            self._packer.add(line)
+        return Replay(self._packer.finish(), True, self._frames.metrics.rows)
 
     def _before(self, traced: Traced) -> None:
         time_us, metrics = traced.time_us, self._frames.metrics
@@ -138,10 +106,10 @@ def replay_of(
 ) -> Replay:
     """Fold a run that has already ended."""
     head = head_of(scenario, variant=result.variant, seed=result.seed, target=result.target)
-    model, shown = model_for_frames(head["clients"]), ranked_partitions(scenario, result)[:PARTITIONS_MAX]
-    fold = ReplayFold(model, head, shown, iter(messages))
+    model = model_for_frames(head["clients"])
+    fold = ReplayFold(model, head, iter(messages))
     if len(trace) > PLAYED_EVENTS_MAX:
         fold.drop_frames()
     for traced in trace:
         model.apply(traced)
-    return fold.finish(result, shown, RunClock.of(trace))
+    return fold.finish(result)

@@ -64,7 +64,7 @@ def _main_columns(table: Table) -> set[Figure]:
 
 
 def comparison_summary(stored: Sequence[Mapping[str, Any]], sources: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
-    """Compare runs as the terminal and the report do. Each is a result of `stored_run`."""
+    """Compare runs as the terminal does. Each is a result of `stored_run`."""
     runs = list(map(_restored_run, stored))
     comparison, verdicts = compare_runs(runs), [BY_NAME[run.verdict] for run in runs]
     warnings = [
@@ -81,6 +81,11 @@ def comparison_summary(stored: Sequence[Mapping[str, Any]], sources: Sequence[Ma
         "warnings": warnings,
         "worst_row": max(range(len(runs)), key=lambda row: (verdicts[row] is FAIL, harm_amounts(runs[row].figures))),
     }
+
+
+def led_by_incident(comparison: dict[str, Any]) -> dict[str, Any]:
+    """Open on the first run, which is an incident, if all went as expected. Its fix may have the longer wait."""
+    return comparison if comparison["tone"] in TONES.values() else comparison | {"worst_row": 0}
 
 
 def stored_run(run: ComparedRun) -> dict[str, Any]:

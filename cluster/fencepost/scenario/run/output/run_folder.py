@@ -19,7 +19,6 @@ import copy
 import glob
 import json
 from collections.abc import Iterable, Mapping
-from dataclasses import replace
 from itertools import chain, product
 from pathlib import Path
 
@@ -30,20 +29,15 @@ from fencepost.analysis.clients.trace_model import TraceModel
 from fencepost.analysis.cluster.metrics.series import metrics_csv
 from fencepost.analysis.cluster.setting import setting_to_json
 from fencepost.analysis.outcomes.checker import history_of, to_lines
-from fencepost.analysis.report import RunResult
-from fencepost.analysis.report.html.page import RunPage, render_page, summarize_run
-from fencepost.analysis.report.html.replay import PARTITIONS_MAX, Replay, ReplayFold, partitions_of, ranked_partitions
+from fencepost.analysis.report.html.page import ReportedRun, Section, comparison_of, diagram_of, render_page
+from fencepost.analysis.report.html.replay import Replay, ReplayFold, replay_of
 from fencepost.analysis.report.junit import junit_xml
 from fencepost.analysis.report.player import head_of
-from fencepost.analysis.report.run_clock import RunClock
 from fencepost.analysis.report.summary.of_run import run_summary
-from fencepost.analysis.report.summary.of_table import comparison_summary, stored_run
-from fencepost.analysis.report.variants import ComparedRun
 from fencepost.base.release import __version__
 from fencepost.base.trace.events import Traced
 from fencepost.base.trace.programs import BatchReceived
 from fencepost.lab.output_files import remove_own, safe_name, write_own, writing
-from fencepost.runtime.cache_directory import CacheDirectory
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.resolved import resolved_document
@@ -79,13 +73,12 @@ class ReportRecorder:
 
     def __init__(self, plan: Plan, seed: int) -> None:
         self.messages = MessageLog()
-        self._scenario = resolved_document(plan, seed)
-        self._head = head_of(self._scenario, variant=plan.variant, seed=seed, target="sim")
+        self._head = head_of(resolved_document(plan, seed), variant=plan.variant, seed=seed, target="sim")
         self._fold: ReplayFold | None = None
 
     def on_model(self, model: TraceModel) -> None:
         """Follow the run's model."""
-        self._fold = ReplayFold(model, self._head, partitions_of(self._scenario), self.messages.follow())
+        self._fold = ReplayFold(model, self._head, self.messages.follow())
 
     def on_message(self, traced: Traced) -> None:
         """Record a network message."""
@@ -94,16 +87,13 @@ class ReportRecorder:
     def finish(self, done: Run) -> Replay | None:
         """Release the model, and return the replay. A run on real processes has none, and is folded later."""
         fold, self._fold = self._fold, None
-        if fold is None:
-            return None
-        shown = ranked_partitions(self._scenario, done.result)[:PARTITIONS_MAX]
-        return fold.finish(done.result, shown, RunClock.of(done.trace))
+        return None if fold is None else fold.finish(done.result)
 
 
 class RunFolder:
     """Saves each run as it ends. Raises OSError if it cannot write, and LabError if a user's file is in the way.
 
-    `cache` is a directory for compiled code. `scenario` is the name of the run without a variant.
+    `scenario` is the name of the run without a variant.
     """
 
     def __init__(
@@ -113,11 +103,9 @@ class RunFolder:
         has_variants: bool,
         has_targets: bool = False,
         may_compress: bool = False,
-        cache: Path | None = None,
         scenario: str = "",
         report_name: str = REPORT,
     ) -> None:
-        self._cache = None if cache is None else CacheDirectory(cache)
         self._may_compress = may_compress
         self._scenario = scenario
         self.place = place
@@ -125,10 +113,9 @@ class RunFolder:
         """The path of the HTML report, which `finish` writes."""
         self._has_targets = has_targets
         self._has_variants = has_variants
-        self._pages: list[RunPage] = []
-        self._results: list[RunResult] = []
+        self._runs: list[ReportedRun] = []
         self._resolved: Document = {}
-        self._findings_html = ""
+        self._findings: Section | None = None
         self.newest: Path | None = None
         """The folder of the run that was added last."""
 
@@ -160,12 +147,12 @@ class RunFolder:
         lines = chain([json.dumps(setting_to_json(setting_of(plan)))], to_lines(done.history or history_of(done.trace)))
         chunks = ("\n".join([*batch, ""]).encode() for batch in in_batches(lines))
         write_chunks(place / "operations.jsonl", chunks, compress=compress)
-        self._results.append(result)
-        page = summarize_run(result, resolved, done.trace, messages, replay)
-        (place / "metrics.csv").write_text(metrics_csv(page.metric_rows), encoding="utf-8")
-        if page.packed:
-            (place / PLAYED_FILE).write_bytes(base64.b64decode(page.packed))
-        self._pages.append(replace(page, metric_rows=()))  # the report has only their charts
+        replay = replay or replay_of(result, resolved, done.trace, messages)
+        (place / "metrics.csv").write_text(metrics_csv(replay.metric_rows), encoding="utf-8")
+        if replay.has_frames:
+            (place / PLAYED_FILE).write_bytes(base64.b64decode(replay.packed))
+        folder = place.relative_to(self.place).as_posix()
+        self._runs.append(ReportedRun(result, replay.packed, folder, diagram_of(result, done.trace, messages)))
         self._resolved = self._resolved or resolved
 
     def _subfolder(self, variant: str | None, target: str) -> Path:
@@ -175,41 +162,38 @@ class RunFolder:
     def part(self) -> RunFolder:
         """Return the same folder without runs. Another process adds some, and returns it for `merge`."""
         part = copy.copy(self)
-        part._pages, part._results, part._resolved, part.newest = [], [], {}, None
+        part._runs, part._resolved, part.newest = [], {}, None
         return part
 
     def merge(self, part: RunFolder) -> None:
         """Include the runs that were saved through a part."""
-        self._pages += part._pages
-        self._results += part._results
+        self._runs += part._runs
         self._resolved = self._resolved or part._resolved
         self.newest = part.newest or self.newest
 
-    def add_findings(self, html: str, documents: Mapping[str, object]) -> None:
+    def add_findings(self, findings: Section, documents: Mapping[str, object]) -> None:
         """Put a section at the top of the report, and write JSON files. None removes the file of an earlier run."""
-        self._findings_html = html
+        self._findings = findings
         for name, document in documents.items():
             if document is None:
                 remove_own(self.place, [name])
             else:
                 write_own(self.place / name, json.dumps(document, indent=2) + "\n")
 
-    def add_why(self, html: str, findings: Mapping[str, object]) -> None:
+    def add_why(self, findings: Section) -> None:
         """Add the findings of `--why` to the newest run and to its page of the report."""
         assert self.newest is not None
-        write_own(self.newest / WHY_FILE, json.dumps(findings, indent=2) + "\n")
-        self._pages[-1] = replace(self._pages[-1], why=html)
+        write_own(self.newest / WHY_FILE, json.dumps(findings.data, indent=2) + "\n")
+        self._runs[-1] = self._runs[-1]._replace(why=findings)
 
     def finish(self) -> None:
         """Write the report and the JUnit file for the added runs. Does nothing if there are none."""
-        if not self._pages:
+        if not self._runs:
             return
-        write_own(self.place / _JUNIT_FILE, junit_xml(self._results))
+        write_own(self.place / _JUNIT_FILE, junit_xml([run.result for run in self._runs]))
         if self._has_variants or self._has_targets:
-            runs = [stored_run(ComparedRun.of(result)) for result in self._results]
-            sources = [{"run": self._subfolder(result.variant, result.target).as_posix()} for result in self._results]
-            save_summary(self.place, comparison=comparison_summary(runs, sources))
-        write_own(self.report, render_page(self._resolved, self._pages, self._cache, self._findings_html))
+            save_summary(self.place, comparison=comparison_of(self._runs))
+        write_own(self.report, render_page(self._resolved, self._runs, self._findings))
 
 
 def save_summary(folder: Path, **parts: object) -> None:

@@ -5,8 +5,12 @@ import { isSweep, watchSweep } from "../experiment/sweep.js";
 import { engineChannel, preload } from "./engine.js";
 import { LostRequest, retrying } from "./retry.js";
 
-/** @type {{runs?: {source: Source, packed: string}[], comparison?: Comparison, library?: Library, fragment?: string, engine?: EngineManifest} | null} */
+/** @type {Embedded | null} */
 export const embedded = JSON.parse(document.getElementById("embedded")?.textContent ?? "null");
+/** Whether the page is a report or a download, which has only its own runs. */
+export const isReport = Boolean(embedded?.source);
+/** The `run` of a report's table, as in analysis/report/html/page.py. */
+export const ALL_RUNS = "*";
 export const token = new URLSearchParams(location.search).get("token") ?? "";
 
 const SINGLE = /** @type {const} */ ([
@@ -68,7 +72,7 @@ async function checkedFetch(path, body, signal) {
   throw new Error(`${cause} ${remedy}`);
 }
 
-/** @param {string} path @param {"json" | "text" | "blob"} format @returns {Promise<Json>} */
+/** @param {string} path @param {"json" | "text"} format @returns {Promise<Json>} */
 const get = (path, format) => retrying(async () => (await checkedFetch(path))[format]().catch(throwAsLost));
 
 /** A request with a body may change something, so it is not repeated here. @param {string} path @param {unknown} [body] @returns {Promise<Json>} */
@@ -80,11 +84,6 @@ export async function request(path, body, { isRepeatable = false } = {}) {
     if (isRepeatable || !(error instanceof LostRequest)) throw error;
     throw new Error(`${LOST} Check whether the request took effect before you repeat it.`);
   }
-}
-
-/** @param {string} path @param {string} name */
-export async function download(path, name) {
-  saveFile(await get(path, "blob"), name);
 }
 
 /** @param {Blob} content @param {string} name */
@@ -285,15 +284,17 @@ function loadScript({ scenario, variant }) {
   });
 }
 
+/** @param {Source} source */
+export const includedRun = (source) =>
+  embedded?.runs?.find((run) => String(toQuery(run.source)) === String(toQuery(source)));
+
 /** @param {Source} source @returns {Promise<Json[]>} */
 async function unpack(source) {
-  const included = embedded?.runs?.find((run) => String(toQuery(run.source)) === String(toQuery(source)));
+  const included = includedRun(source);
+  if (source.run === ALL_RUNS) return [{ comparison: embedded?.comparison }, { end: {} }];
+  if (isReport && !included) return [{ end: {} }];
   const isServed = () => location.protocol !== "file:";
-  return unpackMessages(included?.packed ?? (await retrying(() => loadScript(source), isServed)));
-}
-
-/** @param {string} packed @returns {Promise<Json[]>} */
-export async function unpackMessages(packed) {
+  const packed = included?.packed ?? (await retrying(() => loadScript(source), isServed));
   const bytes = Uint8Array.from(atob(packed), (char) => char.charCodeAt(0));
   const text = await new Response(new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip"))).text();
   return text

@@ -11,15 +11,17 @@ import { Drawing, textWidth } from "../draw/drawing.js";
 import { outdatedNotice } from "../experiment/column.js";
 import { firstLost } from "../model/history.js";
 import { assignmentOf, nodesWith, partitionsOf } from "../model/state.js";
+import { downloadPage } from "../result/download.js";
+import { NO_REPLAY } from "../result/run.js";
 import { rowName } from "../result/table.js";
 import { showLostRecords } from "../views/overview-logs.js";
-import { canSimulate, download, downloadScenario, embedded } from "./backend.js";
-import { comparisonHeadline, comparisonLegend, differences, panelTitle, runNames } from "./compare.js";
+import { canSimulate, downloadScenario, embedded, isReport } from "./backend.js";
+import { comparisonHeadline, comparisonLegend, differences, panelTitle } from "./compare.js";
 import { openFaultMenu } from "./fault-menu.js";
 import { openDialog, openHelp } from "./help.js";
 import { navigation, subjectPicker } from "./navigation.js";
 import { playbackBar } from "./playback.js";
-import { isFramed, linkTo, queryOf } from "./url.js";
+import { linkTo } from "./url.js";
 import { openWhy } from "./why.js";
 
 /** @type {Headline} */ const LOADING = { text: "Loading the run…", detail: "" };
@@ -100,7 +102,7 @@ export function header(session) {
     h(
       "div.title",
       {},
-      isFramed ? h("b", {}, "Fencepost") : h("a.brand", linkTo({}), "Fencepost"),
+      isReport ? h("b", {}, "Fencepost") : h("a.brand", linkTo({}), "Fencepost"),
       h("span", { id: "run" }, session.name),
       h("span.soft", { id: "status" }, status(session)),
       bootstrap && [
@@ -113,10 +115,6 @@ export function header(session) {
     h(
       "div.actions",
       {},
-      isFramed &&
-        button("Back to the report", () => {
-          parent.location.hash = `run-${frameElement?.getAttribute("data-run")}`;
-        }),
       session.isOnResult && canSearch && button("Search", openSearch),
       button("Help", openHelp),
       canSimulate && !session.isOnResult && button("Break something", openFaults, "fault.bold", { id: "break" }),
@@ -141,16 +139,9 @@ export function runLinks(session) {
     canSave(session) &&
       !embedded &&
       player.end &&
+      (!other || other.end) &&
       !player.isLive &&
-      button(
-        "Download as HTML",
-        () =>
-          session.report(
-            "Packing the run…",
-            download(`api/html?${queryOf(source, changed)}&${downloadOptions(session)}`, `${name}.html`),
-          ),
-        "link",
-      ),
+      button("Download as HTML", () => session.report("Packing the run…", downloadPage(session)), "link"),
   ];
 }
 
@@ -160,6 +151,7 @@ function renderView(scene, d, hasDetails) {
   const { view } = session;
   if (player.error && !player.frames.length)
     return { headline: { text: player.error.cause, detail: player.error.remedy, tone: "loss" }, content: null };
+  if (isReport && player.end && !player.frames.length) return { headline: NO_REPLAY, content: null };
   if (!player.frames.length)
     return {
       headline: session.source.cluster ? { text: "Connecting to the cluster…", detail: "" } : LOADING,
@@ -329,10 +321,4 @@ export function runScreen(session, space, actions = runLinks(session)) {
     guide: guide(session),
     footer: player.frames.length > 0 && !lesson?.isOpening && playbackBar(scenes, space.width),
   };
-}
-
-/** @param {Session} session */
-function downloadOptions(session) {
-  const [name, changedName] = runNames(session);
-  return new URLSearchParams({ fragment: String(session.fragment), "name-A": name, "name-B": changedName });
 }

@@ -14,7 +14,7 @@ import { BLOCKED_S } from "../sequence/message-panel.js";
 import { VIEWS } from "../views/index.js";
 import { canSimulate, embedded, explain, request, toQuery, watch } from "./backend.js";
 import { openFaultMenu } from "./fault-menu.js";
-import { isFramed, navigate, queryOf, saveFragment } from "./url.js";
+import { navigate, queryOf, saveFragment } from "./url.js";
 
 /** 0 is automatic: slow near marks, and fast between them. */
 const SPEEDS = [0, 0.001, 0.01, 0.1, 1, 10, 100];
@@ -59,7 +59,6 @@ export class Session {
   isSweeping = false;
   /** Why a sweep has not started. @type {Headline | null} */ waiting = null;
   /** @type {Source | null} */ #origin = null;
-  #startsBeforeHarm = false;
   #stopRow = () => {};
   #stop = () => {};
   #stopOther = () => {};
@@ -112,10 +111,16 @@ export class Session {
     return this.comparison?.name ?? this.player.head.name;
   }
 
-  /** A lesson must not give its answer away, and a report has the result around its frame. */
+  /** A lesson must not give its answer away. */
   get hasResult() {
     const { cluster, playground, predict } = this.source;
-    return !(cluster || playground || predict || isFramed);
+    return !(cluster || playground || predict);
+  }
+
+  /** Whether any run of the page has not arrived in full. */
+  get isLoading() {
+    const background = [...this.#backgroundRuns.values()].map(({ player }) => player);
+    return [this.player, this.other, ...background].some((player) => player && !player.isComplete);
   }
 
   /** The run that the Result page describes. */
@@ -215,7 +220,6 @@ export class Session {
       else player.seek(time);
       if (player.isComplete) this.#wanted = null;
     } else if (this.following) player.seek(player.length);
-    if (this.#startsBeforeHarm && player.end) this.watch();
   }
 
   close() {
@@ -250,7 +254,6 @@ export class Session {
     this.pause();
     const hasPosition = POSITION_FIELDS.some((name) => fragment.has(name));
     this.isOnResult = this.hasResult && !hasPosition;
-    this.#startsBeforeHarm = isFramed && !hasPosition;
     this.row = Number(fragment.get("row") ?? (changed ? 1 : -1));
     this.#rowSeed = fragment.get("seed") ?? "";
     if (!this.isSweeping || this.#origin) this.#loadRow();
@@ -485,7 +488,7 @@ export class Session {
   }
 
   pause() {
-    this.playing = this.following = this.#startsBeforeHarm = false;
+    this.playing = this.following = false;
     this.#wanted = this.#glide = null;
   }
 

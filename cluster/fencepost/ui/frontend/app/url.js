@@ -5,21 +5,16 @@ import { embedded, fromQuery, token, toQuery } from "./backend.js";
 /** Parameters of the changed run in a comparison have this prefix. */
 const CHANGED = "b-";
 
-/** The report plays a run in a frame, which has no URL of its own. */
-export const isFramed = location.protocol === "about:";
-const owner = isFramed ? parent : window;
-
 export function readUrl() {
   const query = new URLSearchParams(location.search);
-  const fragment = new URLSearchParams(owner.location.hash.slice(1) || embedded?.fragment);
+  const fragment = new URLSearchParams(location.hash.slice(1) || embedded?.fragment);
   const source = fromQuery(query);
   if (source) return { source, changed: fromQuery(query, CHANGED), fragment };
   // Earlier exports linked to a lesson as index.html#NAME.
   const lesson = embedded?.library?.scenarios.find(({ name }) => fragment.has(name) || fragment.get("watch") === name);
-  const [first, second] = embedded?.runs ?? [];
   return {
-    source: lesson ? { scenario: lesson.name, predict: "1" } : (first?.source ?? null),
-    changed: second?.source ?? null,
+    source: lesson ? { scenario: lesson.name, predict: "1" } : (embedded?.source ?? null),
+    changed: embedded?.changed ?? null,
     fragment,
   };
 }
@@ -63,7 +58,7 @@ export const linkTo = (source, fragment = "") => ({
 
 /** @param {URLSearchParams} fragment */
 export function saveFragment(fragment) {
-  const before = new URLSearchParams(owner.location.hash.slice(1));
+  const before = new URLSearchParams(location.hash.slice(1));
   for (const name of ["watch", "theme"]) if (before.has(name)) fragment.set(name, before.get(name) ?? "");
-  owner.history.replaceState(null, "", `${owner.location.href.split("#")[0]}#${fragment}`);
+  history.replaceState(null, "", `${location.href.split("#")[0]}#${fragment}`);
 }

@@ -1,9 +1,11 @@
 // The command, the link and the downloads of an experiment.
 
-import { explain, jobResult, saveFile } from "../app/backend.js";
+import { explain, jobResult, saveFile, toQuery } from "../app/backend.js";
+import { runNames } from "../app/compare.js";
 import { dialog, openDialog } from "../app/help.js";
 import { canShareLinks, sharedLink } from "../app/url.js";
 import { button, h } from "../draw/dom.js";
+import { drawnCounterpart } from "../result/incident.js";
 import { isSweep, sweep } from "./sweep.js";
 
 /** @param {Session} session @param {ExperimentDraft} draft */
@@ -24,15 +26,22 @@ async function downloadScenario(draft) {
   if (draft.form) saveFile(new Blob([draft.typedText ?? draft.form.download]), draft.form.file);
 }
 
-/** A single run is repeated as a sweep of one seed, which has the same figures. @param {ExperimentForm} form */
-async function downloadCsv(form) {
+/** The runs on the page, under the names that it gives them. @param {Session} session @param {ExperimentForm} form */
+function shownRuns(session, form) {
+  const { source, changed } = session;
+  const second = changed ?? drawnCounterpart(session);
+  if (!second) return [{ query: form.query }];
+  const names = changed ? runNames(session) : [];
+  return [source, second].map((run, i) => ({ query: String(toQuery(run)), name: names[i] }));
+}
+
+/** Single runs are repeated, which gives the same figures. @param {Session} session @param {ExperimentForm} form */
+async function downloadCsv(session, form) {
   let csv = form.csv || sweep.progress?.csv || "";
   if (!csv) {
     const { identity } = await jobResult("experiment", { query: form.query });
     if (identity !== form.identity) throw new Error("The scenario's file has changed. Select Run first.");
-    await jobResult("sweep", { query: form.query, asked: true }, ({ progress }) => {
-      csv = progress.csv;
-    });
+    csv = await jobResult("csv", { runs: shownRuns(session, form) });
   }
   saveFile(new Blob([csv]), form.file.replace("-edited.yaml", ".csv"));
 }
@@ -78,7 +87,10 @@ export function sharing(session, draft, form) {
       h("span.grow"),
       "Download",
       action("scenario", () => downloadScenario(draft), { "aria-label": "Download scenario" }),
-      action("CSV", () => downloadCsv(ran), { "aria-label": "Download CSV", disabled: !hasRows || draft.isChanged }),
+      action("CSV", () => downloadCsv(session, ran), {
+        "aria-label": "Download CSV",
+        disabled: !hasRows || draft.isChanged,
+      }),
     ),
   ];
 }

@@ -1,11 +1,11 @@
-// The one picture of an incident and its fix, for the Result page and the report.
+// The one picture of an incident and its fix.
 
 import { h } from "../draw/dom.js";
 import { causeMoment, worstMoment } from "./moment.js";
 import { drawMoment, momentPicture } from "./run.js";
 import { symptomChart } from "./symptom-chart.js";
 
-/** A report has no player for a run that was too long to embed. @typedef {{story: IncidentStory, player?: Player}} IncidentRun */
+/** @typedef {{story: IncidentStory, player: Player}} IncidentRun */
 
 const GAP = 32;
 const PANEL_WIDTH_MIN = 400;
@@ -44,6 +44,6 @@ export function incidentPicture(session, runs, width) {
   const curves = runs.flatMap(({ story }) => (story.curve ? { ...lookOf(story), curve: story.curve } : []));
   const [first, second] = runs.map(({ player }) => player);
   if (runs[0].story.curve) return [warnings, symptomChart(curves, width)];
-  if (first && second) return [warnings, comparedMoments(session, first, second, width)];
-  return [warnings, first && momentPicture(session, first, width)];
+  if (second) return [warnings, comparedMoments(session, first, second, width)];
+  return [warnings, momentPicture(session, first, width)];
 }

@@ -1,6 +1,6 @@
 // The Result page of an incident: its symptom, one picture with and without the fix, the cause and the fix.
 
-import { canSimulate, isRecorded } from "../app/backend.js";
+import { canSimulate, embedded, isRecorded } from "../app/backend.js";
 import { button, h } from "../draw/dom.js";
 import { count } from "../format.js";
 import { incidentPicture } from "./incident-picture.js";
@@ -30,10 +30,17 @@ export function hidesSettings(session) {
 
 /** The run with the fix, or the one without it if this has it. @param {Session} session @param {IncidentStory} story @returns {Source | null} */
 function counterpartSource({ source, player: { head }, isChangeable }, story) {
+  if (embedded?.counterpart) return embedded.counterpart;
   if (!isChangeable && !isRecorded({ ...source, variant: "fix" })) return null;
   if (story.is_fixed) return source.variant === "fix" ? { ...source, variant: "" } : null;
   if (!source.run && "fix" in (head.changes ?? {})) return { ...source, variant: "fix" };
   return story.fix_scenario ? { scenario: story.fix_scenario, seed: String(head.seed), variant: "fix" } : null;
+}
+
+/** The source of the second run in the picture of an incident. @param {Session} session */
+export function drawnCounterpart(session) {
+  const story = !session.comparison && leadingStory(session);
+  return story ? counterpartSource(session, story) : null;
 }
 
 /** It starts only when the first run has ended, because both need the same CPU. @param {Session} session @param {IncidentStory} story */
@@ -75,7 +82,7 @@ export function incidentPage(session, story, width, details) {
   const runs = [{ story, player }];
   if (other?.summary?.incident && !status) runs.push({ story: other.summary.incident, player: other });
   if (story.is_fixed) runs.reverse();
-  const source = !session.comparison && counterpartSource(session, story);
+  const source = drawnCounterpart(session);
   const command = !source && !session.comparison && story.fix_command;
   const canCompare = source && canSimulate && !story.is_fixed;
   const notes = player.summary?.warnings.length;
@@ -102,7 +109,9 @@ export function incidentPage(session, story, width, details) {
     h(
       "div.row.next-steps",
       {},
-      player.end && button("Watch it happen", () => session.watch(), "primary", { id: "watch" }),
+      player.end &&
+        player.frames.length > 0 &&
+        button("Watch it happen", () => session.watch(), "primary", { id: "watch" }),
       canSimulate && hidesSettings(session) && button("Change the experiment", openSettings, "outline"),
     ),
     h(

@@ -1,5 +1,6 @@
 // The parts of the Result page that are about one run: its worst moment, its checks and what was observed.
 
+import { canSimulate, includedRun } from "../app/backend.js";
 import { openWhy } from "../app/why.js";
 import { button, h } from "../draw/dom.js";
 import { Drawing } from "../draw/drawing.js";
@@ -30,13 +31,15 @@ const OCCASIONS = {
   "group-state": "When the check failed",
 };
 const NARROW = 720;
+/** @type {Headline} */
+export const NO_REPLAY = { text: "This file has no replay of the run.", detail: "Watch it with fencepost ui." };
 /** These are stated above the picture. */
 export const FIRST_OBSTACLES = 2;
 
 /** @param {Session} session @param {Player} player @param {import("./moment.js").WorstMoment} moment @param {number} width @param {string} [onlyClient] */
 export function drawMoment(session, player, moment, width, onlyClient) {
   const view = VIEWS.find(({ name }) => name === moment.view);
-  if (!view) return null;
+  if (!view || !player.frames.length) return null;
   player.seek(moment.at);
   const focus = moment.focus || (view.subjects(player, false)[0] ?? "");
   if (view.empty && !focus) return null;
@@ -67,7 +70,7 @@ export function momentPicture(session, player, width, { hasMeasuredHeadline = fa
   const moment = cause ?? worstMoment(player);
   const view = VIEWS.find(({ name }) => name === moment?.view);
   const harm = cause ? null : player.summary?.harm;
-  if (!moment || !view) return null;
+  if (!moment || !view || !player.frames.length) return null;
   player.seek(moment.at);
   if (cause?.focus && !view.subjects(player, true).includes(cause.focus))
     return h("p.warning", {}, `○ incident/picture/focus: the ${view.title} view has no ${cause.focus}.`);
@@ -88,6 +91,7 @@ export function momentPicture(session, player, width, { hasMeasuredHeadline = fa
 
 /** @param {Session} session @param {Player} player @param {Child} links */
 export function runButtons(session, player, links, hasWatch = true) {
+  if (!player.frames.length) return h("p.next-steps", {}, NO_REPLAY.text, " ", NO_REPLAY.detail);
   const { harm } = player.summary ?? {};
   const lost = worstMoment(player)?.lost;
   const source = (player === session.other && session.changed) || session.source;
@@ -103,7 +107,7 @@ export function runButtons(session, player, links, hasWatch = true) {
     lost && button("Follow a lost record", () => follow(lost), "outline"),
     !lost &&
       harm &&
-      canFollow(session) &&
+      (canFollow(session) || includedRun(source)?.diagram) &&
       button("Follow the messages", () => session.show("sequence", "harm"), "outline"),
     session.isChangeable && !player.head.exercise && button("Why?", () => openWhy(source, player.head.name), "outline"),
     h("span.grow"),
@@ -155,6 +159,17 @@ function accountSection(session, { accounts = [] }) {
   );
 }
 
+/** A page that can simulate has buttons instead. @param {Session} session @param {RunSummary} summary */
+function commandSection({ resultPlayer: { end } }, { why_command: why }) {
+  const commands = [
+    ["With", end?.changes?.join("  ")],
+    ["To repeat the run:", end?.replay],
+    ["To find the cause by experiment:", why],
+  ];
+  const lines = commands.flatMap(([label, text]) => (text ? h("p.replay", {}, `${label} `, h("code", {}, text)) : []));
+  return !canSimulate && lines.length > 0 && h("section", { id: "commands" }, h("h2", {}, "This run"), lines);
+}
+
 /** @param {Session} session @param {RunSummary} summary */
 export function runDetails(session, summary) {
   const { checks, stories, events, outcomes, counts, suggested_check: suggested } = summary;
@@ -177,5 +192,6 @@ export function runDetails(session, summary) {
       h("ul.stated-checks", {}, byImportance.map(checkItem)),
       suggested && h("p.footnote", {}, "To fail on such an outage, add this check: ", h("code", {}, suggested)),
     ),
+    commandSection(session, summary),
   ];
 }

@@ -1,31 +1,15 @@
 // The Result page, which is the first page of a run, a comparison and a sweep.
 
+import { embedded, includedRun, isReport } from "../app/backend.js";
 import { header, noticeOf, runLinks } from "../app/run-screen.js";
 import { h } from "../draw/dom.js";
 import { withExperiment } from "../experiment/column.js";
+import { heading, headingOf, replayCommands, verdict } from "./findings.js";
+import { importFindings } from "./imported.js";
 import { hidesSettings, incidentPage, leadingStory } from "./incident.js";
 import { FIRST_OBSTACLES, momentPicture, runButtons, runDetails, unexpectedLines } from "./run.js";
 import { comparisonTable, rowName, sweepPlots } from "./table.js";
 import { whatIfComparison } from "./what-if.js";
-
-/** @param {Headline} headline */
-const heading = ({ text, detail, tone = "" }) =>
-  h(
-    "div",
-    { "aria-live": "polite" },
-    h(`h1.${tone}`, { id: "headline", tabindex: 0, "aria-describedby": "term" }, text),
-    h("p.soft", { id: "detail" }, detail),
-  );
-
-/** @param {Findings} findings */
-const headingOf = ({ sentences: [text, ...others] }) => heading({ text, detail: others.join(" ") });
-
-/** @param {Findings} findings @param {string[]} stated The warnings that the page already has, each followed by its rows. */
-const verdict = ({ closing, tone, problems = [], warnings }, stated = []) => [
-  h(`p.verdict.${["bad", "warn"].includes(tone) ? "bold.loss" : "soft"}`, {}, closing),
-  problems.map((text) => h("p.loss.problem", {}, text)),
-  warnings.filter((own) => !stated.some((one) => one.includes(own))).map((text) => h("p.warning", {}, `○ ${text}`)),
-];
 
 /** Why a run has no summary. @param {Session} session @returns {Headline} */
 function pendingHeadline({ player: { error, end, disconnected }, waiting }) {
@@ -76,6 +60,7 @@ function seedPicker(session, { runs }) {
 function selectedRun(session, comparison, width) {
   const { row, resultPlayer: player } = session;
   const { summary } = player;
+  if (isReport && !session.other && !includedRun(session.source)) return replayCommands(comparison, row);
   // A run whose checks hold is still inconclusive in a sweep if its varied value never applied.
   const { problem } = comparison.rows[row].runs.find(({ source }) => source.seed === session.source.seed) ?? {};
   const isUnexplained = summary?.checks.every((check) => check.is_as_expected);
@@ -150,9 +135,23 @@ function resultOf(session, width) {
   return comparison ? severalRuns(session, comparison, width) : singleRun(session, width);
 }
 
+/** A report also has the findings of the command that wrote it, and the scenario's own texts. @param {Session} session @param {number} width */
+function reportOf(session, width) {
+  const { imported, about = [] } = embedded ?? {};
+  const why = includedRun(session.source)?.why;
+  const texts = about.map(([label, text]) => h("p", {}, h("b", {}, `${label}: `), text));
+  return [
+    imported && importFindings(imported, session.update),
+    h("div", {}, resultOf(session, width)),
+    why && h("section", { id: "why" }, h("h2", {}, "Why"), h("pre", {}, why)),
+    texts.length > 0 && h("details.about", {}, h("summary", {}, "About the scenario"), texts),
+  ];
+}
+
 /** @param {Session} session @param {{width: number}} space */
 export function resultScreen(session, { width }) {
-  const result = h("div", { id: "result" }, resultOf(session, width));
+  const content = (isReport ? reportOf : resultOf)(session, width);
+  const result = h("div", { id: "result", "aria-busy": isReport && session.isLoading }, content);
   const { main, guide } = hidesSettings(session) ? { main: result, guide: null } : withExperiment(session, result);
   return {
     header: header(session),

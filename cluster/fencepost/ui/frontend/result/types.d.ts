@@ -87,6 +87,7 @@ type RunSummary = Findings & {
   accounts?: [string, ObservedEvent[]][];
   events?: ObservedEvent[];
   suggested_check: string;
+  why_command?: string;
   harm: Harm | null;
   incident?: IncidentStory | null;
   compared: Json;
@@ -98,7 +99,7 @@ type ComparedRow = {
   /** `share` is the value's part of the column's greatest. */
   cells: { text: string; share: number; is_harm: boolean }[];
   /** The worst is first. */
-  runs: { source: Source; verdict?: string; problem?: string }[];
+  runs: { source: Source; verdict?: string; problem?: string; replay?: string }[];
 };
 type PlotPoint = {
   row: number;
@@ -134,4 +135,31 @@ type Comparison = Findings & {
   backend?: string;
   rerun_note?: string;
   experiment?: { vary: string[]; seed: string; seeds: string; set: string[]; variants: string[] };
+};
+
+/** From importer/survival/exports.py. A row has the index of a cell for each failure. */
+type ImportFindings = {
+  headline: string[];
+  commands: string[];
+  paragraphs: { heading: string; topics: string[]; fix: string }[];
+  remarks: string[];
+  caveats: Record<string, string[]>;
+  matrix: { failures: string[]; cells: { effect: string; seconds: number }[]; rows: [string, number[]][] };
+};
+/** A run that an HTML file contains. */
+type IncludedRun = { source: Source; packed: string; diagram?: Json; why?: Json };
+/** The data of an HTML file. An exported course has a `library`, and a report or a download has a `source`. */
+type Embedded = {
+  library?: Library;
+  engine?: EngineManifest;
+  runs?: IncludedRun[];
+  source?: Source;
+  changed?: Source | null;
+  /** An incident's other run. */
+  counterpart?: Source | null;
+  /** Of `source` and `changed`, or else the rows of `source`. */
+  comparison?: Comparison | null;
+  fragment?: string;
+  about?: [label: string, text: string][];
+  imported?: ImportFindings | null;
 };

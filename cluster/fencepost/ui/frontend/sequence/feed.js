@@ -1,6 +1,6 @@
 // Loads the diagrams of one run, and remembers the selected message.
 
-import { explain, openSession, request, toQuery } from "../app/backend.js";
+import { canSimulate, explain, includedRun, openSession, request, toQuery } from "../app/backend.js";
 
 /** @typedef {import("./picture.js").Diagram} Diagram */
 /** @typedef {import("./picture.js").Row} Row */
@@ -12,6 +12,7 @@ export function sourceLoader({ predict: _, ...source }) {
     const path = `api/clusters/${encodeURIComponent(source.cluster)}/sequence`;
     return { load: (follow) => request(`${path}?${new URLSearchParams({ follow })}`), close() {} };
   }
+  if (!canSimulate) return { load: async () => includedRun(source)?.diagram, close() {} };
   const worker = openSession("sequence", { query: String(toQuery(source)) }, () => {});
   return { load: (follow) => worker.send({ follow }), close: worker.close };
 }

@@ -1,10 +1,9 @@
-// The logs of one partition without its clients, for the report's snapshots and the Result page.
+// The logs of one partition without its clients, for the Result page.
 
 import { EXCERPT_HEIGHT, GAP, NAME_WIDTH } from "./overview-layout.js";
 import { drawLogs } from "./overview-logs.js";
-import { logsText } from "./replica-notes.js";
 
-/** A snapshot does not know what the operating system has written back. @type {Shows} */
+/** Page caches are left to Watch. @type {Shows} */
 const shows = (detail) => detail !== "page-cache";
 
 /** Draws the brokers' rows of the Partition view, and returns their height. @param {Drawing} d @param {Partition} partition */
@@ -19,6 +18,3 @@ export function drawReplicas(d, partition) {
   drawLogs(d, { partition, x: NAME_WIDTH, width: d.width - NAME_WIDTH, rows }, { shows, readers: [], closeUp: {} });
   return rows.length * (EXCERPT_HEIGHT + GAP);
 }
-
-/** @param {Partition} partition */
-export const replicasText = (partition) => logsText(partition, shows);

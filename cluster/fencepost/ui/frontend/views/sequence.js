@@ -1,6 +1,6 @@
 // The Sequence view: the messages of one record, election, failover, rebalance or transaction.
 
-import { canSimulate } from "../app/backend.js";
+import { canSimulate, includedRun } from "../app/backend.js";
 import { openDialog } from "../app/help.js";
 import { button, h, onSubmit } from "../draw/dom.js";
 import { SECOND } from "../format.js";
@@ -107,7 +107,7 @@ export const sequenceView = {
   subjects: () => [],
   render(_, scene) {
     const { session, player, narrow } = scene;
-    if (!canSimulate)
+    if (!canSimulate && !includedRun(session.source)?.diagram)
       return withoutDiagram("This file has no messages.", "Open the run with fencepost ui, or use fencepost trace.");
     const feed = session.sequenceFeed(player);
     feed.refresh(session.chosenFocus, session.sequenceVersion, () => player.isLive && !session.following);
@@ -137,11 +137,10 @@ export const sequenceView = {
     return {
       height: 0,
       headline: { text: diagram.problem ?? diagram.title ?? "", detail },
-      details: [choices(scene, diagram), diagram.rows.length > 0 && body],
+      details: [canSimulate && choices(scene, diagram), diagram.rows.length > 0 && body],
     };
   },
   step(session, direction) {
-    if (!canSimulate) return;
     const player = session.other ?? session.player;
     const row = session.sequenceFeed(player).neighbor(direction);
     if (row) select(session, player, row);
