@@ -235,39 +235,52 @@ def test_unsent_records_are_lost_if_consecutive_ids_have_a_gap_at_the_restart(be
     assert [(each.kind, each.count, each.severity, each.cause.code) for each in found] == expected
 
 
-KILL, CONNECTED, CLOSED = StepFired("s", "kill", ("service",)), ClientConnected("app", 1), ClientDisconnected("app", 1)
+START, CONNECTED, CLOSED = ProgramStarted("service-1"), ClientConnected("app", 1), ClientDisconnected("app", 1)
 OF_SETUP = ClientConnected("app", 3, port=5000)
+END = StepFired("s", "kill", ("service",))
+each_signal = pytest.mark.parametrize(
+    ("verb", "signal"), [("kill", "SIGKILL"), ("stop", "SIGTERM"), ("restart", "SIGTERM")]
+)
 
 
+def missed_signal(events, verb, **options):
+    events = [StepFired("s", verb, END.targets) if event is END else event for event in events]
+    return activity_of(events).missed_signal({OF_SETUP.port}, **options)
+
+
+@each_signal
 @pytest.mark.parametrize(
-    ("events", "has_survived"),
+    ("events", "is_missed"),
     [
-        ([CONNECTED, KILL], True),
-        ([OF_SETUP, KILL], False),
-        ([OF_SETUP, CONNECTED, KILL], True),
-        ([CONNECTED, ProgramStarted("service-1"), KILL], False),
-        ([CONNECTED, KILL, ClientConnected("app", 2), ClientDisconnected("app", 2)], True),
-        ([CONNECTED, KILL, CLOSED], False),
-        ([CONNECTED, CLOSED, KILL], False),
-        ([CONNECTED, NodeFaulted("b2", "killed"), KILL], False),
-        ([CONNECTED, StepFired("s", "kill", ("db",))], False),
+        ([START, CONNECTED, END], True),
+        ([START, OF_SETUP, END], False),
+        ([START, OF_SETUP, CONNECTED, END], True),
+        ([CONNECTED, START, END], False),
+        ([START, CONNECTED, END, ClientConnected("app", 2), ClientDisconnected("app", 2)], True),
+        ([START, CONNECTED, END, CLOSED], False),
+        ([START, CONNECTED, CLOSED, END], False),
+        ([START, CONNECTED, NodeFaulted("b2", "killed"), END], False),
+        ([START, CONNECTED, StepFired("s", "kill", ("db",))], False),
     ],
 )
-def test_kill_that_closes_no_connection_missed_the_service(events, has_survived):
-    assert activity_of(events).has_survived_kill({OF_SETUP.port}) == has_survived
+def test_signal_that_closes_no_connection_missed_the_service(events, is_missed, verb, signal):
+    assert missed_signal(events, verb) == (signal if is_missed else "")
 
 
+@each_signal
 @pytest.mark.parametrize(
-    ("events", "has_survived"),
+    ("events", "is_missed"),
     [
-        ([OF_SETUP, KILL], True),
-        ([CONNECTED, ProgramStarted("service-1"), KILL], True),
-        ([OF_SETUP, CONNECTED, KILL, CLOSED], False),
-        ([KILL], False),
+        ([START, OF_SETUP, END], True),
+        ([CONNECTED, START, END], True),
+        ([START, OF_SETUP, CONNECTED, END, CLOSED], False),
+        ([START, END], False),
+        ([OF_SETUP, START, StepFired("hold", "stop", ("service-2",)), ProgramStarted("service-2")], False),
+        ([OF_SETUP, START, CONNECTED, CLOSED, ProgramExited("service-1", 1, False), END], False),
     ],
 )
-def test_kill_misses_a_consumer_that_the_setup_command_started(events, has_survived):
-    assert activity_of(events).has_survived_kill({OF_SETUP.port}, is_consumer=True) == has_survived
+def test_signal_misses_a_consumer_that_the_setup_command_started(events, is_missed, verb, signal):
+    assert missed_signal(events, verb, is_consumer=True) == (signal if is_missed else "")
 
 
 def test_input_that_the_feed_repeated_may_have_an_output_for_each_attempt():

@@ -32,6 +32,7 @@ _E = TypeVar("_E", bound=TraceEvent)
 NEVER_US = 1 << 62
 
 _ROUTING_ERRORS = ("NOT_LEADER_OR_FOLLOWER", "UNKNOWN_TOPIC_OR_PARTITION", "UNKNOWN_TOPIC_ID")
+_SIGNALS = {"kill": "SIGKILL", "stop": "SIGTERM", "restart": "SIGTERM"}
 
 
 class InjectedFault(NamedTuple):
@@ -209,20 +210,15 @@ class Activity(ABC):
         names = self.target_names()
         return any(event.state == "killed" and event.client in names for event in self.events(ClientFaulted))
 
-    def has_survived_kill(self, other_ports: Collection[int] = (), *, is_consumer: bool = False) -> bool:
-        """Whether all the connections that the program had at the first SIGKILL are still open.
+    def missed_signal(self, other_ports: Collection[int] = (), *, is_consumer: bool = False) -> str:
+        """Return the name of the first signal to end the program, if all of its connections are still open.
 
         Those from `other_ports`, or from before the program's start, belong to another process. If a consumer has no
-        others, that process is the one that consumes.
+        others and has not crashed, that process is the one that consumes.
         """
-        names = self.target_names()
-        kills_us = [
-            step.time_us
-            for step in self.select(StepFired)
-            if step.event.action == "kill" and names & set(step.event.targets)
-        ]
-        if not kills_us or self.select(NodeFaulted):  # a broker that is killed does not report its connections
-            return False
+        signal = next(filter(self._ends_started_instance, self.select(StepFired)), None)
+        if signal is None or self.select(NodeFaulted):  # a broker that is killed does not report its connections
+            return ""
         closed_us = {
             (closed.node, closed.event.connection): closed.time_us for closed in self.select(ClientDisconnected)
         }
@@ -230,13 +226,22 @@ class Activity(ABC):
         earlier = {
             (opened.node, opened.event.connection): opened
             for opened in self.select(ClientConnected)
-            if opened.time_us < kills_us[0]
+            if opened.time_us < signal.time_us
         }
-        open_at_kill = {key for key in earlier if closed_us.get(key, kills_us[0]) >= kills_us[0]}
-        since_start = (key for key in open_at_kill if earlier[key].time_us >= started_us)
+        open_at_signal = {key for key in earlier if closed_us.get(key, NEVER_US) >= signal.time_us}
+        since_start = (key for key in open_at_signal if earlier[key].time_us >= started_us)
         own = {key for key in since_start if earlier[key].event.port not in other_ports}
-        expected_to_close = own or (open_at_kill if is_consumer else set())
-        return bool(expected_to_close) and expected_to_close.isdisjoint(closed_us)
+        has_crashed = any(ended.status for _, ended in self.exits())
+        expected_to_close = own or (open_at_signal if is_consumer and not has_crashed else set())
+        if not expected_to_close or not expected_to_close.isdisjoint(closed_us):
+            return ""
+        return _SIGNALS[signal.event.action]
+
+    def _ends_started_instance(self, step: Traced[StepFired]) -> bool:
+        """Whether a step signals the program. A `stop` before an instance's first start only holds it back."""
+        started = {start.event.instance for start in self.select(ProgramStarted) if start.time_us < step.time_us}
+        names = {self.name, *started} if started else set()
+        return step.event.action in _SIGNALS and not names.isdisjoint(step.event.targets)
 
     def target_names(self) -> set[str]:
         """Return the names by which faults address the program and its instances."""

@@ -259,7 +259,7 @@ class Verifier:
             shortfall=self._steps.shortfall(
                 actions_only=self._stall is not None
             ),  # a stall explains an unmet condition
-            doubt=self._feed_failure or self._why_kill_proves_nothing(),
+            doubt=self._feed_failure or self._why_signal_proves_nothing(),
             retriable_apis=self._steps.retriable_apis(),
             withholds_errors=self._steps.withholds_errors(),
             total=seen.total,
@@ -271,15 +271,12 @@ class Verifier:
             log_tail=self._deployment.instances[0].log_tail(),
         )
 
-    def _why_kill_proves_nothing(self) -> str:
-        is_container = self._deployment.program.compose is not None  # the signal reaches all of its processes
-        is_consumer = bool(self._verify.input)
-        if is_container or not self._activity.has_survived_kill(
-            self._deployment.setup_ports(), is_consumer=is_consumer
-        ):
+    def _why_signal_proves_nothing(self) -> str:
+        if self._deployment.program.compose is not None:  # all processes of a container end with it
             return ""
-        return (
-            "SIGKILL closed none of the service's connections, so it did not reach the process that uses Kafka. "
+        signal = self._activity.missed_signal(self._deployment.setup_ports(), is_consumer=bool(self._verify.input))
+        return signal and (
+            f"{signal} closed none of the service's connections, so it did not reach the process that uses Kafka. "
             "Run that in the foreground, or use --compose for containers"
         )
 
