@@ -11,7 +11,7 @@ from aiokafka.errors import CommitFailedError, KafkaError
 from tests.testing.test_random_faults import SMALL
 from tests.testing.unguided_bugs import bill
 
-from fencepost import CheckFailed, PartialPass, simulated
+from fencepost import CheckFailed, Inconclusive, PartialPass, simulated
 from fencepost.testing.random_faults import error_faults
 from fencepost.testing.schedules import selection
 
@@ -80,6 +80,16 @@ def test_exit_without_a_restart_warns_and_so_does_the_lack_of_a_failed_send():
     assert "A failed send ended" in text and "No send failed" in text
 
 
-def test_retries_on_a_producer_that_aiokafka_has_broken_warn():
-    text = warnings_of(retry, enable_idempotence=True)
-    assert "OutOfOrderSequenceNumber" in text and "No send failed" not in text
+def test_endless_retries_on_a_producer_that_aiokafka_has_broken_do_not_pass():
+    with pytest.raises(Inconclusive, match="OutOfOrderSequenceNumber"):
+        warnings_of(retry, enable_idempotence=True)
+
+
+def test_worker_that_exits_after_many_retries_on_a_broken_producer_passes():
+    async def retry_and_exit(producer, order):
+        for _ in range(50):
+            with suppress(KafkaError):
+                return await bill(producer, order)
+        return await bill(producer, order)
+
+    assert not warnings_of(retry_and_exit, enable_idempotence=True)

@@ -3,7 +3,7 @@
 import asyncio
 import re
 from ast import literal_eval
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 
 import pytest
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, ConsumerRebalanceListener, TopicPartition
@@ -13,7 +13,7 @@ from tests.testing.scheduled_bugs import CONFIG, GROUP, copier, counter, schedul
 from tests.testing.test_aimed_kills import notes_of, warnings_of
 from tests.testing.unguided_bugs import batches, bill
 
-from fencepost import CheckFailed, Inconclusive, PartialPass, simulated
+from fencepost import CheckFailed, Inconclusive, simulated
 from fencepost.testing.random_faults.error_faults import leaderless_writes
 from fencepost.testing.random_faults.hits import summary_text
 from fencepost.testing.schedules.coverage import omission_warnings
@@ -447,7 +447,33 @@ def test_own_assertion_about_offsets_does_not_fail_a_correct_application():
         assert sim.is_true("hw(orders-0) == 40")
 
     seed = seed_with_gaps(test)
-    with pytest.warns(PartialPass, match="offsets had gaps"):
+    test(fencepost_seed=seed)
+    played = test.fencepost_setup.tallies[""].seeds[seed]["coverage"]["played"]
+    assert played == {"input-gaps": "the test asserts on end offsets"}
+
+
+@pytest.mark.parametrize("drops_after_gap", [False, True])
+def test_own_assertion_that_only_gaps_between_records_break_is_no_pass(drops_after_gap):
+    async def store(rows):
+        async with AIOKafkaConsumer("orders", **GROUP) as consumer:
+            async for order in consumer:
+                if order.offset == len(rows) or not drops_after_gap:
+                    rows.add(order.key)
+                await consumer.commit(after(order))
+
+    @simulated(1, {"orders": 1}, config=CONFIG, faults="random")
+    async def test(sim):
+        rows = set()
+        await sim.feed("orders", [(f"order-{number}", "tea") for number in range(40)])
+        service = asyncio.create_task(sim.client("billing", store, args=[rows], restart=True))
+        await sim.finish_input()
+        await asyncio.sleep(10)
+        service.cancel()
+        assert len(rows) == 40
+        assert sim.is_true("hw(orders-0) == 40")
+
+    seed = seed_with_gaps(test)
+    with pytest.raises(Inconclusive, match="offsets had gaps") if drops_after_gap else nullcontext():
         test(fencepost_seed=seed)
 
 

@@ -1,7 +1,7 @@
 """Schedules do not fail a correct test that has its own input, its own timeouts and no `verify`."""
 
 import asyncio
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 
 import pytest
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
@@ -64,7 +64,6 @@ def run(body, seed, faults="random"):
 @pytest.mark.parametrize(
     ("body", "seed", "warning"),
     [
-        (produces, 4, "broker-gone kept a broker down"),
         (produces, 10, "lacked evidence"),
         (consumes, 13, "could reach no broker"),
         (reads_back, 11, "retried ListOffsets on a former leader"),
@@ -73,6 +72,36 @@ def run(body, seed, faults="random"):
 def test_failure_that_shows_no_mistake_is_a_warning(body, seed, warning):
     with pytest.warns(PartialPass, match=warning):
         run(body, seed)
+
+
+def test_wait_for_the_broker_that_is_down_passes():
+    run(produces, 4)
+
+
+@pytest.mark.parametrize("bug", ["", "waits for the broker", "drops records"])
+def test_timeout_without_a_broker_passes_only_if_the_application_has_finished(bug):
+    async def body(sim):
+        rows = set()
+
+        async def store():
+            async with AIOKafkaConsumer("orders", **GROUP) as consumer:
+                async for order in consumer:
+                    if bug == "waits for the broker":
+                        await sim.wait("isr-full", "1h")
+                    if bug != "drops records" or sim.is_true("isr-full"):
+                        rows.add(order.value)
+                    with suppress(KafkaError):
+                        await consumer.commit(after(order))
+
+        service = asyncio.create_task(sim.client("billing", store, restart=True))
+        await shop(list(range(20)), 1.5)
+        async with asyncio.timeout(90):
+            while len(rows) < 20 or not sim.is_true("isr-full"):  # noqa: ASYNC110
+                await asyncio.sleep(1)
+        service.cancel()
+
+    with pytest.raises(Inconclusive, match="broker-gone kept a broker down") if bug else nullcontext():
+        run(body, 5)
 
 
 def test_timeout_after_the_metadata_was_refreshed_is_a_failure():

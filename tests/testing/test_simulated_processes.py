@@ -265,6 +265,43 @@ def test_records_in_a_global_are_lost_by_name_and_inconclusive_in_a_function(wri
 
 @pytest.mark.thorough
 @pytest.mark.filterwarnings("ignore::fencepost.PartialPass")
+@pytest.mark.parametrize("design", ["remembers", "upserts", "reloads"])
+def test_global_that_hides_a_duplicate_is_inconclusive(write, design):
+    worker = """
+        from aiokafka import AIOKafkaConsumer
+
+        SEEN, TABLE = set(), {}
+
+        async def main(rows, design):
+            if design == "reloads":
+                SEEN.update(rows)
+            options = {"group_id": "billing", "auto_offset_reset": "earliest", "enable_auto_commit": False}
+            async with AIOKafkaConsumer("orders", max_poll_records=1, **options) as orders:
+                async for order in orders:
+                    if design == "upserts":
+                        TABLE[order.key] = order.value
+                    elif order.key not in SEEN:
+                        SEEN.add(order.key)
+                        rows.append(order.key)
+                    await orders.commit()
+    """
+
+    async def test(sim):
+        module, rows, keys = import_module("store.worker"), [], [b"1", b"2", b"3"]
+        async with AIOKafkaProducer() as shop:
+            for key in keys:
+                await shop.send_and_wait("orders", b"tea", key)
+        start(sim, main=module.main, args=[rows, design])
+        await asyncio.sleep(30)
+        assert [*rows, *module.TABLE] == keys
+
+    write(store__worker=worker)
+    with pytest.raises(Inconclusive, match=r"store\.worker\.SEEN") if design == "remembers" else nullcontext():
+        run(test, faults=[{"kill": "worker", "for": "1s", "on": "before-commit 2 of worker"}])
+
+
+@pytest.mark.thorough
+@pytest.mark.filterwarnings("ignore::fencepost.PartialPass")
 @pytest.mark.parametrize("commits_early", [False, True])
 def test_fake_database_in_a_global_passes_unless_a_commit_precedes_the_work(write, commits_early):
     worker = """

@@ -39,6 +39,7 @@ from fencepost.testing.goals.in_simulation import commit_order_warnings
 from fencepost.testing.html_report import with_failure, write_report
 from fencepost.testing.processes.held_records import HeldRecords
 from fencepost.testing.processes.localhost import route_localhost
+from fencepost.testing.processes.module_state import SavedVariables
 from fencepost.testing.processes.supervisor import ClientSupervisor
 from fencepost.testing.random_faults.argument import FaultChoice
 from fencepost.testing.random_faults.player import FaultPlayer
@@ -57,7 +58,10 @@ _CRASHES_SHOWN_MAX = 3
 class SimulatedRun:
     """One seed of one test. Once it has run, `headline` has the seed and the faults, and `summary` adds events."""
 
-    def __init__(self, test: Test, document: Document, seed: int, faults: FaultChoice | None = None) -> None:
+    def __init__(
+        self, test: Test, document: Document, seed: int, faults: FaultChoice | None = None, *, rolled_back: str = ""
+    ) -> None:
+        self._rolled_back = rolled_back
         self._histories = SimulatedHistories(self._emit)
         self._work = WorkTracker(self._histories.options)
         self._winding_down = asyncio.Lock()
@@ -111,6 +115,13 @@ class SimulatedRun:
             *short_faults.in_simulation((remark.duration for remark in remarks if remark.duration), self._sim.injected),
             *(remark.text for remark in remarks if not remark.duration),
         ]
+
+    @property
+    def surviving_variables(self) -> tuple[list[str], SavedVariables | None]:
+        """The module variables that may have remembered a redelivered record, and all variables at the first record."""
+        if self._supervisor is None:
+            return [], None
+        return list(self._supervisor.variables_at_redelivery), self._supervisor.initial_variables
 
     @property
     def has_checks(self) -> bool:
@@ -188,7 +199,7 @@ class SimulatedRun:
         lab.target.subscribe(timeline.on_event)
         self._lab, self._began_us = lab, lab.target.now_us()
         feeds = Feeds(lab, self._work, self._seed, has_faults=self.faults is not None)
-        self._supervisor = ClientSupervisor(lab, self._held, self._test.__module__)
+        self._supervisor = ClientSupervisor(lab, self._held, self._test.__module__, self._rolled_back)
         if self.faults is not None:
             self.faults.start(lab, feeds, self._supervisor)
         self._work.start(lab)  # after the faults, which number a commit before a kill is aimed at it

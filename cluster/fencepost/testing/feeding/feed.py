@@ -10,7 +10,8 @@ from __future__ import annotations
 
 import asyncio
 from collections import deque
-from collections.abc import Callable, Sequence
+from collections.abc import AsyncIterator, Callable, Sequence
+from contextlib import asynccontextmanager
 from random import Random
 
 from fencepost.base.ids import TopicPartition
@@ -60,6 +61,7 @@ class Feed:
         self._producer = new_producer(lab.target, FEED, _PROPERTIES)
         self._in_order = asyncio.Lock()
         self._end_offsets: dict[TopicPartition, int] = {}
+        self._before_final_gaps: list[InputRecord] = []
         self.own_pace = asyncio.Event()
         """Cleared while a schedule decides when the traffic is sent."""
         self.own_pace.set()
@@ -91,6 +93,9 @@ class Feed:
         await asyncio.gather(*self.supplies)
         self._reserved = 0
         await self._send_bursts(len(self.unsent))
+        if self._before_final_gaps:
+            async with self._transactional_producer() as producer:
+                await self._write_transaction(self._before_final_gaps, producer)
         self.close()
 
     def supply(self, share: float, at_least: int) -> bool:
@@ -112,29 +117,47 @@ class Feed:
 
         A partition must not end with a marker, because a correct consumer would then keep a lag of one.
         """
-        count = len(await self._producer.partitions_for(self.topic))
-        self.unsent = deque(self._with_partition(record, count) for record in self.unsent)
-        producer = new_producer(self._lab.target, FEED, _PROPERTIES | {"transactional.id": f"{FEED}-{self.topic}"})
+        self._choose_partitions()
         transactions = 0
-        try:
-            await producer.init_transactions()
+        async with self._transactional_producer() as producer:
             while transactions < _TRANSACTIONS_MAX and (records := self._take(1)):
                 if any(later.partition == records[0].partition for later in self.unsent):
-                    producer.begin_transaction()
-                    await self._write(records, producer)
-                    await producer.commit_transaction()
-                    await asyncio.sleep(_CHECK_S)  # the marker is written after the response
+                    await self._write_transaction(records, producer)
                     transactions += 1
                 else:
                     await self._write(records)
+        return transactions > 0
+
+    def end_with_gaps(self) -> None:
+        """Keep each partition's last record for a final transaction. The end offsets then grow, but no record's does."""
+        self._choose_partitions()
+        last = {record.partition: index for index, record in enumerate(self.unsent)}
+        self._before_final_gaps = [self.unsent[index] for index in last.values()]
+        self.unsent = deque(record for index, record in enumerate(self.unsent) if index != last[record.partition])
+        self._reserved = min(self._reserved, len(self.unsent))
+
+    @asynccontextmanager
+    async def _transactional_producer(self) -> AsyncIterator[Producer]:
+        producer = new_producer(self._lab.target, FEED, _PROPERTIES | {"transactional.id": f"{FEED}-{self.topic}"})
+        try:
+            await producer.init_transactions()
+            yield producer
         except ClientError as error:
             raise Inconclusive(f"sim.feed could not write a transaction to {self.topic}: {error}.") from None
         finally:
             producer.close_now()
-        return transactions > 0
 
-    def _with_partition(self, record: InputRecord, count: int) -> InputRecord:
-        return record.model_copy(update={"partition": self._partition_of(record, count)})
+    async def _write_transaction(self, records: Sequence[InputRecord], producer: Producer) -> None:
+        producer.begin_transaction()
+        await self._write(records, producer)
+        await producer.commit_transaction()
+        await asyncio.sleep(_CHECK_S)  # the marker is written after the response
+
+    def _choose_partitions(self) -> None:
+        count = sum(partition.topic == self.topic for partition in self._lab.partitions)
+        self.unsent = deque(
+            record.model_copy(update={"partition": self._partition_of(record, count)}) for record in self.unsent
+        )
 
     def _partition_of(self, record: InputRecord, count: int) -> int:
         if record.partition is not None:

@@ -58,6 +58,11 @@ class Feeds:
         """Send a share of each feed's remaining traffic now, and return whether that is any record."""
         return sum(feed.supply(share, at_least) for feed in self._unfinished.values()) > 0
 
+    def end_with_gaps(self) -> None:
+        """Leave a gap after the last record of each partition."""
+        for feed in self._unfinished.values():
+            feed.end_with_gaps()
+
     async def leave_gaps(self) -> bool:
         """Leave gaps in the offsets of each feed, and return whether there is any."""
         return any(await asyncio.gather(*(feed.leave_gaps() for feed in self._unfinished.values())))

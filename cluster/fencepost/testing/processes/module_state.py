@@ -3,6 +3,8 @@
 Such a process shares its modules with the test, so a kill does not clear them. The variables of the application's own
 modules are compared between the process's first record and its end. One that changed may have carried records to the
 next process. It may also be a fake database, so a goal is undecided only if its result depends on that.
+
+`SavedVariables` lets another run of the test show whether its result depends on a variable.
 """
 
 from __future__ import annotations
@@ -13,11 +15,12 @@ import io
 import queue
 import sys
 from collections import deque
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import is_dataclass
+from enum import Enum
 from itertools import chain, islice
 from numbers import Number
-from types import CellType, FunctionType, MemberDescriptorType, ModuleType, SimpleNamespace
+from types import CellType, CodeType, FunctionType, MemberDescriptorType, ModuleType, SimpleNamespace
 from typing import Any
 
 from fencepost.testing.processes.own_code import is_own_module, module_variables, package_of
@@ -31,7 +34,7 @@ class ModuleState:
     """The variables of the application's modules now. `entry_modules` are those of the test and of the function."""
 
     def __init__(self, entry_modules: Collection[str]) -> None:
-        self._entry_modules = entry_modules
+        self.entry_modules = entry_modules
         self._modules: set[str] = set()
         self._visited: set[int] = set()
         self._summaries = self._read()
@@ -44,7 +47,7 @@ class ModuleState:
     def _read(self) -> dict[str, object]:
         names = list(sys.modules)
         packages = {name for name in names if "." not in name and is_own_module(name)}
-        packages |= set(map(package_of, self._entry_modules)) - {"fencepost", *sys.stdlib_module_names}
+        packages |= set(map(package_of, self.entry_modules)) - {"fencepost", *sys.stdlib_module_names}
         self._modules = {name for name in names if package_of(name) in packages and not self._is_other_test(name)}
         self._visited = set()
         summaries = {}
@@ -55,7 +58,7 @@ class ModuleState:
         return summaries
 
     def _is_other_test(self, name: str) -> bool:
-        return name.rpartition(".")[2].startswith("test_") and name not in self._entry_modules
+        return name.rpartition(".")[2].startswith("test_") and name not in self.entry_modules
 
     def _summary(self, value: Any, depth: int) -> object:
         """Return a comparable copy of the data in a value, which is false if it has none. A flag holds no record."""
@@ -95,6 +98,68 @@ class ModuleState:
         if kind.__module__ in self._modules or (is_plain_data and package_of(kind.__module__) != "fencepost"):
             return 0, _attributes(value)
         return 0, ()
+
+
+class SavedVariables(ModuleState):
+    """Can return the variables that hold data to their present state. Objects keep their identity."""
+
+    def __init__(self, entry_modules: Collection[str], only: str = "") -> None:
+        super().__init__(entry_modules)
+        self._visited = set()
+        self._values: list[tuple[dict[str, Any], str, object]] = []
+        self._items: list[tuple[Any, list[Any]]] = []
+        for module in sorted(self._modules):
+            variables = module_variables(module)
+            for name, value in _without_special(variables).items():
+                if only in ("", f"{module}.{name}"):
+                    self._values.append((variables, name, value))
+                    self._save(value, _DEPTH_MAX)
+
+    def _save(self, value: Any, depth: int) -> None:
+        if not depth or id(value) in self._visited:
+            return
+        self._visited.add(id(value))
+        kind = type(value)
+        if issubclass(kind, dict):
+            self._items.append((value, list(value.items())))
+        elif issubclass(kind, list | set | deque | bytearray):
+            self._items.append((value, list(value)))
+        elif kind is SimpleNamespace or (kind.__module__ in self._modules and not issubclass(kind, type | Enum)):
+            self._save(getattr(value, "__dict__", None), depth)
+        for part in list(islice(self._contents(value)[1], _ITEMS_MAX)):
+            self._save(part, depth - 1)
+
+    def restore(self) -> None:
+        """Undo the changes since."""
+        for variables, name, value in self._values:
+            variables[name] = value
+        for collection, items in self._items:
+            collection.clear()
+            if isinstance(collection, dict):
+                for key, value in items:  # a Counter's update() would count the pairs
+                    collection[key] = value
+            elif isinstance(collection, set):
+                collection.update(items)
+            else:
+                collection.extend(items)
+
+
+def names_used_by(function: Callable[..., object]) -> set[str]:
+    """Return the names in a function's code, and in that of the functions and classes that it names."""
+    names: set[str] = set()
+    variables = getattr(function, "__globals__", {})
+    cells = getattr(function, "__closure__", None) or ()
+    pending: list[Any] = [function, *gc.get_referents(*cells)]  # an empty cell has no referent
+    while pending:
+        value = pending.pop()
+        if type(value) is FunctionType:
+            pending.append(value.__code__)
+        elif type(value) is type:
+            pending += [member for member in vars(value).values() if type(member) is FunctionType]
+        elif type(value) is CodeType:
+            pending += [*value.co_consts, *(variables.get(name) for name in value.co_names if name not in names)]
+            names.update(value.co_names)
+    return names
 
 
 def _without_special(variables: Mapping[str, object]) -> dict[str, object]:

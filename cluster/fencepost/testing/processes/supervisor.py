@@ -7,15 +7,17 @@ import signal
 from collections import Counter
 from collections.abc import Awaitable, Callable
 from contextvars import copy_context
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from traceback import format_exception, walk_tb
 from typing import Literal, NoReturn
 
 from fencepost.analysis.cluster.wording import count
 from fencepost.base.own_clients import LAB
+from fencepost.base.trace.event import TraceEvent
 from fencepost.base.trace.events import CLIENT_EXITS, Traced
 from fencepost.base.trace.faults import ClientFaulted
+from fencepost.base.trace.groups import OffsetCommitted, TxnOffsetResolved
 from fencepost.base.trace.histories import RecordsPolled, SendCalled
 from fencepost.base.trace.programs import ProgramExited
 from fencepost.lab.errors import LabError
@@ -23,7 +25,7 @@ from fencepost.runtime.sim.loop import SimLoop, current_process
 from fencepost.runtime.sim.machines import Process
 from fencepost.scenario import Lab
 from fencepost.testing.processes.held_records import HeldRecords
-from fencepost.testing.processes.module_state import ModuleState
+from fencepost.testing.processes.module_state import ModuleState, SavedVariables, names_used_by
 from fencepost.testing.processes.namespace import Namespaces
 from fencepost.testing.processes.own_code import package_of
 from fencepost.testing.processes.program import InvalidProgram, Program
@@ -46,12 +48,17 @@ class Service:
     process: Process | None = None
     is_restarting: bool = False
     state_at_first_record: ModuleState | None = None
+    polled_ends: dict[tuple[str, int], int] = field(default_factory=dict)
+    """By topic and partition: the offset after the last record that one of its processes polled."""
+    left_variables: list[str] = field(default_factory=list)
+    """The module variables that its last process had changed, unless another consumer was running."""
 
 
 class ClientSupervisor:
     """The processes of one run. Create it on the lab's machine. Without a `test_module`, module state is ignored."""
 
-    def __init__(self, lab: Lab, held: HeldRecords | None = None, test_module: str = "") -> None:
+    def __init__(self, lab: Lab, held: HeldRecords | None = None, test_module: str = "", rolled_back: str = "") -> None:
+        """`rolled_back` names a module variable that a restart returns to its state at the last commit."""
         loop = asyncio.get_running_loop()
         assert isinstance(loop, SimLoop)
         self._lab, self._loop, self._context = lab, loop, copy_context()
@@ -63,6 +70,11 @@ class ClientSupervisor:
         """By machine: the warning about the variables that an ended process had changed."""
         self.exits_with_state: dict[int, str] = {}
         """By the time of each exit that left variables in modules: their names, and the remedy."""
+        self.initial_variables: SavedVariables | None = None
+        self.variables_at_redelivery: dict[str, None] = {}
+        """The variables that an ended process had changed, if its successor got one of its records again."""
+        self._rolled_back = rolled_back
+        self._at_last_commit: SavedVariables | None = None
         self.namespaces = Namespaces()
         self.fatal_errors: list[BaseException] = []
         self.unhandled_crashes: list[tuple[str, BaseException]] = []
@@ -86,6 +98,7 @@ class ClientSupervisor:
                 await self._run_program(service, service.main)
             else:
                 self._warn_of_module_state(service.name)
+                self._roll_back(service)
                 await service.main()
         except (asyncio.CancelledError, GeneratorExit):
             raise
@@ -169,11 +182,13 @@ class ClientSupervisor:
     def _on_event(self, traced: Traced) -> None:
         event = traced.event
         if type(event) in (RecordsPolled, SendCalled):
-            self._on_record(current_process().name)
+            self._on_record(current_process().name, event)
+        elif type(event) in (OffsetCommitted, TxnOffsetResolved):
+            self._save_rolled_back()
         elif type(event) is ClientFaulted and event.state in CLIENT_EXITS and event.client in self._services:
             self._examine(self._services[event.client])
 
-    def _on_record(self, machine: str) -> None:
+    def _on_record(self, machine: str, event: TraceEvent) -> None:
         service = self._services.get(machine)
         if service is None or isinstance(service.main, Program):
             return
@@ -181,6 +196,34 @@ class ClientSupervisor:
             self._warn_of_module_state(ended)
         if service.state_at_first_record is None and self._test_module:
             service.state_at_first_record = ModuleState([self._test_module, service.module])
+            if self.initial_variables is None:
+                self.initial_variables = SavedVariables(service.state_at_first_record.entry_modules)
+                self._save_rolled_back()
+        if isinstance(event, RecordsPolled) and event.offsets:
+            partition = event.topic, event.partition
+            if event.offsets[0] < service.polled_ends.get(partition, 0):
+                self.variables_at_redelivery |= dict.fromkeys(service.left_variables)
+            service.polled_ends[partition] = event.offsets[-1] + 1
+
+    def _save_rolled_back(self) -> None:
+        if self._rolled_back and self.initial_variables is not None:
+            self.namespaces.switch()
+            modules = [*self.initial_variables.entry_modules, self._rolled_back.rpartition(".")[0]]
+            self._at_last_commit = SavedVariables(modules, only=self._rolled_back)
+
+    def _roll_back(self, service: Service) -> None:
+        """Do so once for each commit, because the variable may count attempts so that the program crashes only once."""
+        if self._at_last_commit is not None and self._rolled_back in service.left_variables:
+            self._at_last_commit.restore()
+            self._at_last_commit = None
+
+    def _own_variables(self, service: Service, changed: list[str]) -> list[str]:
+        """Return those of the changed variables that neither the test nor another consumer may have changed."""
+        if any(other.process and other.polled_ends for other in self._services.values()):
+            return []
+        used = names_used_by(service.main.func) if isinstance(service.main, partial) else set()
+        prefix = f"{self._test_module}."
+        return [name for name in changed if not name.startswith(prefix) or name.removeprefix(prefix) in used]
 
     def _examine(self, service: Service) -> None:
         """Record what an ending process had in its handlers, and what it leaves in modules."""
@@ -193,6 +236,7 @@ class ClientSupervisor:
         if state is not None:
             self.namespaces.switch()
             if changed := state.changed_variables():
+                service.left_variables = self._own_variables(service, changed)
                 variables = ", ".join(changed[:_VARIABLES_SHOWN_MAX])
                 text = (
                     f"Module state outlived a process of {service.name}: {variables}. A real process loses it. Start "

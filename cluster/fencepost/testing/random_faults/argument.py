@@ -46,6 +46,8 @@ class FaultChoice:
     """The schedule to play. None lets the seed choose, and an empty string plays none."""
     abandoned: tuple[tuple[str, str], ...] = ()
     """The schedule of an earlier draw, and why its run does not count."""
+    is_control: bool = False
+    """Whether the schedule spares the application: gaps follow its input, and a broker returns once it has finished."""
 
     @property
     def may_fail_sends(self) -> bool:

@@ -9,7 +9,14 @@ from fencepost.analysis.cluster.handlers import Handlers, dispatch
 from fencepost.base.trace.events import PhaseBegan, Traced
 from fencepost.base.trace.faults import ClientFaulted
 from fencepost.base.trace.groups import GroupStateChanged
-from fencepost.base.trace.histories import CallFailed, ClientOpened, CommitEnded, SendEnded, TransactionFinished
+from fencepost.base.trace.histories import (
+    CallFailed,
+    ClientOpened,
+    CommitEnded,
+    SendCalled,
+    SendEnded,
+    TransactionFinished,
+)
 from fencepost.base.trace.programs import ProgramExited
 
 SEND, FAILED_SEND, FAILED_COMMIT, REBALANCE = "send", "failed send", "failed commit", "rebalance"
@@ -30,9 +37,13 @@ class Exercised:
         self._generations: defaultdict[str, set[int]] = defaultdict(set)
         self.send_errors: set[str] = set()
         """The names of the exceptions with which sends failed."""
-        self.sequence_errors = 0
+        self._sends_since_broken: dict[str, int] = {}
+        """By producer that has had OutOfOrderSequenceNumber: its calls of send since then."""
+        self.sends_on_broken_producer = 0
+        """The most that one producer had when a send failed in that way."""
         self._handlers: Handlers = {
             ClientOpened.kind: self._on_opened,
+            SendCalled.kind: self._on_send_called,
             SendEnded.kind: self._on_send,
             CommitEnded.kind: self._on_commit,
             TransactionFinished.kind: self._on_commit,
@@ -57,13 +68,19 @@ class Exercised:
     def _on_opened(self, traced: Traced, event: ClientOpened) -> None:
         self._clients[traced.node] = event
 
+    def _on_send_called(self, traced: Traced, _event: SendCalled) -> None:
+        if traced.node in self._sends_since_broken:
+            self._sends_since_broken[traced.node] += 1
+
     def _on_send(self, traced: Traced, event: SendEnded) -> None:
         counts = self._counts[self._clients[traced.node].host]
         counts[SEND] += 1
         if event.error not in _NO_FAILURES:
             counts[FAILED_SEND] += 1
             self.send_errors.add(event.error)
-            self.sequence_errors += event.error == "OutOfOrderSequenceNumber"
+        if event.error == "OutOfOrderSequenceNumber":
+            sends = self._sends_since_broken.setdefault(traced.node, 0)
+            self.sends_on_broken_producer = max(self.sends_on_broken_producer, sends)
 
     def _on_commit(self, traced: Traced, event: CommitEnded | TransactionFinished | CallFailed) -> None:
         if event.error not in _NO_FAILURES:

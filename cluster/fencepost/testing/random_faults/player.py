@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping
+from contextlib import suppress
 from contextvars import copy_context
 from dataclasses import dataclass
 from functools import wraps
@@ -49,11 +50,14 @@ _LAST_CHANCE = 0.35
 _QUIET_S = 15
 """Without a moment for this long, the application has finished or is stuck. It outlasts a default session."""
 
+_FINISHED_S = 3
+"""It outlasts the restart of a process that has crashed."""
+
 _FAULTS_S_MAX = 120
 """How long `verify` lets an application that keeps working run into faults."""
 
-_SEQUENCE_ERRORS_MAX = 30
-"""A producer that has this many never recovers (see `redraws`). The run ends, because it may retry without a pause."""
+_SEQUENCE_ERRORS_MAX = 300
+"""A producer never recovers from these (see `redraws`). The run ends, because it may retry without a pause."""
 
 _METADATA_AGE_S = 300
 """aiokafka's default `metadata_max_age_ms`."""
@@ -92,6 +96,7 @@ class FaultPlayer:
         self._startup_moments: Counter[tuple[str, str]] = Counter()
         """How many moments passed without a draw, because the group was new."""
         self._tasks: list[asyncio.Task[None]] = []
+        self._restorers: list[asyncio.Task[None]] = []
         self._is_armed = self._is_awaited = self._is_broker_down = False
         self._last_moment_us = 0
         self._verified_group = ""
@@ -242,15 +247,35 @@ class FaultPlayer:
             machines=self._moments.machines,
             client_options=self._client_options,
         )
-        self.schedule = SeedSchedule(application, self._seed, self._choice.schedule, self._choice.kinds)
+        choice = self._choice
+        self.schedule = SeedSchedule(
+            application, self._seed, choice.schedule, choice.kinds, is_control=choice.is_control
+        )
         self._has_started = True
         lab.target.subscribe(self._on_event)
+        if choice.is_control:
+            self._restorers.append(asyncio.create_task(self._restore_brokers_once_finished()))
+
+    async def _restore_brokers_once_finished(self) -> None:
+        """Restart a broker that the schedule keeps down, but only after the application has finished without it."""
+        application, finished_s = self.schedule.application, 0
+        while finished_s < (_QUIET_S if application.feeds.topics else _FINISHED_S):
+            await self._lab.sleep("1s")
+            has_finished = not application.is_running or (not application.is_busy and self._has_caught_up())
+            finished_s = finished_s + 1 if has_finished and self._is_without_broker else 0
+        with suppress(TimeoutError):  # the test's own outcome shows whether it needs the broker's replicas
+            await self.schedule.restore_brokers()
+
+    @property
+    def _is_without_broker(self) -> bool:
+        playback = self.playback
+        return playback is not None and playback.schedule.verify.requires_progress and bool(playback.active)
 
     def _on_event(self, traced: Traced) -> None:
         event = traced.event
         self.exercised.on_event(traced)
         self.schedule.application.on_event(traced)
-        if self.exercised.sequence_errors > _SEQUENCE_ERRORS_MAX and self.has_aimed_at_sends:
+        if self.exercised.sends_on_broken_producer > _SEQUENCE_ERRORS_MAX and self.has_aimed_at_sends:
             self._loop.fail(Inconclusive("A producer keeps failing with OutOfOrderSequenceNumber."))
         if isinstance(event, FaultHits) and event.hits and event.step in self.injections:
             self.injections[event.step].has_hit = True
@@ -414,11 +439,11 @@ class FaultPlayer:
         self._is_armed = False
         if self._last_stale_lookup_us:
             self.ended_with_stale_metadata = self._lab.now_us() - self._last_stale_lookup_us < US_PER_SECOND
-        if playback := self.playback:
-            self.ended_without_broker = playback.schedule.verify.requires_progress and bool(playback.active)
+        self.ended_without_broker = self._is_without_broker
         await self.schedule.stop()
-        for task in self._tasks:
+        tasks = [*self._tasks, *self._restorers]
+        for task in tasks:
             task.cancel()
-        for outcome in await asyncio.gather(*self._tasks, return_exceptions=True):
+        for outcome in await asyncio.gather(*tasks, return_exceptions=True):
             if isinstance(outcome, Exception):
                 raise outcome

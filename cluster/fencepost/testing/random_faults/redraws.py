@@ -3,8 +3,6 @@
     The feeder stored an input twice.    `verify` cannot evaluate that. The next draw spares the feeder.
     At-most-once was left undecided.     A kill at its early commit can drop all input. No kill is aimed next.
     A failed send ended a process.       That is correct under a supervisor, but the test has none. No send fails next.
-    A rejected write broke a producer.   aiokafka does not reuse the batch's sequence numbers, so brokers reject all its
-                                         later writes. That cannot happen to a first batch, so only those fail next.
     Failed sends left a goal undecided.  For example, all input became dead letters. No send fails next.
     A schedule broke the test's client.  The test's own code need not survive an outage.
     A process started during an outage.  aiokafka cannot, and the test has no supervisor to try again.
@@ -12,27 +10,34 @@
     The application returned when idle.  It may be meant to end with its input, and nothing restarts it.
     The test timed out in a long wait.   Its own time limit is shorter than the minute that a schedule lets pass.
     The test timed out on old metadata.  aiokafka asks a former leader for its first offset, for up to five minutes.
-    The test timed out without a broker. It may wait for that broker, or for less time than the application is allowed.
-    Gaps in offsets broke the test.      Its own code may rely on offsets. A failure of `verify` stands.
-    A second instance caused a failure.  The program may not be meant to run twice, and the test does not say.
+    The test waits for a broker.         It passes if the broker returns after the application has finished.
+    The test asserts on end offsets.     It fails in the same way with gaps that the application never meets.
 
-The next run plays no schedule. In the last case, the seed is inconclusive even if that run passes.
+The next run plays no schedule. In these cases, the seed is inconclusive even if that run passes:
+
+    A second instance caused a failure.  The program may not be meant to run twice, and the test does not say.
+    The test timed out without a broker. It may wait for less time than the application is allowed.
+    Gaps in offsets broke the test.      Either the application or an assertion relies on consecutive offsets.
+    A rejected write broke a producer.   aiokafka does not reuse the batch's sequence numbers, so brokers reject all its
+                                         later writes. That cannot happen to a first batch, so only those fail next.
+
+A run that passes is inconclusive if it fails without the module state that a killed process left behind.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+from collections.abc import Collection
 from dataclasses import replace
-from typing import NamedTuple
+from typing import NamedTuple, Protocol
 
 from aiokafka.errors import KafkaConnectionError, KafkaError
 
 from fencepost.testing.expectations import CheckFailed, Inconclusive
-from fencepost.testing.random_faults.argument import FailingSends, FaultChoice
+from fencepost.testing.processes.module_state import SavedVariables
+from fencepost.testing.random_faults.argument import FaultChoice
+from fencepost.testing.random_faults.shrinking import failure_signature
 from fencepost.testing.schedules.selection import IDLE_KILL, INPUT_GAPS, LONG_SCHEDULES, LONG_WAIT_S
 from fencepost.testing.simulated_run import SimulatedRun
-
-NewRun = Callable[[int, FaultChoice | None], SimulatedRun]
 
 _DRAWS_MAX = 5
 
@@ -45,7 +50,8 @@ _SECOND_INSTANCE = (
     "deployment, pass scale_out=True to sim.client to see that failure. Otherwise, pass scale_out=False."
 )
 _GAPS = (
-    "The test failed when the input's offsets had gaps ({}). Transactions and compaction leave such gaps. "
+    "The test failed when the input's offsets had gaps ({}). Transactions and compaction leave such gaps, so neither "
+    "the application nor an assertion should rely on consecutive offsets. "
     'To see that failure, pass faults=[{{"schedule": "input-gaps"}}].'
 )
 _RETURNED_WHEN_IDLE = (
@@ -57,8 +63,13 @@ _NO_BROKER_AT_START = (
     "If production restarts it, pass restart=True to sim.client. Otherwise, handle KafkaConnectionError."
 )
 _TIMED_OUT = (
-    "The test timed out while the schedule {0} kept a broker down. Either it waits for that broker, or the "
-    'application did not recover in time. To see that failure, pass faults=[{{"schedule": "{0}"}}].'
+    "The test timed out while the schedule {0} kept a broker down. Either the application did not finish without "
+    'that broker, or the timeout is too short for a failover. To see that failure, pass faults=[{{"schedule": "{0}"}}].'
+)
+_MODULE_STATE = (
+    "The test fails ({}) if a restart forgets what a process added to {} after its last commit. A real process would "
+    'forget that. Start it by name, as in sim.client("worker", "shop.worker:main"), and pass state that should survive '
+    "with args=[...]."
 )
 _STALE_METADATA = (
     "The test timed out while aiokafka retried ListOffsets on a former leader, so the seed was repeated with other "
@@ -71,6 +82,13 @@ _BROKEN_PRODUCER = (
     "The application did not recover from a rejected write. After one, an idempotent aiokafka producer fails every "
     "send to that partition with OutOfOrderSequenceNumber. Create a new producer, or exit without committing."
 )
+
+
+class NewRun(Protocol):
+    """Creates a run of one test."""
+
+    def __call__(self, seed: int, faults: FaultChoice | None, /, *, rolled_back: str = "") -> SimulatedRun:
+        """`rolled_back` names a module variable that a restart returns to its state at the last commit."""
 
 
 class SeedOutcome(NamedTuple):
@@ -94,9 +112,10 @@ def execute_seed(new_run: NewRun, seed: int, choice: FaultChoice | None) -> Seed
         playback = run.faults.playback
         if playback is not None and playback.is_unstated_scale_out and playback.shared_identity:
             reason = f"the instances share one {playback.shared_identity}"
-        elif playback is not None and playback.schedule.name == INPUT_GAPS and not _is_failed_goal(error):
-            reason = "see the warning about gaps"
-            warnings.append(_GAPS.format(_headline(error)))
+        elif _is_own_failure_with_gaps(run, error):
+            reason = "the test asserts on end offsets"
+            if not _fails_without_meeting_gaps(new_run(seed, replace(choice, is_control=True)), error):
+                reason, doubt = "it failed", Inconclusive(_GAPS.format(_headline(error)))
         elif feeders := run.feeders_of_repeated_input():
             reason = "an input was stored twice"
             if choice.draw + 1 >= _DRAWS_MAX:
@@ -104,10 +123,11 @@ def execute_seed(new_run: NewRun, seed: int, choice: FaultChoice | None) -> Seed
             choice = replace(choice, draw=choice.draw + 1, spared=choice.spared | feeders)
         elif _is_undecided_by_aimed_kill(run, error):
             choice, reason = replace(choice, aims_kills=False), "a kill left at-most-once undecided"
-        elif excuse := _excuse(run, error, choice):
-            failing_sends, warning = excuse
-            choice = replace(choice, failing_sends=failing_sends)
-            reason = "see the warning about failed sends"
+        elif _has_stalled_on_broken_producer(run, error) and choice.failing_sends != "none":
+            choice = replace(choice, failing_sends="first" if choice.failing_sends == "any" else "none")
+            reason, doubt = "a rejected write broke the producer", Inconclusive(_BROKEN_PRODUCER)
+        elif warning := _failed_send_warning(run, error):
+            choice, reason = replace(choice, failing_sends="none"), "see the warning about failed sends"
             warnings.append(warning)
         elif playback is not None and _is_error_of_tests_client(run, error):
             reason = f"a client of the test itself raised {type(error).__name__}"
@@ -116,6 +136,11 @@ def execute_seed(new_run: NewRun, seed: int, choice: FaultChoice | None) -> Seed
         elif schedule_warning := _outage_warning(run, error) or _idle_warning(run, error):
             reason = "see its warning"
             warnings.append(schedule_warning)
+        elif playback is not None and _timed_out_without_broker(run, error):
+            reason = "the test waits for the broker that is down"
+            control = new_run(seed, replace(choice, is_control=True))
+            if control.execute() is not None and not control.lacks_only_evidence:
+                reason, doubt = "the test timed out", Inconclusive(_TIMED_OUT.format(playback.schedule.name))
         elif (draw_warning := _draw_warning(run, error)) and choice.draw + 1 < _DRAWS_MAX:
             choice, reason = replace(choice, draw=choice.draw + 1), "see its warning"
             warnings.append(draw_warning)
@@ -126,15 +151,49 @@ def execute_seed(new_run: NewRun, seed: int, choice: FaultChoice | None) -> Seed
             break
         if playback is not None:
             choice = replace(choice, schedule="", abandoned=((playback.schedule.name, reason),))
+    if error is None and doubt is None:
+        doubt = _reliance_on_module_state(run, new_run, seed, choice)
     return SeedOutcome(run, error, doubt, [*warnings, *run.warnings])
+
+
+def _reliance_on_module_state(
+    run: SimulatedRun, new_run: NewRun, seed: int, choice: FaultChoice | None
+) -> Inconclusive | None:
+    """Return a doubt if a test passed only because a module variable remembered the records that were delivered again.
+
+    A fake database that forgets them is filled again. A variable that suppresses duplicates lets them through.
+    """
+    suspects, initial = run.surviving_variables
+    if not suspects or initial is None:
+        return None
+    final = SavedVariables(initial.entry_modules)
+    try:
+        for variable in suspects:
+            initial.restore()
+            if error := new_run(seed, choice, rolled_back=variable).execute():
+                return Inconclusive(_MODULE_STATE.format(_headline(error), variable))
+    finally:
+        final.restore()
+    return None
 
 
 def _headline(error: BaseException) -> str:
     return f"{type(error).__name__}: {error}".partition("\n")[0]
 
 
-def _is_failed_goal(error: BaseException) -> bool:
-    return isinstance(error, CheckFailed) and "findings" in error.result
+def _is_own_failure_with_gaps(run: SimulatedRun, error: BaseException) -> bool:
+    assert run.faults is not None
+    playback = run.faults.playback
+    is_failed_goal = isinstance(error, CheckFailed) and "findings" in error.result
+    return playback is not None and playback.schedule.name == INPUT_GAPS and not is_failed_goal and not run.fatal_errors
+
+
+def _fails_without_meeting_gaps(control: SimulatedRun, error: BaseException) -> bool:
+    """Whether an assertion fails in the control run too. A timeout may be an application that waits for the end."""
+    if not isinstance(error, AssertionError):
+        return False
+    other = control.execute()
+    return other is not None and failure_signature(other) == failure_signature(error)
 
 
 def _is_error_of_tests_client(run: SimulatedRun, error: BaseException) -> bool:
@@ -168,8 +227,15 @@ def _outage_warning(run: SimulatedRun, error: BaseException) -> str:
     cannot_connect = run.fatal_errors and all(isinstance(crash, KafkaConnectionError) for crash in run.fatal_errors)
     if cannot_connect and playback.strikes_all_brokers and _has_ended_process(run):
         return _NO_BROKER_AT_START.format(playback.schedule.name)
-    is_only_timeout = isinstance(error, TimeoutError) and not run.has_crashes and not playback.stall
-    return _TIMED_OUT.format(playback.schedule.name) if is_only_timeout and run.faults.ended_without_broker else ""
+    return ""
+
+
+def _timed_out_without_broker(run: SimulatedRun, error: BaseException) -> bool:
+    assert run.faults is not None
+    playback = run.faults.playback
+    if playback is None or not playback.strikes_brokers or not run.faults.ended_without_broker:
+        return False
+    return isinstance(error, TimeoutError) and not (run.has_crashes or run.has_violated_check or playback.stall)
 
 
 def _draw_warning(run: SimulatedRun, error: BaseException) -> str:
@@ -193,22 +259,31 @@ def _is_undecided_by_aimed_kill(run: SimulatedRun, error: BaseException) -> bool
     return is_only_undecided and run.faults.has_aimed_at_permitted_commit
 
 
-def _excuse(run: SimulatedRun, error: BaseException, choice: FaultChoice) -> tuple[FailingSends, str] | None:
-    """Return which sends may fail in the next run, with the warning, or None if the failure stands."""
+def _has_harmless_failed_sends(run: SimulatedRun, error: BaseException) -> bool:
     assert run.faults is not None
-    exercised = run.faults.exercised
-    has_failed_sends = run.faults.has_aimed_at_sends and exercised.send_errors
-    if not has_failed_sends or run.has_violated_check or _shows_harm(error):
-        return None
-    if any(_is_caused_by(crash, exercised.send_errors) for crash in run.fatal_errors):
-        return "none", _ENDED
-    if run.has_crashes or not isinstance(error, CheckFailed | Inconclusive | TimeoutError):
-        return None
-    if exercised.sequence_errors:
-        return "first" if choice.failing_sends == "any" else "none", _BROKEN_PRODUCER
-    if isinstance(error, Inconclusive):
-        return "none", f"A run with failed sends was inconclusive, and was repeated without them. {error}"
-    return None
+    has_failed_sends = run.faults.has_aimed_at_sends and bool(run.faults.exercised.send_errors)
+    return has_failed_sends and not run.has_violated_check and not _shows_harm(error)
+
+
+def _has_stalled_on_broken_producer(run: SimulatedRun, error: BaseException) -> bool:
+    """Whether the application went on using a producer that can never write again, and did not finish."""
+    assert run.faults is not None
+    is_unfinished = isinstance(error, CheckFailed | Inconclusive | TimeoutError)
+    is_only_unfinished = is_unfinished and not run.has_crashes and not run.fatal_errors
+    has_retried = run.faults.exercised.sends_on_broken_producer > 0
+    return has_retried and is_only_unfinished and _has_harmless_failed_sends(run, error)
+
+
+def _failed_send_warning(run: SimulatedRun, error: BaseException) -> str:
+    """Return the warning for failed sends that kept the test from a verdict. Empty if the failure stands."""
+    assert run.faults is not None
+    if not _has_harmless_failed_sends(run, error):
+        return ""
+    if any(_is_caused_by(crash, run.faults.exercised.send_errors) for crash in run.fatal_errors):
+        return _ENDED
+    if isinstance(error, Inconclusive) and not run.has_crashes:
+        return f"A run with failed sends was inconclusive, and was repeated without them. {error}"
+    return ""
 
 
 def _shows_harm(error: BaseException) -> bool:

@@ -53,7 +53,7 @@ def shrunk_failure(
         nonlocal smallest
         again = new_run(listed_choice(faults))
         other = again.execute()
-        if other is None or _signature(other) != _signature(error):
+        if other is None or failure_signature(other) != failure_signature(error):
             return False
         smallest = again, other
         return True
@@ -78,7 +78,7 @@ def shrunk_failure(
     return run, error
 
 
-def _signature(error: BaseException) -> tuple[object, ...]:
+def failure_signature(error: BaseException) -> tuple[object, ...]:
     """Return what makes two failures alike: the same violated checks and findings, or the same exception and line."""
     if isinstance(error, CheckFailed | Inconclusive) and error.result:
         checks = {check["id"] for check in error.result["checks"] if check["outcome"] == "violated"}

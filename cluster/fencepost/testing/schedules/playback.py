@@ -59,9 +59,10 @@ _NO_DEAD_LETTER = "the application wrote no dead letter meanwhile; pass invalid 
 class Playback:
     """One schedule in one run. Run `play` on the lab's machine."""
 
-    def __init__(self, schedule: FaultSchedule, application: Application, rng: Random) -> None:
+    def __init__(self, schedule: FaultSchedule, application: Application, rng: Random, *, is_control: bool) -> None:
         """Prepare the steps, and hold back the input of `sim.feed`. `paces_input` says whether there is such a feed."""
         self.schedule = schedule
+        self._is_control = is_control
         self.paces_input = application.feeds.hold()
         self.faults: dict[str, Broken] = {}
         """By the ID of their step."""
@@ -197,7 +198,9 @@ class Playback:
             self._remaining_steps.remove(step)
         if not all([await restart for restart in self._restarts]):
             return "a restart found no target"
-        if self.schedule.name in (INPUT_GAPS, STEADY_INPUT):
+        if self.schedule.name == INPUT_GAPS and self._is_control:
+            self._application.feeds.end_with_gaps()
+        elif self.schedule.name in (INPUT_GAPS, STEADY_INPUT):
             feeds = self._application.feeds
             sending = feeds.leave_gaps() if self.schedule.name == INPUT_GAPS else feeds.spread_over(LONG_WAIT_S)
             self._has_shaped_input = await sending

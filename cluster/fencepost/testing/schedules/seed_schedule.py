@@ -19,11 +19,14 @@ from fencepost.testing.schedules.playback import Playback
 class SeedSchedule:
     """Create it on the lab's machine. `name` is None if the seed chooses, and empty for no schedule."""
 
-    def __init__(self, application: Application, seed: int, name: str | None, kinds: tuple[str, ...]) -> None:
+    def __init__(
+        self, application: Application, seed: int, name: str | None, kinds: tuple[str, ...], *, is_control: bool
+    ) -> None:
         """Choose now only among the schedules that begin at startup. `on_moment` chooses among the others."""
         self.application = application
         self.playback: Playback | None = None
         self._seed, self._name, self._kinds = seed, name, kinds
+        self._is_control = is_control
         self._context = copy_context()
         self._task: asyncio.Task[None] | None = None
         self._by_seed: dict[int, FaultSchedule] | None = None
@@ -77,7 +80,8 @@ class SeedSchedule:
 
     def _start(self, schedule: FaultSchedule | None) -> None:
         if schedule is not None and self.playback is None:
-            self.playback = Playback(schedule, self.application, Random(f"{self._seed}/schedule"))
+            rng = Random(f"{self._seed}/schedule")
+            self.playback = Playback(schedule, self.application, rng, is_control=self._is_control)
             self._task = asyncio.get_running_loop().create_task(self.playback.play(), context=self._context)
 
     @property
