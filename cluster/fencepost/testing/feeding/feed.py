@@ -129,7 +129,7 @@ class Feed:
         return transactions > 0
 
     def end_with_gaps(self) -> None:
-        """Keep each partition's last record for a final transaction. The end offsets then grow, but no record's does."""
+        """Keep each partition's last record for a final transaction. Only the end offsets then grow."""
         self._choose_partitions()
         last = {record.partition: index for index, record in enumerate(self.unsent)}
         self._before_final_gaps = [self.unsent[index] for index in last.values()]
