@@ -17,7 +17,7 @@ class Partition:
         for offset in range(20):
             self.records.add(offset + 1, 1, offset * SECOND)
         self.streams = FetchStreams([FetchStream(connection, 0, 0, 1) for connection in earlier], SECOND)
-        self.streams.assign("member-1")
+        self.streams.assign("member-1", SECOND)
         self.committed = None
 
     def fetch(self, connection, at_s, first=None):
@@ -61,6 +61,7 @@ def test_slower_of_two_rivals_bounds_the_wait(stalls_at_s, unseen_s):
 def test_new_connection_continues_a_reader_unless_the_old_one_fetches_again(node):
     partition, old, new = Partition(), connection(), connection(2, node)
     partition.fetch(old, 1)
+    old.may_be_half_open = True
     for at_s in range(2, 9):
         partition.fetch(new, at_s)
     assert partition.unseen_s(8) == 0
@@ -71,7 +72,7 @@ def test_new_connection_continues_a_reader_unless_the_old_one_fetches_again(node
 def test_former_owner_with_a_fetch_in_flight_is_no_rival():
     partition, former, owner = Partition(), connection(), connection()
     partition.fetch(former, 1)
-    partition.streams.assign("member-2")
+    partition.streams.assign("member-2", 2 * SECOND)
     for fetch in (owner, 2), (former, 2), (owner, 3), (owner, 4):
         partition.fetch(*fetch)
     assert partition.unseen_s(15) == 0

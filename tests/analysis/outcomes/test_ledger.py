@@ -81,6 +81,7 @@ def processed(*offsets):
 
 
 STARTED = [*join(-1), lookup(-2, 0), *stored(0, 10), fetch(0, 4), *processed(0, 1, 2, 3), committed(4)]
+CLOSED = ("b1", clients.ClientDisconnected("app", 1))
 EXPIRED = ("b1", groups.OffsetRemoved("billing", "orders", 0, "expired"))
 
 
@@ -520,7 +521,7 @@ def test_fetch_from_another_host_does_not_continue_a_group(host, delivered):
     steps = [
         ("b1", clients.ClientConnected("app", number, name)) for number, name in enumerate(["billing-1"] * 2 + [host])
     ]
-    steps += [*join(-1), lookup(-2, 0), *stored(0, 10), fetch(0, 4), fetch(4, 10, 2)]
+    steps += [*join(-1), lookup(-2, 0), *stored(0, 10), fetch(0, 4), CLOSED, fetch(4, 10, 2)]
     assert evaluate("worked-at-least-once", steps).groups[0].delivered == delivered
 
 
@@ -674,11 +675,11 @@ SNAPSHOT = [*CONNECTED, ("b1", groups.GroupAssigned("billing", 1, "m1", ("orders
 
 @pytest.mark.parametrize(
     ("steps", "outcome"),
-    [([lookup(-1, 10)], "unknown"), ([lookup(-1, 10, 2)], "holds")],
+    [([fetch(4, 10, 2), lookup(-1, 10)], "unknown"), ([CLOSED, fetch(4, 10, 2), lookup(-1, 10, 2)], "holds")],
     ids=["the member goes to the end", "the member has reconnected"],
 )
 def test_reader_that_continues_at_the_position_of_a_live_member_is_no_evidence(steps, outcome):
-    begun = [*CONNECTED, *join(0), *stored(0, 10), fetch(0, 4), committed(4), fetch(4, 10, 2)]
+    begun = [*CONNECTED, *join(0), *stored(0, 10), fetch(0, 4), committed(4)]
     assert evaluate("worked-at-least-once", [*begun, *steps, committed(10)]).checks[0].outcome == outcome
 
 

@@ -3,14 +3,27 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from ipaddress import ip_address
-from typing import Any
+from typing import Any, NamedTuple
 
 from msgspec import Struct
 
-from fencepost.base.trace.clients import ClientConnected, ClientDisconnected, ClientIdentified
+from fencepost.base.fault_catalogue import BY_VERB
+from fencepost.base.ids import TopicPartition, partition_key
+from fencepost.base.trace.clients import (
+    ClientConnected,
+    ClientDisconnected,
+    ClientIdentified,
+    OffsetListed,
+    RecordsFetched,
+    RequestThrottled,
+)
 from fencepost.base.trace.event import Traced
+from fencepost.base.trace.events import NodeStarted, StepEnded, StepFired
+
+_WITH_ONE_CONNECTION = ("librdkafka", "confluent-kafka-", "apache-kafka-java")
+"""These libraries send ListOffsets and Fetch on the same connection. Some others keep one just for fetches."""
 
 
 class ObservedConnection(Struct, eq=False):
@@ -22,6 +35,10 @@ class ObservedConnection(Struct, eq=False):
     opened_us: int = 0
     closed_us: int | None = None
     is_closed_by_client: bool = False
+    software: str = ""
+    has_looked_up: bool = False
+    may_be_half_open: bool = False
+    """Whether its broker may have missed its end, because of a fault, a quota or the broker's own restart."""
 
     @property
     def machine(self) -> str:
@@ -47,6 +64,20 @@ class ObservedConnection(Struct, eq=False):
         overlap = first.closed_us is None or second.opened_us < first.closed_us
         return self is not other and self.node == other.node and overlap
 
+    def is_open_beside(self, other: ObservedConnection) -> bool:
+        """Whether it is known to be open, and leads to the broker of another. A client that reconnects closes it."""
+        is_open = bool(self.host) and self.closed_us is None and not self.may_be_half_open
+        return is_open and self is not other and self.node == other.node
+
+    def may_use(self, libraries: Collection[str]) -> bool:
+        """Whether its client may use one of some libraries. An empty name is a library that is not known."""
+        return not libraries or not self.software or self.software in libraries or "" in libraries
+
+
+class _Lookup(NamedTuple):
+    offset: int
+    time_us: int
+
 
 class Connections:
     """Finds the connection of an event by its broker and number."""
@@ -56,10 +87,21 @@ class Connections:
         """By broker, connection number and client ID. A restarted broker reuses numbers, so only the latest is kept."""
         self._aliases: defaultdict[str, list[str]] = defaultdict(list)
         """By client ID: the other names by which a fault or a check can refer to that client."""
+        self._unused_lookups: dict[TopicPartition, dict[ObservedConnection, dict[int, _Lookup]]] = {}
+        """By partition, connection and timestamp: the ListOffsets responses that no fetch has followed."""
+        self._hiding_faults: set[str] = set()
+        """The active steps that can keep a broker from seeing that a connection has closed."""
+        self._fetched_since_fault: dict[ObservedConnection, set[TopicPartition]] = {}
         self.handlers: dict[str, Callable[[Traced, Any], None]] = {
             ClientConnected.kind: self._on_connected,
             ClientDisconnected.kind: self._on_disconnected,
             ClientIdentified.kind: lambda _, event: self._aliases[event.client].append(event.name),
+            OffsetListed.kind: self._on_listed,
+            RecordsFetched.kind: self._on_fetched,
+            StepFired.kind: self._on_step,
+            StepEnded.kind: lambda _, event: self._hiding_faults.discard(event.step),
+            NodeStarted.kind: lambda traced, _: self._doubt(lambda one: one.node == traced.node),
+            RequestThrottled.kind: lambda _, event: self._doubt(lambda one: one.client == event.client),
         }
 
     def get(self, node: str, number: int, client: str) -> ObservedConnection:
@@ -73,18 +115,77 @@ class Connections:
         """Return the names by which a fault or a check can refer to a connection's client."""
         return connection.client, connection.host, *self._aliases.get(connection.client, ())
 
+    def idle_rival(
+        self, fetcher: ObservedConnection, key: TopicPartition, offset: int, since_us: int
+    ) -> ObservedConnection | None:
+        """Return another consumer's connection that has reset its position to an offset, and has not fetched from it.
+
+        One that looks up both ends of the log only measures the lag.
+        """
+        if not fetcher.has_looked_up and not fetcher.software.startswith(_WITH_ONE_CONNECTION):
+            return None
+        for other, lookups in self._unused_lookups.get(key, {}).items():
+            is_alike = (other.client, other.host, other.software) == (fetcher.client, fetcher.host, fetcher.software)
+            if is_alike and other.is_open_beside(fetcher) and len(lookups) == 1:
+                (lookup,) = lookups.values()
+                if lookup.offset == offset and lookup.time_us >= since_us:
+                    return other
+        return None
+
     def compact(self) -> None:
         """Release the closed connections."""
         self._latest = {key: connection for key, connection in self._latest.items() if connection.closed_us is None}
+        self._unused_lookups = {
+            key: still_open
+            for key, lookups in self._unused_lookups.items()
+            if (still_open := {one: lookups[one] for one in lookups if one.closed_us is None})
+        }
+
+    def _on_listed(self, traced: Traced, event: OffsetListed) -> None:
+        connection = self.get(traced.node, event.connection, event.client)
+        connection.has_looked_up = True
+        if event.timestamp < 0:  # an end of the log
+            lookups = self._unused_lookups.setdefault(partition_key(event.topic, event.partition), {})
+            lookups.setdefault(connection, {})[event.timestamp] = _Lookup(event.offset, traced.time_us)
+
+    def _on_fetched(self, traced: Traced, event: RecordsFetched) -> None:
+        """A second fetch after a fault shows that the client has kept its connection. The first may have been held."""
+        connection = self.get(traced.node, event.connection, event.client)
+        key = partition_key(event.topic, event.partition)
+        if lookups := self._unused_lookups.get(key):
+            lookups.pop(connection, None)
+        if connection.may_be_half_open and not self._hiding_faults:
+            fetched = self._fetched_since_fault.setdefault(connection, set())
+            connection.may_be_half_open = key not in fetched
+            fetched.add(key)
+
+    def _on_step(self, _traced: Traced, event: StepFired) -> None:
+        kind = BY_VERB.get(event.action)
+        if kind is not None and (kind.group == "network" or kind.loses_responses):
+            self._hiding_faults.add(event.step)
+            self._doubt(lambda _: True)
+
+    def _doubt(self, is_affected: Callable[[ObservedConnection], bool]) -> None:
+        for connection in filter(is_affected, self._latest.values()):
+            connection.may_be_half_open = True
+            self._fetched_since_fault.pop(connection, None)
 
     def _on_connected(self, traced: Traced, event: ClientConnected) -> None:
         key = traced.node, event.connection, event.client
         earlier = self._latest.get(key)
         if earlier is not None and earlier.closed_us is None:  # a restarted broker reuses the number
             earlier.closed_us = traced.time_us
-        self._latest[key] = ObservedConnection(traced.node, event.client, event.host, traced.time_us)
+        self._latest[key] = ObservedConnection(
+            traced.node,
+            event.client,
+            event.host,
+            traced.time_us,
+            software=event.software,
+            may_be_half_open=bool(self._hiding_faults),
+        )
 
     def _on_disconnected(self, traced: Traced, event: ClientDisconnected) -> None:
         connection = self.get(traced.node, event.connection, event.client)
         connection.closed_us = traced.time_us
+        self._fetched_since_fault.pop(connection, None)
         connection.is_closed_by_client = not event.reason  # a broker gives a reason only if it closed the connection

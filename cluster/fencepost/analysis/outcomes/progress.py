@@ -283,7 +283,11 @@ class GroupProgress:
             return (known_from_fetches - certainly_skipped) | done_by_fetch
         if self.is_reported:
             return Ranges()
-        return self._ambiguous_among_readers(appender, skipped, done.below(committed))
+        reads = self._ledger.reads
+        ambiguous = self._ambiguous_among_readers(appender, skipped, done.below(committed))
+        if overtaken := reads.overtaken.get(self._cursor):
+            ambiguous |= done.within(overtaken.offset, END_OF_LOG)
+        return ambiguous | done if self._cursor in reads.claimed else ambiguous
 
     # --- which records count -----------------------------------------------------------------------
 

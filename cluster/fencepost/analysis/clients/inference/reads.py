@@ -2,12 +2,13 @@
 
 A Fetch request names no group, and many consumers may share a client ID. So the fetches on a connection belong to a
 group only if they continue its position: at the offset that the client had just looked up for the group, or where the
-group's previous connection ended, and if they come from a member's host. All others go to a cursor without a group,
-and are no evidence for any.
+group's previous connection ended, and if they come from a member's host and library. All others go to a cursor without
+a group, and are no evidence for any.
 
 That can still take another reader on the same host for a member. It shows when both connections fetch in turns,
 or when the first one looks up an offset or jumps ahead after the second has taken over. The cursor then `is_shared`,
-and whatever depends on its fetches is unknown.
+and whatever depends on its fetches is unknown. If the first one only stays open, it is `overtaken`, and that applies to
+the records that it has not fetched.
 
 A *lookup* is an OffsetFetch or ListOffsets request. A *reset* is the ListOffsets request with which a consumer finds a
 position when it has no valid offset. The *mark* is the start of the current test, or of a run's faults.
@@ -16,6 +17,7 @@ position when it has no valid offset. The *mark* is the start of the current tes
 from __future__ import annotations
 
 from collections import defaultdict
+from typing import NamedTuple
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -72,6 +74,13 @@ class _Stream(Struct):
     """The connection that last fetched for the same cursor between two fetches of this one."""
 
 
+class Overtaken(NamedTuple):
+    """A connection that may be the member's, and the offset from which only another one has fetched."""
+
+    connection: ObservedConnection
+    offset: int
+
+
 class LedgerReads(GroupCursors):
     """The cursors of all groups, and of the clients that read without one."""
 
@@ -89,6 +98,9 @@ class LedgerReads(GroupCursors):
         """The reports of processing that fit no group's partition, or several."""
         self.listed: defaultdict[tuple[str, TopicPartition], set[int]] = defaultdict(set)
         """By client ID and partition: the offsets that ListOffsets responses have returned."""
+        self.overtaken: dict[ReadCursor, Overtaken] = {}
+        self.claimed: set[ReadCursor] = set()
+        """The cursors whose fetches another group has committed, while their own group has committed none."""
         self._streams: dict[tuple[ObservedConnection, TopicPartition], _Stream] = {}
         """By connection and partition: where its latest fetch ended, and which cursor its fetches belong to."""
         self._offset_responses: defaultdict[tuple[str, TopicPartition], _Responses] = defaultdict(dict)
@@ -233,6 +245,7 @@ class LedgerReads(GroupCursors):
         drop_keys(lambda key: key[1].topic in gone.topics, *by_reader)
         drop_keys(lambda group: group in gone.groups, *self._offset_responses.values())
         drop_keys(lambda key: gone.has_either(key[1].group, key[1].key.topic), self._followed_responses)
+        drop_keys(lambda cursor: gone.has_either(cursor.group, cursor.key.topic), self.overtaken)
 
     # --- fetches -----------------------------------------------------------------------------------
 
@@ -250,6 +263,8 @@ class LedgerReads(GroupCursors):
         first, end = event.first_offset, event.last_offset + 1
 
         stream = self._streams.get((connection, key))
+        if self.overtaken:
+            self._note_catching_up(connection, key, range(first, end))
         if stream is not None and stream.position == first and not self._may_follow_assignment(stream, client):
             # It read on, so an OffsetFetch response that its previous fetch ignored will not be followed any more.
             stream.ignored_lookup = None
@@ -274,6 +289,42 @@ class LedgerReads(GroupCursors):
         cursor.position, cursor.positions[log] = end, TimedOffset(end, time_us)
         cursor.is_active = True
         cursor.ownership.vanished_us = None  # the group is fetching, so its owner no longer counts as disconnected
+
+    def _note_catching_up(self, connection: ObservedConnection, key: TopicPartition, offsets: range) -> None:
+        """Follow an overtaken connection that fetches again. The doubt ends once it has caught up."""
+        for cursor in self.cursors[key].values():
+            overtaken = self.overtaken.get(cursor)
+            if overtaken is None or overtaken.connection is not connection or overtaken.offset not in offsets:
+                continue
+            if cursor.latest_delivery(offsets.stop) is None:
+                del self.overtaken[cursor]
+            else:
+                self.overtaken[cursor] = Overtaken(connection, offsets.stop)
+
+    def _overtaken_by(
+        self, connection: ObservedConnection, cursor: ReadCursor, offset: int
+    ) -> ObservedConnection | None:
+        """Return another consumer's connection at the position from which a new one is about to fetch for a group."""
+        ownership, previous = cursor.ownership, cursor.connection
+        if ownership.owner is None or self.is_built_in(cursor):
+            return None
+        if ownership.is_resuming:
+            is_reset = cursor.commits.latest is None
+            since_us = ownership.owner.since_us
+            return self._connections.idle_rival(connection, cursor.key, offset, since_us) if is_reset else None
+        stream = None if previous is None else self._streams.get((previous, cursor.key))
+        if previous is None or stream is None or previous.client != connection.client:
+            return None
+        may_be_former_owner = (ownership.replaced_us or -1) >= stream.began_us
+        if previous.is_open_beside(connection) and not may_be_former_owner:
+            return previous
+        # After a change of leader, a reader that was known to be another may be the only one to reconnect.
+        other = self.ungrouped[cursor.key].get(connection.client)
+        if other is None or other.connection is None or other.position != offset:
+            return None
+        has_to_move = other.connection.node != connection.node and not other.connection.is_closed_by_client
+        is_alike = (other.connection.machine, other.connection.software) == (connection.machine, connection.software)
+        return previous if has_to_move and is_alike else None
 
     def _stream_after_jump(
         self, connection: ObservedConnection, log: PartitionLog, offset: int, time_us: int
@@ -410,6 +461,10 @@ class LedgerReads(GroupCursors):
         is_voluntary_seek = matching_list_offsets is not None and not was_rejected
         cursor = self._cursor_of_fetch(connection, log, offset, is_seek=is_voluntary_seek)
         ownership = cursor.ownership
+        is_new_reader = stream is None or stream.cursor is not cursor
+        may_overtake = is_new_reader and cursor not in self.overtaken
+        if may_overtake and (rival := self._overtaken_by(connection, cursor, offset)):
+            self.overtaken[cursor] = Overtaken(rival, max(offset, cursor.position))
 
         response = self._offset_responses[client, key].get(cursor)
         follows_response = response is not None and response.leads_to(offset)
@@ -472,7 +527,7 @@ class LedgerReads(GroupCursors):
         # returned none and this connection then reset its position with ListOffsets.
         responses = self._offset_responses[client, key]
         for cursor, response in responses.items():
-            if self._is_from_non_member_host(cursor, connection):
+            if self._is_from_non_member(cursor, connection):
                 continue
             has_reset_on_this_connection = any(reset.connection is connection for reset in response.resets)
             may_be_its_consumer = client in cursor.clients or cursor.ownership.owner is None
@@ -482,6 +537,7 @@ class LedgerReads(GroupCursors):
         # Otherwise take a group whose position it continues. Those that another instance is reading come last.
         for cursor in sorted(self.cursors[key].values(), key=lambda candidate: candidate.is_read_by_other(connection)):
             is_candidate = client in cursor.clients and cursor.may_be_member(connection)
+            is_candidate = is_candidate and not self._is_other_library(cursor, connection)
             if is_candidate and _continues(cursor, log, responses.get(cursor), offset, is_seek=is_seek):
                 return cursor
         return self.cursor_of_client(client, key)
@@ -565,7 +621,7 @@ class LedgerReads(GroupCursors):
     def _may_reset(self, cursor: ReadCursor, connection: ObservedConnection) -> bool:
         """Whether a ListOffsets request on a connection can be from the consumer that resets a group's position."""
         is_former_owner = self.members.has_owner(cursor) and cursor.is_owned_elsewhere(connection)
-        return not is_former_owner and not self._is_from_non_member_host(cursor, connection)
+        return not is_former_owner and not self._is_from_non_member(cursor, connection)
 
     def _lookup_ignored_by_last_fetch(self, cursor: ReadCursor) -> OffsetResponse | None:
         """Return the OffsetFetch response that preceded a cursor's latest fetch, if that fetch began elsewhere."""
@@ -585,9 +641,15 @@ class LedgerReads(GroupCursors):
         has_chosen = cursor.has_used_last_fetch and not cursor.is_read_by_other(connection)
         return response if self._may_reset(cursor, connection) and not has_chosen else None
 
-    def _is_from_non_member_host(self, cursor: ReadCursor, connection: ObservedConnection) -> bool:
-        """Whether a member owns the partition, and a connection comes from a host that none of its owners has used."""
-        return self.members.has_owner(cursor) and not cursor.may_be_member(connection)
+    def _is_from_non_member(self, cursor: ReadCursor, connection: ObservedConnection) -> bool:
+        """Whether a member owns the partition, and a connection has another library, or a host that no owner used."""
+        is_other_host = self.members.has_owner(cursor) and not cursor.may_be_member(connection)
+        return is_other_host or self._is_other_library(cursor, connection)
+
+    def _is_other_library(self, cursor: ReadCursor, connection: ObservedConnection) -> bool:
+        owner = cursor.ownership.owner
+        has_other = owner is not None and not connection.may_use([owner.connection.software])
+        return has_other and self.members.has_owner(cursor)
 
     def _reset_invalid_position(self, key: TopicPartition, listing: Listing) -> None:
         """Move a group to the offset in a ListOffsets response, if its position was outside the log.
@@ -780,7 +842,9 @@ class LedgerReads(GroupCursors):
         response = self._offset_responses[client, key].get(cursor)
         has_position_from_group = response is not None and (response.offset >= 0 or bool(response.resets))
         group_has_no_fetches = cursor.connection is None
-        if group_has_no_fetches and not has_position_from_group and client in self.ungrouped[key]:
+        fetcher = self.ungrouped[key][client].connection if client in self.ungrouped[key] else None
+        may_be_fetcher = client in self.ungrouped[key] and not (fetcher and self._is_other_library(cursor, fetcher))
+        if group_has_no_fetches and not has_position_from_group and may_be_fetcher:
             self._adopt(cursor, client)  # it chose its partitions and offsets itself
         elif client not in cursor.clients and not self.members.has_owner(cursor):
             self._add_consumer(cursor, client, event.offset)
@@ -789,6 +853,7 @@ class LedgerReads(GroupCursors):
             self._record_unfetched_change(cursor, log)
         if cursor.commits.first_request_us is None and cursor.deliveries:
             cursor.commits.first_request_us = traced.time_us
+            self.claimed.discard(cursor)
 
     def _adopt(self, cursor: ReadCursor, client: str) -> None:
         """Attribute the fetches of a client ID that had no group to one."""
@@ -833,6 +898,10 @@ class LedgerReads(GroupCursors):
             cursor.commits.has_plain = cursor.is_active = True
             cursor.ownership.vanished_us = None
         self._commit(cursor, LedgerCommit(event.offset, traced.time_us, event.client, is_by_operator=not is_consumer))
+        for other in self.cursors[cursor.key].values():
+            is_its_fetch = other.client_fetches.get(event.client, range(-1)).stop == event.offset
+            if is_its_fetch and cursor.connection is None and other.commits.first_request_us is None:
+                self.claimed.add(other)
 
     def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
         """Note when the run begins to stop its clients, and start afresh when its faults or a new test begin."""
@@ -845,6 +914,8 @@ class LedgerReads(GroupCursors):
         """Begin a new test: bring each group's position up to date, and then discard what happened before."""
         self.reporting.clear()
         self.unattributed.clear()
+        self.claimed.clear()
+        drop_keys(lambda cursor: self.overtaken[cursor].connection.closed_us is not None, self.overtaken)
         for key, cursors in self.cursors.items():
             for cursor in cursors.values():
                 # A trace may begin with a snapshot of the cluster. That has a consumer's last fetch, but not the

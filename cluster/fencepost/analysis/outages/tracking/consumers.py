@@ -58,6 +58,8 @@ class ConsumerOutages:
         """By client ID and partition: the groups in which it was assigned."""
         self._fetch_streams: dict[tuple[str, TopicPartition], dict[ObservedConnection, FetchStream]] = {}
         """By client ID and partition: the connections that have fetched it, for any group or for none."""
+        self._claimants: dict[tuple[str, TopicPartition], dict[str, None]] = {}
+        """By client ID and partition: the groups that have committed what it fetched."""
         self._subscribers: dict[str, dict[str, None]] = {}
         """By topic: the users' groups that were assigned a partition of it."""
         self.classic_groups: set[str] = set()
@@ -72,6 +74,7 @@ class ConsumerOutages:
             shares.SharePartitionLoaded.kind: self._on_share_start,
             shares.ShareStartOffsetStored.kind: self._on_share_start,
             groups.TxnOffsetResolved.kind: self._on_transactional_commit,
+            groups.OffsetCommitted.kind: self._on_commit,
             groups.GroupAssigned.kind: self._on_assigned,
             groups.ConsumerAssigned.kind: self._on_assigned,
             groups.JoinRequested.kind: self._on_join,
@@ -81,8 +84,6 @@ class ConsumerOutages:
             OffsetsReset.kind: self._on_reset,
             events.PartitionRoleChanged.kind: self._on_role,
         }
-        if not backlog.is_traced:
-            self.handlers = {**self.handlers, groups.OffsetCommitted.kind: self._on_copier_commit}
 
     def readers(self) -> Iterator[Reader]:
         """Yield one reader for each group or consumer: that of the latest stage of delivery that saw any progress.
@@ -105,11 +106,17 @@ class ConsumerOutages:
         return [reader for reader in self.readers() if name in reader.names]
 
     def may_have_never_fetched(self, reader: Reader) -> bool:
-        """Whether more groups have a partition under one client ID than connections have read it."""
-        return any(
-            0 < streams.readers < len(self._groups_by_assignment[client_and_partition])
-            for client_and_partition, streams in reader.fetch_streams.items()
-        )
+        """Whether more groups have a partition under one client ID than connections have read it.
+
+        A group that assigns itself the partition shows only by its commits.
+        """
+        for client_and_partition, streams in reader.fetch_streams.items():
+            claimants = self._claimants.get(client_and_partition, {})
+            has_one_connection = len(self._fetch_streams.get(client_and_partition, ())) == 1
+            is_claimed_by_other = has_one_connection and bool(claimants) and reader.name not in claimants
+            if is_claimed_by_other or 0 < streams.readers < len(self._groups_by_assignment[client_and_partition]):
+                return True
+        return False
 
     def begin(self) -> None:
         """Follow the deliveries from now on, and add the groups that have connected members."""
@@ -390,11 +397,27 @@ class ConsumerOutages:
             for reader in self._standalone.pop(client).values():
                 reader.ended_us = interruption.time_us
 
+    def _on_commit(self, traced: Traced, event: groups.OffsetCommitted) -> None:
+        if not self._backlog.is_traced:
+            self._on_copier_commit(traced, event)
+        client_and_partition = event.client, partition_key(event.topic, event.partition)
+        streams = self._fetch_streams.get(client_and_partition, {}).values()
+        if streams and (event.generation >= 0 or any(stream.end == event.offset for stream in streams)):
+            self._claimants.setdefault(client_and_partition, {})[event.group] = None
+
     def _on_assigned(self, traced: Traced, event: groups.GroupAssigned | groups.ConsumerAssigned) -> None:
-        self._assign(event.group, event.client, parse_partitions(event.partitions), event.member)
+        library = self._connections.get(traced.node, event.connection, event.client).software
+        self._assign(event.group, event.client, parse_partitions(event.partitions), event.member, library=library)
 
     def _assign(
-        self, group: str, client: str, keys: Sequence[TopicPartition], member: str = "", *, is_new: bool = True
+        self,
+        group: str,
+        client: str,
+        keys: Sequence[TopicPartition],
+        member: str = "",
+        *,
+        is_new: bool = True,
+        library: str = "",
     ) -> None:
         """Add a user's consumer to a group, and begin to follow the partitions that it was assigned.
 
@@ -424,7 +447,7 @@ class ConsumerOutages:
             if (client, key) not in streams:
                 earlier = self._fetch_streams.get((client, key), {}).values()
                 streams[client, key] = FetchStreams(earlier, self._state.now_us)
-            streams[client, key].assign(member)
+            streams[client, key].assign(member, self._state.now_us, library)
 
     def _start_at(self, group: str, key: TopicPartition, offset: int) -> None:
         """Replace the assumed first offset of a user's group with the one that ListOffsets or a fetch has shown.
@@ -459,9 +482,11 @@ class ConsumerOutages:
         for group in self._groups_by_assignment.get((client, key), ()):
             by_fetch = self._readers_of_group(group)["fetched"]
             committed = self._committed_offsets(group).get(key)
-            if not by_fetch.fetch_streams[client, key].fetched(
-                connection, fetch.offsets, by_fetch.records(key), now_us, committed
-            ):
+            of_group, first = by_fetch.fetch_streams[client, key], fetch.offsets[0]
+            is_reset = committed is None and began_us == now_us
+            if is_reset and (idle := self._connections.idle_rival(connection, key, first, of_group.owned_since_us)):
+                of_group.add_idle_rival(idle, first)
+            if not of_group.fetched(connection, fetch.offsets, by_fetch.records(key), now_us, committed):
                 continue
             self._start_at(group, key, fetch.offsets[0])
             self._unknown_starts.discard((group, key))

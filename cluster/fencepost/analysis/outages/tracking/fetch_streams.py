@@ -3,7 +3,7 @@
 A Fetch request names no group, so only its connection shows who sent it. A connection is an *outsider* if it was
 reading before the group got the partition, or if it began elsewhere in the log while the group's connection read on.
 Its fetches are no progress. But one that begins where the group would, at its committed offset if it has one, may be a
-member that was slower to start than another reader.
+member that was slower to start than another reader. A connection from another library than the members' never counts.
 
 Any other connection may be the group's. If two such *rivals* read side by side, the fetches of both count as progress,
 and the slower one shows how much longer than measured the group may have waited.
@@ -64,16 +64,27 @@ class FetchStreams:
         self._replaced: dict[ObservedConnection, FetchStream] = {}
         """The streams that another connection seemed to continue. One that fetches again is a rival after all."""
         self._owners: list[str] = []
-        self._assigned_us = now_us
+        self._before_new_owner: set[ObservedConnection] = set()
+        """The connections that were reading when the partition changed hands. They may stay open without fetching."""
+        self._libraries: set[str] = set()
+        self._assigned_us = self.owned_since_us = now_us
         self.readers = 0
         """The most readers that were seen at one time, including outsiders."""
 
-    def assign(self, member: str) -> None:
+    def assign(self, member: str, now_us: int, library: str = "") -> None:
         """Give the partition to a member. If that is another one, the only reader so far has lost it."""
+        self._libraries.add(library)
+        self.owned_since_us = now_us
         if self._owners[-1:] != [member]:
             self._owners.append(member)
+            self._before_new_owner.update(self._streams)
             if len(self._streams) == 1:
                 self._former_owners.add(self._streams.popitem()[0])
+
+    def add_idle_rival(self, connection: ObservedConnection, offset: int) -> None:
+        """Add a connection that has looked up the group's first offset, and has not fetched from it."""
+        if not self._streams:
+            self._streams[connection] = FetchStream(connection, self.owned_since_us, offset, offset)
 
     def fetched(
         self,
@@ -85,6 +96,8 @@ class FetchStreams:
     ) -> bool:
         """Follow a fetch, and return whether it may be the group's. `committed` is the group's offset."""
         first, end = offsets[0], offsets[-1] + 1
+        if not connection.may_use(self._libraries):
+            return False
         if self._outsiders.pop(connection, None) == first:  # after a jump, it may be following an assignment
             self._outsiders[connection] = end
             return False
@@ -128,7 +141,7 @@ class FetchStreams:
             del self._outsiders[outsider]
             return FetchStream(connection, now_us, offset, offset)
         those_gone_first = sorted(self._streams.values(), key=lambda one: not _has_left(one.connection, connection))
-        stream = next((known for known in those_gone_first if known.is_continued_by(connection, offset)), None)
+        stream = next((known for known in those_gone_first if self._continues(known, connection, offset)), None)
         if stream is None:
             is_elsewhere = all(not known.first <= offset <= known.end for known in self._streams.values())
             joined_elsewhere = bool(self._streams) and is_elsewhere and not may_be_first_fetch
@@ -137,6 +150,12 @@ class FetchStreams:
             self.readers = max(self.readers, 2)
         self._replaced[stream.connection] = self._streams.pop(stream.connection)
         return replace(stream, connection=connection)
+
+    def _continues(self, stream: FetchStream, connection: ObservedConnection, offset: int) -> bool:
+        is_still_there = stream.connection.is_open_beside(connection)
+        if is_still_there and stream.connection not in self._before_new_owner:
+            return False
+        return stream.is_continued_by(connection, offset)
 
     def _retire_closed(self, committed: int) -> None:
         """No record waits for a closed connection that the group has committed past."""

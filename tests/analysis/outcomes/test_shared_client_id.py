@@ -1,0 +1,116 @@
+"""A member that stops fetching, or never starts, does not pass on the fetches of a reader with its client ID."""
+
+import pytest
+from tests.analysis.outcomes.test_ledger import committed, evaluate, fetch, lookup, stored, write
+from tests.analysis.outcomes.traced_partition import BEGUN, append, commit, metadata, role
+
+from fencepost.analysis.clients.trace_model import TraceModel
+from fencepost.analysis.cluster.state import ClusterState
+from fencepost.analysis.outages.queries.limits import longest_outage
+from fencepost.analysis.outages.tracking.tracker import OutageTracker
+from fencepost.base.trace import clients, groups
+from fencepost.base.trace.events import NodeStarted, PhaseBegan, StepEnded, StepFired, Traced
+
+PYTHON, KCAT = "confluent-kafka-python 2.8", "librdkafka 2.3"
+COORDINATOR = 9
+BLACKHOLE = [("lab", StepFired("cut", "blackhole", ("b1",))), ("lab", StepEnded("cut", "healed"))]
+
+
+def connect(number, software=PYTHON, node="b1"):
+    return node, clients.ClientConnected("app", number, "127.0.0.1", software=software)
+
+
+def close(number):
+    return "b1", clients.ClientDisconnected("app", number)
+
+
+def join(offset, member="m1", software=PYTHON):
+    return [
+        connect(COORDINATOR, software),
+        ("b1", groups.GroupStateChanged("billing", "Stable", 1, (member,), member)),
+        ("b1", groups.GroupAssigned("billing", 1, member, ("orders-0",), "app", connection=COORDINATOR)),
+        ("b1", groups.OffsetFetched("billing", "orders", 0, offset, 0, "app")),
+    ]
+
+
+def reads(first, end, connection):
+    return [step for at in range(first, end) for step in (*stored(at, at + 1), fetch(at, at + 1, connection))]
+
+
+def passes(steps):
+    """Return whether worked-at-least-once holds, and whether an outage under 15 s does, with a second per step."""
+    model = TraceModel(ClusterState({"b1": 1, "b2": 2}, ("b1", "b2")))
+    tracker = OutageTracker(model)
+    for second, (node, event) in enumerate([*BEGUN, ("lab", PhaseBegan("faults")), *steps]):
+        model.apply(Traced(second * 1_000_000, node, event))
+    longest = longest_outage(tracker, "group", "billing", model.state.now_us)
+    worst_us = (longest.worst_us or float("inf")) if longest.uncertainty else longest.length_us
+    return evaluate("worked-at-least-once", steps).checks[0].outcome == "holds", worst_us < 15_000_000
+
+
+STARTED = [*join(-1), connect(1), lookup(-2, 0), *reads(0, 4, 1), committed(4)]
+RESUMED = [committed(0), *join(0)]
+
+
+@pytest.mark.parametrize(
+    ("between", "is_one_reader"),
+    [
+        ([], False),
+        ([close(1)], True),
+        (BLACKHOLE, True),
+        ([("b1", clients.RequestThrottled("app", "Fetch", 30_000, 1))], True),
+        ([("b1", NodeStarted(1, ("broker",)))], True),
+    ],
+    ids=["open", "closed", "silent fault", "muted", "restarted broker"],
+)
+def test_new_connection_is_the_member_only_if_its_old_one_may_have_closed(between, is_one_reader):
+    steps = [*STARTED, *between, connect(2), *reads(4, 12, 2), committed(12)]
+    assert passes(steps) == (is_one_reader, is_one_reader)
+
+
+def test_former_owner_may_keep_its_connection():
+    steps = [*STARTED, *join(4, "m2"), connect(2), *reads(4, 12, 2)]
+    assert passes(steps)[1]
+    assert "client ID" not in evaluate("worked-at-least-once", steps).checks[0].detail
+
+
+def test_fault_does_not_excuse_a_connection_that_has_fetched_since():
+    steps = [*STARTED, *BLACKHOLE, *reads(4, 6, 1), connect(2), *reads(6, 14, 2), committed(14)]
+    assert passes(steps) == (False, False)
+
+
+def test_member_that_reads_on_passes_beside_a_brief_reader():
+    steps = [*STARTED, connect(2), *reads(4, 5, 2), close(2), fetch(4, 5), *reads(5, 12, 1)]
+    assert passes([*steps[:-5], committed(10), *steps[-5:], committed(12)])[0]
+
+
+@pytest.mark.parametrize("has_exited", [False, True])
+def test_known_reader_may_be_the_one_that_finds_the_new_leader(has_exited):
+    steps = [*STARTED, connect(2), lookup(-2, 0, 2), fetch(0, 4, 2), *([close(2)] if has_exited else [])]
+    steps += [append("b2", "follower", 0, 3), metadata("b2", 2, 1, (2,), at=2), role("b2", "leader", 1, 4)]
+    steps += [*write(4, 8, node="b2", epoch=1), commit("b2", 8, 1), connect(1, node="b2")]
+    assert passes([*steps, fetch(4, 8, node="b2", epoch=1), committed(8)])[0] == has_exited
+
+
+@pytest.mark.parametrize(
+    ("start", "is_member"),
+    [
+        ([*join(-1), connect(1), lookup(-2, 0), connect(2)], False),
+        ([*join(-1, software=""), connect(1, ""), connect(2, ""), lookup(-2, 0, 2), lookup(-2, 0)], False),
+        ([*RESUMED, connect(2, KCAT)], False),
+        ([*RESUMED, connect(2)], True),
+        ([*join(-1), connect(1), lookup(-2, 0), close(1), connect(2)], True),
+        ([*join(-1), connect(2), lookup(-2, 0, 2), connect(1), lookup(-2, 0), lookup(-1, 0)], True),
+        ([*join(-1, software="kgo 1"), connect(1, "kgo 1"), lookup(-2, 0), connect(2, "kgo 1")], True),
+    ],
+    ids=["idle lookup", "two lookups", "other library", "alone", "reconnected", "lag monitor", "fetch connection"],
+)
+def test_first_fetch_is_the_members_unless_another_reader_shows(start, is_member):
+    assert passes([*start, *reads(0, 8, 2)]) == (is_member, is_member)
+
+
+@pytest.mark.parametrize("also_commits", [False, True])
+def test_fetches_that_only_another_group_commits_are_no_evidence(also_commits):
+    by_cache = "b1", groups.OffsetCommitted("cache", -1, "orders", 0, 8, 0, "app")
+    steps = [*RESUMED, connect(2), *reads(0, 8, 2), by_cache, *([committed(8)] if also_commits else [])]
+    assert passes(steps) == (also_commits, also_commits)
