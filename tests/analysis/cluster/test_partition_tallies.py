@@ -7,6 +7,7 @@ import pytest
 import yaml
 from tests.analysis.outcomes.traced_partition import append, metadata, role, up
 
+from fencepost.analysis.clients.trace_model import TraceModel
 from fencepost.analysis.cluster import unnoticed
 from fencepost.analysis.cluster.metrics.catalogue import METRICS
 from fencepost.analysis.cluster.partition_tallies import PartitionTallies
@@ -15,6 +16,7 @@ from fencepost.analysis.cluster.updates.outdating import with_outdating
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import Traced
 from fencepost.scenario import make_plan, run_in_simulation
+from fencepost.scenario.run.checks.guarantees import setting_of
 
 SCENARIO = """
 lab: v2
@@ -43,6 +45,17 @@ steps:
   - {at: 11s, pause: b1, for: 1s}
 """
 GAUGES = ("UnderReplicatedPartitions", "UnderMinIsrPartitionCount", "LeaderCount", "MaxLag")
+GAUGES += ("OfflinePartitionsCount", "PreferredReplicaImbalanceCount", "GlobalTopicCount", "topic-partitions")
+SELECTIONS = {
+    "UnderReplicated": {},
+    "LogEndOffset": {"node": "b2", "topic": "orders"},
+    "LastStableOffsetLag": {"topic": "copies"},
+    "Size": {"topic": "orders", "partition": "1"},
+    "lag": {"consumergroup": "billing"},
+    "current-offset": {"topic": "doomed"},
+    "partition-in-sync-replica": {},
+    "partition-current-offset": {"topic": "orders"},
+}
 
 
 def answers(state):
@@ -54,8 +67,19 @@ def answers(state):
         "failed in ISR": frozenset(unnoticed.in_reported_isr(state)),
         "failed leaders": frozenset(unnoticed.as_any_leader(state)),
         **{group: state.group_lag(group) for group in ("billing", "audit", "copier")},
-        **{name: tuple(METRICS[name].read(state, state.now_us)) for name in GAUGES},
+        **{name: frozenset(METRICS[name].read(state, state.now_us)) for name in GAUGES},
+        **{name: METRICS[name].value(state, state.now_us, selection) for name, selection in SELECTIONS.items()},
+        "consumers": tuple(map(state.consumer_lag, ("worker", "reader"))),
+        "members": state.shared_lag("billing", {"worker"}),
+        "fetchers": tuple(map(state.fetch_lag, state.observed.values())),
     }
+
+
+def from_series(state, name):
+    gauge, wanted = METRICS[name], SELECTIONS[name].items()
+    series = gauge.read(state, state.now_us)
+    values = [value for labels, value in series if wanted <= dict(zip(gauge.labels, labels, strict=True)).items()]
+    return gauge.combine(values) if values else None
 
 
 def recomputed(state):
@@ -68,17 +92,21 @@ def recomputed(state):
 @pytest.mark.thorough
 @pytest.mark.parametrize(("seed", "share_applied", "share_read"), [(1, 1, 1), (2, 0.9, 0.1)])
 def test_tallies_equal_a_full_recomputation(seed, share_applied, share_read):
-    trace = run_in_simulation(make_plan(yaml.safe_load(SCENARIO)), seed, "", is_hashing=False).trace
-    random, state, seen = Random(seed), ClusterState(), []
-    applied_kinds = state.handlers.keys()
+    plan = make_plan(yaml.safe_load(SCENARIO))
+    trace, setting = run_in_simulation(plan, seed, "", is_hashing=False).trace, setting_of(plan)
+    random, state, seen = Random(seed), ClusterState(setting=setting), []
+    model, applied_kinds = TraceModel(state), state.handlers.keys()
+    apply = model.apply if share_applied == 1 else state.apply  # the ledger needs every event
     for traced in trace:
         if random.random() < share_applied:
-            state.apply(traced)
+            apply(traced)
         if traced.event.kind in applied_kinds and random.random() < share_read:
             seen.append(answers(state))
             assert seen[-1] == recomputed(state), traced
             assert (seen[-1]["billing"] or 0) == sum(state.group_lags("billing").values())
-    assert [name for name in seen[0] if len({one[name] for one in seen}) == 1] == []
+            assert all(seen[-1][name] == from_series(state, name) for name in SELECTIONS), traced
+    unchanged = [name for name in seen[0] if len({one[name] for one in seen}) == 1]
+    assert unchanged == ([] if share_applied == 1 else ["consumers", "members"])
 
 
 @pytest.fixture

@@ -105,6 +105,7 @@ class Counts:
             position = max(position, report.positions.get(delivery.partition, 0))
         if delivery.traced is None or not self._state.incarnations.is_of_deleted_topic(delivery.traced):
             report.positions[delivery.partition] = position
+            self._state.tallies.outdate(delivery.partition)
         if delivery.acknowledgement in ("", "accept"):
             report.consumed += not delivery.is_probe
             report.consume_times_us.append(delivery.time_us)

@@ -8,11 +8,25 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Collection, Hashable, Iterable, Mapping
-from typing import Any, TypeVar
+from typing import Any, NamedTuple, TypeVar
 
 from fencepost.base.ids import TopicPartition
 
 _Value = TypeVar("_Value", bound=Hashable)
+_Result = TypeVar("_Result")
+
+
+class PartitionValues(NamedTuple):
+    """A number for each of some partitions, or None. See `PartitionTallies.count` for the fields."""
+
+    read: Callable[[TopicPartition], int | None]
+    keys: Collection[TopicPartition]
+    all_keys: Callable[[], Iterable[TopicPartition]] | None = None
+    version: Hashable = None
+
+    def partitions(self) -> Iterable[TopicPartition]:
+        """Return all partitions that may have a number."""
+        return self.all_keys() if self.all_keys else self.keys
 
 
 class _Tally:
@@ -37,6 +51,7 @@ class PartitionTallies:
 
     def __init__(self) -> None:
         self.by_name: dict[Hashable, _Tally] = {}
+        self._remembered: dict[Hashable, Any] = {}
 
     def __reduce__(self) -> tuple[type[PartitionTallies], tuple[()]]:
         """A copy starts empty, because names can be functions."""
@@ -66,6 +81,18 @@ class PartitionTallies:
         tally.outdated.clear()
         return tally.counts
 
+    def numbers(self, name: Hashable, values: PartitionValues) -> Mapping[int, int]:
+        """Like `count`, without the partitions that have no number."""
+        counts = self.count(name, values.read, values.keys, all_keys=values.all_keys, version=values.version)
+        return {number: count for number, count in counts.items() if number is not None}
+
+    def remember(self, name: Hashable, compute: Callable[[], _Result]) -> _Result:
+        """Cache a result that no event about a single partition changes."""
+        if name not in self._remembered:
+            self._remembered[name] = compute()
+        result: _Result = self._remembered[name]
+        return result
+
     def outdate(self, key: TopicPartition) -> None:
         """Read one partition again when it is next counted."""
         for tally in self.by_name.values():
@@ -74,6 +101,7 @@ class PartitionTallies:
     def outdate_all(self) -> None:
         """Read every partition again. Call this after changing the state other than by an event."""
         self.by_name.clear()
+        self._remembered.clear()
 
 
 def total(counts: Mapping[int, int]) -> int:

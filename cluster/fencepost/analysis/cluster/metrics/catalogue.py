@@ -14,10 +14,12 @@ from fencepost.analysis.cluster.metrics.gauges import (
     Reader,
     per_broker,
     per_controller,
+    per_controller_metadata,
     per_leader,
     per_partition,
     per_replica,
 )
+from fencepost.analysis.cluster.partition_tallies import total
 from fencepost.base.ids import NO_NODE
 from fencepost.base.trace import capacity, clients, events
 
@@ -54,9 +56,9 @@ def _of_log(name: str, description: str, read: Callable[[Hosted], int]) -> Gauge
     return Gauge(name, _LOG, "offset", description, _REPLICA, changes.LOG_CHANGES, per_replica(read), max)
 
 
-def _of_cluster(name: str, unit: str, description: str, read: Callable[[ObservedNode], int]) -> Gauge:
+def _of_cluster(name: str, unit: str, description: str, read: Reader) -> Gauge:
     kinds = (*changes.STATE_CHANGES, events.BrokerStateChanged.kind)
-    return Gauge(name, _CONTROLLER, unit, description, _NODE, kinds, per_controller(read), max, of_whole_cluster=True)
+    return Gauge(name, _CONTROLLER, unit, description, _NODE, kinds, read, max, of_whole_cluster=True)
 
 
 def _elections(name: str, description: str) -> Counter:
@@ -208,25 +210,28 @@ _ALL: tuple[Metric, ...] = (
         "OfflinePartitionsCount",
         "partitions",
         "Partitions without a leader.",
-        lambda node: sum(metadata.leader == NO_NODE for metadata in node.beliefs.values()),
+        per_controller_metadata(lambda metadata: int(metadata.leader == NO_NODE), total),
     ),
     _of_cluster(
         "PreferredReplicaImbalanceCount",
         "partitions",
         "Partitions that their preferred replica does not lead.",
-        lambda node: sum(metadata.leader != metadata.replicas[0] for metadata in node.beliefs.values()),
+        per_controller_metadata(lambda metadata: int(metadata.leader != metadata.replicas[0]), total),
     ),
     _of_cluster(
         "ActiveBrokerCount",
         "brokers",
         "Registered brokers that are not fenced.",
-        lambda node: sum(not fenced for fenced in node.fenced.values()),
+        per_controller(lambda node: sum(not fenced for fenced in node.fenced.values())),
     ),
     _of_cluster(
-        "FencedBrokerCount", "brokers", "Registered brokers that are fenced.", lambda node: sum(node.fenced.values())
+        "FencedBrokerCount",
+        "brokers",
+        "Registered brokers that are fenced.",
+        per_controller(lambda node: sum(node.fenced.values())),
     ),
-    _of_cluster("GlobalTopicCount", "topics", "Topics.", lambda node: len({key.topic for key in node.beliefs})),
-    _of_cluster("GlobalPartitionCount", "partitions", "Partitions.", lambda node: len(node.beliefs)),
+    _of_cluster("GlobalTopicCount", "topics", "Topics.", per_controller_metadata(lambda metadata: metadata.topic, len)),
+    _of_cluster("GlobalPartitionCount", "partitions", "Partitions.", per_controller(lambda node: len(node.beliefs))),
     _elections("UncleanLeaderElectionsPerSec", "Elections of a leader that was in neither the ISR nor the ELR."),
     _elections("ElectionFromEligibleLeaderReplicasPerSec", "Elections of a leader from the ELR."),
     _of_quorum(

@@ -9,7 +9,9 @@ from operator import itemgetter
 from typing import TypeVar
 
 from fencepost.analysis.cluster.meters import Meter, quantile_ms
+from fencepost.analysis.cluster.partition_tallies import PartitionValues, total
 from fencepost.analysis.cluster.state import ClusterState
+from fencepost.base.ids import TopicPartition
 
 Labels = tuple[str, ...]
 """Label values, in the order of a metric's label names."""
@@ -55,6 +57,27 @@ class Metric(ABC):
 
 
 @dataclass(frozen=True)
+class PartitionSeries:
+    """Reads a gauge whose last labels are the topic and the partition. `sources` yields the labels before those."""
+
+    sources: Callable[[ClusterState], Iterable[tuple[Labels, PartitionValues]]]
+
+    def __call__(self, state: ClusterState, now_us: int) -> Series:
+        for labels, values in self.sources(state):
+            for key in values.partitions():
+                if (number := values.read(key)) is not None:
+                    yield (*labels, key.topic, str(key.partition)), number
+
+
+def _selected_partitions(values: PartitionValues, topic: str | None, partition: str | None) -> PartitionValues:
+    def read(key: TopicPartition) -> int | None:
+        is_selected = topic in (None, key.topic) and partition in (None, str(key.partition))
+        return values.read(key) if is_selected else None
+
+    return values if topic is None and partition is None else values._replace(read=read)
+
+
+@dataclass(frozen=True)
 class Gauge(Metric):
     """A current value, which only nodes that are up report."""
 
@@ -72,8 +95,23 @@ class Gauge(Metric):
         active = state.active_controller()
         if self.of_whole_cluster and active is not None and state.node(active).is_up:
             selection = {"node": active, **selection}
-        values = list(self._selected(self.read(state, now_us), selection))
+        if isinstance(self.read, PartitionSeries):
+            values = list(self._of_partitions(state, self.read, selection))
+        else:
+            values = list(self._selected(self.read(state, now_us), selection))
         return self.combine(values) if values else self.if_absent
+
+    def _of_partitions(self, state: ClusterState, series: PartitionSeries, selection: Selection) -> Iterator[float]:
+        """Yield numbers that combine to the value. Unless a sample is being taken, only changed partitions are read."""
+        place = selection.get("topic"), selection.get("partition")
+        for labels, all_values in series.sources(state):
+            if any(selection.get(name, label) != label for name, label in zip(self.labels, labels, strict=False)):
+                continue
+            values = _selected_partitions(all_values, *place)
+            if state.hosted is not None:
+                yield from (number for number in map(values.read, values.partitions()) if number is not None)
+            elif counts := state.tallies.numbers((self.name, labels, place), values):
+                yield from [total(counts)] if self.combine is sum else counts
 
 
 @dataclass(frozen=True)

@@ -12,7 +12,7 @@ from fencepost.analysis.cluster.metrics.catalogue import METRICS
 from fencepost.analysis.cluster.metrics.definition import Counter, Gauge, LatencyMetric, Metric
 from fencepost.analysis.cluster.metrics.gauges import Hosted, internal_replicas
 from fencepost.analysis.cluster.state import ClusterState
-from fencepost.base.ids import NO_NODE
+from fencepost.base.ids import NO_NODE, TopicPartition
 from fencepost.base.trace.event import TraceEvent
 from fencepost.base.trace.events import Traced
 
@@ -55,7 +55,7 @@ class MetricSampler:
         self._state = state
         self._values: dict[str, float | None] = {}
         self._kinds: set[str] = set()
-        self._hosted: dict[str, list[Hosted]] = {}
+        self._hosted: dict[str, dict[TopicPartition, Hosted]] = {}
         """Each broker's replicas, which only `STATE_CHANGES` change."""
         self.internal: dict[str, float | None] = {}
         """For the counts of partitions: how much of the last sample is due to internal topics."""
