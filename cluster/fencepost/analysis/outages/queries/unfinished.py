@@ -14,7 +14,7 @@ from fencepost.analysis.outages.outage import CLIENT_KINDS, COORDINATOR_TOPICS, 
 from fencepost.analysis.outages.periods import Period, union
 from fencepost.analysis.outages.queries.deletions import until_deletion
 from fencepost.analysis.outages.thresholds import HANDOVER_US, OUTAGE_US, TRANSACTION_US_MAX
-from fencepost.analysis.outages.tracking.producers import ProducerWaits, covers
+from fencepost.analysis.outages.tracking.producers import ProducerWaits, covered
 from fencepost.analysis.outages.tracking.reader import Reader
 from fencepost.analysis.outages.tracking.tracker import OutageTracker
 from fencepost.analysis.outages.wait_times import Waiting, WaitTimes
@@ -186,8 +186,8 @@ class _ClientWaits:
         names: set[str] = set()
         for wait in filter(tracker.is_cut_short, waits):
             assert wait.partition is not None
-            for key in tracker.cluster.unreadable:
-                if covers(wait.partition, key) and not tracker.has_just_recovered(key, wait, self._now_us):
+            for key in covered(wait.partition, tracker.cluster.unreadable):
+                if not tracker.has_just_recovered(key, wait, self._now_us):
                     names.update((str(key), key.topic))
         return names
 

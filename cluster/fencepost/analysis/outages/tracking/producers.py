@@ -14,7 +14,7 @@ from __future__ import annotations
 from array import array
 from bisect import bisect_left, bisect_right, insort
 from collections import defaultdict
-from collections.abc import Container, Iterator, Sequence
+from collections.abc import Collection, Container, Iterator, Sequence
 from itertools import chain
 from operator import attrgetter
 
@@ -41,6 +41,13 @@ _ended_us = attrgetter("ended_us")
 def covers(key: TopicPartition, other: TopicPartition) -> bool:
     """Whether a send to `key`, which may be ANY_PARTITION of its topic, can be for another partition."""
     return key.topic == other.topic and key.partition in (ANY_PARTITION, other.partition)
+
+
+def covered(key: TopicPartition, others: Collection[TopicPartition]) -> list[TopicPartition]:
+    """Return those of `others` that `key` covers. Only ANY_PARTITION needs a search."""
+    if key.partition == ANY_PARTITION:
+        return [other for other in others if covers(key, other)]
+    return [key] if key in others else []
 
 
 class UnsuccessfulSend(Struct, frozen=True):
@@ -337,7 +344,7 @@ class ProducerWaits:
 
     def writes_to(self, key: TopicPartition) -> list[PartitionWrites]:
         """Return its table for a partition, or for ANY_PARTITION all those of the topic."""
-        return [writes for own, writes in self.partitions.items() if covers(key, own)]
+        return [self.partitions[own] for own in covered(key, self.partitions)]
 
     def was_sending_during(self, key: TopicPartition, period: Period) -> bool:
         """Whether a send to a partition waited in a period. One at the very end shows nothing about it."""

@@ -14,7 +14,7 @@ from fencepost.analysis.outages.thresholds import OUTAGE_US, STARTUP_US, TRANSAC
 from fencepost.analysis.outages.tracking.backlog import Backlog
 from fencepost.analysis.outages.tracking.cluster import ClusterOutages, Track
 from fencepost.analysis.outages.tracking.consumers import ConsumerOutages
-from fencepost.analysis.outages.tracking.producers import ProducerOutages, ProducerWaits, covers
+from fencepost.analysis.outages.tracking.producers import ProducerOutages, ProducerWaits, covered, covers
 from fencepost.analysis.outages.tracking.reader import Reader
 from fencepost.analysis.outages.tracking.send_times import NO_RECORD
 from fencepost.analysis.outages.tracking.starvation import waits_for_lost, waits_for_unwritten
@@ -260,7 +260,7 @@ class OutageTracker:
         The producer's retry is then on its way, and its wait does not keep the partition's outage open.
         """
         end_us = min(wait.ended_us, self.phases.get("heal", now_us))
-        keys = [own for own in self.cluster.unreadable if covers(key, own)]
+        keys = covered(key, self.cluster.unreadable)
         outages = (outage for own in keys for outage in self.cluster.unwritable(own, now_us))
         ended = (outage for outage in outages if not self.is_cut_short(outage))
         return any(outage.length_us >= OUTAGE_US and 0 <= end_us - outage.ended_us < OUTAGE_US / 2 for outage in ended)
