@@ -108,7 +108,7 @@ class Client:
 
     def __init__(self, on_change=None, store=None) -> None:
         self.changes: list[dict[str, Any]] = []
-        on_change = on_change or (lambda store: self.changes.append(store.to_json()))
+        on_change = on_change or self.changes.append
         self.http = TestClient(make_app(store or SchemaStore(), on_change))
 
     def request(self, method: str, path: str, body: object = None, status: int = 200) -> Any:

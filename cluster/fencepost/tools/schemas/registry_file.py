@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from functools import partial
 from pathlib import Path
+from typing import Any
 
 from fencepost.runtime.atomic_files import write_atomically
 from fencepost.tools.errors import usage
@@ -42,5 +43,5 @@ def load_store(file: Path) -> SchemaStore:
         raise usage(f"{file} is not a registry file: {error}", remedy) from error
 
 
-def _save(file: Path, store: SchemaStore) -> None:
-    write_atomically(file, json.dumps(store.to_json()))
+def _save(file: Path, content: dict[str, Any]) -> None:
+    write_atomically(file, json.dumps(content))

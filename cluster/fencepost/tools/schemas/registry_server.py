@@ -28,8 +28,8 @@ from fencepost.lab.schemas.protobuf_format import ProtobufFile, is_serialized
 from fencepost.runtime.live.port_conflicts import create_server
 from fencepost.tools.schemas.registry_store import KINDS, Reference, RegistryError, SchemaStore, StoredSchema, Version
 
-OnChange = Callable[[SchemaStore], None]
-"""Saves the store after a request has changed it. May raise OSError."""
+OnChange = Callable[[dict[str, Any]], None]
+"""Saves the result of the store's `to_json` after a request has changed it. May raise OSError."""
 
 _CONTENT_TYPE = "application/vnd.schemaregistry.v1+json"
 _BODY_BYTES_MAX = 16 << 20
@@ -57,21 +57,28 @@ def serve_registry(store: SchemaStore, host: str, port: int, on_change: OnChange
 
 def make_app(store: SchemaStore, on_change: OnChange | None = None) -> ASGIApp:
     """Return the application. Handlers run on the event loop, so the store needs no lock."""
+    saved = store.to_json()
+
+    def save_changes(save: OnChange) -> None:
+        nonlocal saved
+        current = store.to_json()
+        if current == saved:  # serializers register their schemas again at each start
+            return
+        try:
+            save(current)
+        except OSError as error:
+            store.restore(saved)  # an ID that was not saved would be assigned again after a restart
+            raise RegistryError(50001, f"Error in the backend data store: {error.strerror}") from error
+        saved = current
 
     def route(method: str, path: str, handler: Callable[[_RegistryRequest], Any]) -> Route:
         async def endpoint(request: Request) -> Response:
             names = {name: unquote(str(value)) for name, value in request.path_params.items()}
             call = _RegistryRequest(store, names, request.query_params, await _read_body(request))
-            if on_change is None or (method in ("GET", "POST") and handler is not _register):
-                return _response(200, handler(call))
-            before = store.to_json()
             content = handler(call)
-            try:
-                if store.to_json() != before:  # serializers register their schemas again at each start
-                    on_change(store)
-            except OSError as error:
-                store.restore(before)  # an ID that was not saved would be assigned again after a restart
-                raise RegistryError(50001, f"Error in the backend data store: {error.strerror}") from error
+            may_change = method not in ("GET", "POST") or handler is _register
+            if on_change is not None and may_change:
+                save_changes(on_change)
             return _response(200, content)
 
         return Route(path, endpoint, methods=[method])
