@@ -186,6 +186,7 @@ bench: $(READY) ## Measure speed and memory. BASELINE=/path/to/another/fencepost
 	$(BIN)/python tests/mutants/explore_benchmark.py
 	$(BIN)/python -m tests.bench.top_once
 	$(BIN)/python -m tests.bench.project_file
+	$(BIN)/python -m tests.bench.growth
 	FENCEPOST_JAVA_TESTS=1 $(BIN)/python -m tests.bench.containers start
 
 ##@ Maintain the checkout

@@ -33,12 +33,13 @@ from tests.bench.measures import processor_s, produce_and_wait
 from tests.bench.project_file import write_records
 from tests.bench.service_suite import BILLING, edited_source
 
-LIMIT_S = 120
+LIMIT_S = 75
 """The CPU time at which one process is stopped."""
 
 CONSUMED_RECORDS = 1000
 _PR_SET_CHILD_SUBREAPER = 36
 _VERDICT_CODES = (0, 1, 3)
+_QUIET = {"log_level": 0}  # a client logs errors when its cluster stops
 
 Document = dict[str, Any]
 
@@ -221,7 +222,7 @@ def consumed(program: str, partitions: int) -> float:
     """librdkafka has no fetch sessions, so each record causes a fetch that lists all of a broker's partitions."""
     with fencepost_cluster(program=program) as peer:
         create_topic(peer, "wide", partitions)
-        producer = Producer({"bootstrap.servers": peer.bootstrap, "linger.ms": 0})
+        producer = Producer({"bootstrap.servers": peer.bootstrap, "linger.ms": 0} | _QUIET)
         with contextlib.closing(Consumer({"bootstrap.servers": peer.bootstrap, "group.id": "g"})) as consumer:
             consumer.assign([TopicPartition("wide", number, 0) for number in range(partitions)])
 
@@ -240,7 +241,7 @@ def consumed(program: str, partitions: int) -> float:
 def describe_groups(program: str, count: int) -> float:
     with fencepost_cluster(program=program) as peer:
         create_topic(peer, "t")
-        admin = AdminClient({"bootstrap.servers": peer.bootstrap})
+        admin = AdminClient({"bootstrap.servers": peer.bootstrap} | _QUIET)
         for group in (f"g{number}" for number in range(count)):
             offsets = ConsumerGroupTopicPartitions(group, [TopicPartition("t", 0, 0)])
             admin.alter_consumer_group_offsets([offsets])[group].result()
@@ -249,7 +250,7 @@ def describe_groups(program: str, count: int) -> float:
 
 def verify(program: str, count: int) -> float:
     with fencepost_cluster("--trace", "--http=0", "--topic=in:3:3", "--topic=out:3:3", program=program) as peer:
-        producer = Producer({"bootstrap.servers": peer.bootstrap})
+        producer = Producer({"bootstrap.servers": peer.bootstrap} | _QUIET)
         for topic in ("in", "out"):
             for number in range(count):
                 producer.produce(topic, b"tea", f"order-{number}")
@@ -304,6 +305,7 @@ CASES = {
     "client-lag": _check(always="lag(r1) < 100000"),
     "broker-metric": _check(always="metric(UnderReplicatedPartitions) < 100000"),
     "controller-metric": _check(always="metric(OfflinePartitionsCount) < 100000"),
+    "replica-metric": _check(always="metric(LogEndOffset) < 100000"),
     "members": Case("members", 3, 300, members),
     "kills": Case("kills", 2, 200, kills),
     "account-records": Case("records/s", 50, 5000, account_of_records),
