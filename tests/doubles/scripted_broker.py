@@ -30,6 +30,8 @@ class ScriptedBroker(socketserver.ThreadingTCPServer):
         self.node = {"node_id": node_id, "host": "127.0.0.1", "port": self.server_address[1]}
         self.address = f"127.0.0.1:{self.server_address[1]}"
         self.script = {ApiKey.METADATA: [self.metadata()], ApiKey.FIND_COORDINATOR: [self.node]}
+        self.max_versions = {ApiKey.FIND_COORDINATOR: 3, ApiKey.OFFSET_FETCH: 7}
+        """The APIs that it serves only up to an older version. These take one group, which keeps scripts short."""
         self.received = []
         """The API, the client ID and the body of each request."""
 
@@ -54,7 +56,8 @@ class ScriptedBroker(socketserver.ThreadingTCPServer):
 
     def next_response(self, api):
         if api == ApiKey.API_VERSIONS:
-            return {"api_keys": [{"api_key": key, "max_version": version_range(key)[1]} for key in self.script]}
+            versions = {key: self.max_versions.get(key, version_range(key)[1]) for key in self.script}
+            return {"api_keys": [{"api_key": key, "max_version": version} for key, version in versions.items()]}
         responses = self.script[api]
         return responses.pop(0) if len(responses) > 1 else responses[0]
 

@@ -344,3 +344,32 @@ def test_web_listing_keeps_the_groups_after_one_that_failed(broker, client):
     groups = describe_groups(client, [GroupListing(name, "Classic", "Empty") for name in "ab"])
     assert isinstance(groups["a"], LabError)
     assert groups["b"]["lag"] == 4
+
+
+def test_coordinators_and_offsets_take_one_request_for_all_groups(broker, client):
+    denied = {"error_code": ErrorCode.GROUP_AUTHORIZATION_FAILED}
+    located = [{"key": "a", **denied}, *({"key": name, **broker.node} for name in "bcd")]
+    fetched = [{"group_id": "b", **denied}, {"group_id": "d", **committed(5)}, {"group_id": "c", **committed(3)}]
+    broker.max_versions.clear()
+    broker.script |= {
+        ApiKey.METADATA: [broker.metadata(t=[1])],
+        ApiKey.FIND_COORDINATOR: [{"coordinators": located}],
+        ApiKey.DESCRIBE_GROUPS: [descriptions("b", "c", "d")],
+        ApiKey.OFFSET_FETCH: [{"groups": fetched}],
+        ApiKey.LIST_OFFSETS: [for_partitions({"partition_index": 0, "offset": 7})],
+    }
+    groups = describe_groups(client, [GroupListing(name, "Classic", "Empty") for name in "abcd"])
+    assert [None if isinstance(group, LabError) else group["lag"] for group in groups.values()] == [None, None, 4, 2]
+    assert [len(broker.requests(api)) for api in (ApiKey.FIND_COORDINATOR, ApiKey.OFFSET_FETCH)] == [1, 1]
+
+
+def test_share_groups_are_described_together_and_a_missing_one_hides_no_other(broker, capsys):
+    missing = {"group_id": "a", "error_code": ErrorCode.GROUP_ID_NOT_FOUND}
+    existing = [{"group_id": name, "group_state": "Empty"} for name in ("first", "second")]
+    broker.script[ApiKey.SHARE_GROUP_DESCRIBE] = [{"groups": [missing, *existing]}]
+    groups = ["--group=a", "--group=first", "--group=second"]
+    assert command_line(["share-groups", "--describe", "--state", *groups, "--bootstrap-server", broker.address]) == 1
+    output = capsys.readouterr()
+    assert "first" in output.out and "second" in output.out
+    assert "there is no share group 'a'" in output.err
+    assert len(broker.requests(ApiKey.SHARE_GROUP_DESCRIBE)) == 1

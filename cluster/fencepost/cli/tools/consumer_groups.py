@@ -172,11 +172,7 @@ def _describe(calls: GroupCalls, names: list[str], table: str, verbose: bool) ->
             lines = group_text.describe_offsets(group, own.commits, own.ends, verbose=verbose)
         show_lines(lines)
     if errors:
-        first = next(iter(errors.values()))
-        if len(names) == 1:
-            raise first
-        causes = [f"Could not describe '{name}'. {error.cause}" for name, error in errors.items()]
-        raise failure("\n".join([*missing, *causes]), first.remedy)
+        raise group_commands.description_failure(names, errors, missing)
     if missing:
         raise failure("\n".join(missing), "`fencepost consumer-groups --list` lists the groups.")
 

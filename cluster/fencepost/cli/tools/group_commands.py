@@ -8,6 +8,7 @@ from typing import Annotated
 import typer
 
 from fencepost.cli.show import show_lines
+from fencepost.lab.errors import LabError
 from fencepost.tools.errors import failure, usage
 
 DeleteOption = Annotated[bool, typer.Option("--delete", help="Delete groups that have no members.")]
@@ -55,3 +56,12 @@ def print_deleted(kind: str, names: Sequence[str], outcomes: Mapping[str, str]) 
         show_lines(["", f"These {kind} groups were deleted successfully: {deleted}"])
     reasons = "".join(f"\n* Group '{name}' could not be deleted due to: {reason}" for name, reason in failed.items())
     raise failure(f"Deletion of some {kind} groups failed:{reasons}", "A group with members cannot be deleted.")
+
+
+def description_failure(names: Sequence[str], errors: Mapping[str, LabError], missing: Sequence[str] = ()) -> LabError:
+    """Return one error for the groups that could not be described. `missing` are lines about unknown groups."""
+    first = next(iter(errors.values()))
+    if len(names) == 1:
+        return first
+    causes = [f"Could not describe '{name}'. {error.cause}" for name, error in errors.items()]
+    return failure("\n".join([*missing, *causes]), first.remedy)

@@ -8,6 +8,7 @@ import typer
 
 from fencepost.cli.show import say, show_lines
 from fencepost.cli.tools import group_commands, kafka_options
+from fencepost.lab.errors import LabError
 from fencepost.tools.errors import failure, usage
 
 if TYPE_CHECKING:
@@ -122,16 +123,23 @@ def _list(calls: ShareGroupCalls, states: str | None) -> None:
 def _describe(calls: ShareGroupCalls, names: list[str], table: str, verbose: bool) -> None:
     from fencepost.tools.admin import share_group_text
 
-    for name in names:
-        group = calls.describe(name)
+    described = calls.describe_each(names)
+    errors = {name: error for name, error in described.items() if isinstance(error, LabError)}
+    groups = {name: group for name, group in described.items() if not isinstance(group, LabError)}
+    starts = {} if table in ("members", "state") else calls.starts_of_each(list(groups))
+    for name, group in groups.items():
         if warning := share_group_text.state_warning(group):
             say(f"\n{warning}")
         if table == "members":
             show_lines(share_group_text.member_lines(group, verbose=verbose))
         elif table == "state":
             show_lines(share_group_text.state_lines(group, verbose=verbose))
+        elif isinstance(own := starts[name], LabError):
+            errors[name] = own
         else:
-            show_lines(share_group_text.offset_lines(name, calls.starts(name), verbose=verbose))
+            show_lines(share_group_text.offset_lines(name, own, verbose=verbose))
+    if errors:
+        raise group_commands.description_failure(names, errors)
 
 
 def _delete_offsets(calls: ShareGroupCalls, name: str, topics: list[str]) -> None:

@@ -6,15 +6,15 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from enum import Enum
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
-from fencepost.base.addresses import host_and_port
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
 from fencepost.client.connection import NEWEST
 from fencepost.client.consumer.wire import read_assignment
 from fencepost.lab.errors import LabError
 from fencepost.protocol.wire import ApiKey, Fields, MalformedMessage
+from fencepost.tools.admin.group_queries import GroupQueries, or_raise
 from fencepost.tools.admin.group_text import (
     CommittedOffset,
     GroupDescription,
@@ -27,15 +27,13 @@ from fencepost.tools.client.bootstrap_router import GroupQuery
 from fencepost.tools.client.protocol_client import ProtocolClient, RoutingFailed, check, check_result
 from fencepost.tools.errors import failure
 
-T = TypeVar("T")
-
 ERROR_PREFIX = "Executing consumer group command failed"
 
 _CONSUMER_PROTOCOL_TYPES = ("consumer", "")  # the latter is a group that only stores offsets
 _UNKNOWN = "Unknown"  # the type or state of a group, if an older broker does not report it
 
 _DESCRIBE_GROUPS_VERSION = 5  # the newest that reports a missing group as Dead
-_OFFSET_FETCH_VERSION = 7  # the newest for a single group
+_OFFSET_FETCH_VERSION = 8  # the first for several groups
 _OFFSET_COMMIT_VERSION = 9  # the newest with topic names
 
 _NO_LEADER = (ErrorCode.LEADER_NOT_AVAILABLE, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
@@ -56,7 +54,13 @@ _DESCRIBE_CLASSIC = GroupQuery(
     _DESCRIBE_GROUPS_VERSION,
 )
 _FETCH_OFFSETS = GroupQuery(
-    ApiKey.OFFSET_FETCH, lambda names: {"group_id": names[0], "topics": None}, _OFFSET_FETCH_VERSION, is_batched=False
+    ApiKey.OFFSET_FETCH,
+    lambda names: {
+        "groups": [{"group_id": name, "topics": None} for name in names],
+        "group_id": names[0],
+        "topics": None,
+    },
+    _OFFSET_FETCH_VERSION,
 )
 
 
@@ -80,7 +84,7 @@ class GroupCalls:
 
     def __init__(self, client: ProtocolClient) -> None:
         self._client = client
-        self._coordinators: dict[str, Any] = {}
+        self._queries = GroupQueries(client, ERROR_PREFIX)
 
     def listings(self) -> list[GroupListing]:
         """Return all consumer groups, by name."""
@@ -96,20 +100,20 @@ class GroupCalls:
     def describe(self, names: Sequence[str]) -> list[GroupDescription]:
         """Describe groups, in the order of `names`."""
         described = self.describe_each(names)
-        return [_or_raise(described[name]) for name in names]
+        return [or_raise(described[name]) for name in names]
 
     def describe_each(self, names: Sequence[str]) -> dict[str, GroupDescription | LabError]:
         """Describe each group, or say why it failed. As in Kafka's admin client, KIP-848's request is tried first."""
         described: dict[str, GroupDescription | LabError | None] = {}
         if self._client.serves(ApiKey.CONSUMER_GROUP_DESCRIBE):
-            described |= self._query(_DESCRIBE_CONSUMER, names, self._consumer_description)
+            described |= self._queries.read(_DESCRIBE_CONSUMER, names, self._consumer_description)
         classic_names = [name for name in names if described.get(name) is None]
-        classic = self._query(_DESCRIBE_CLASSIC, classic_names, self._classic_description)
+        classic = self._queries.read(_DESCRIBE_CLASSIC, classic_names, self._classic_description)
         return {name: described.get(name) or classic[name] for name in names}
 
     def positions(self, groups: Sequence[GroupDescription]) -> dict[str, Positions | LabError]:
         """Return each group's positions, or why it has none. A partition's log end is requested once for all."""
-        commits = self._query(_FETCH_OFFSETS, [group.name for group in groups], _commits_in)
+        commits = self._queries.read(_FETCH_OFFSETS, [group.name for group in groups], _commits_in)
         used = {group.name: {key for member in group.members for key in member.assignment} for group in groups}
         for name, own in commits.items():
             used[name] = set() if isinstance(own, LabError) else used[name] | own.keys()
@@ -117,15 +121,15 @@ class GroupCalls:
         positions: dict[str, Positions | LabError] = {}
         for name, keys in used.items():
             try:
-                own_ends = {key: _or_raise(ends[key]) for key in sorted(keys) if key in ends}
-                positions[name] = Positions(_or_raise(commits[name]), own_ends)
+                own_ends = {key: or_raise(ends[key]) for key in sorted(keys) if key in ends}
+                positions[name] = Positions(or_raise(commits[name]), own_ends)
             except LabError as error:
                 positions[name] = error
         return positions
 
     def committed(self, name: str) -> dict[TopicAndPartition, int]:
         """Return the offsets that a group has committed."""
-        commits = _or_raise(self._query(_FETCH_OFFSETS, [name], _commits_in)[name])
+        commits = or_raise(self._queries.read(_FETCH_OFFSETS, [name], _commits_in)[name])
         return {partition: commit.offset for partition, commit in commits.items()}
 
     def partitions(self, topics: Sequence[str]) -> list[TopicAndPartition]:
@@ -188,15 +192,6 @@ class GroupCalls:
     def _send(self, group: str, api: ApiKey, request: Fields, max_version: int = NEWEST) -> Any:
         return self._client.send_to_coordinator(group, api, request, ERROR_PREFIX, max_version=max_version)
 
-    def _query(self, query: GroupQuery, names: Sequence[str], read: Callable[[Any], T]) -> dict[str, T | LabError]:
-        outcomes: dict[str, T | LabError] = {}
-        for name, result in self._client.query_groups(query, names, self._coordinators, ERROR_PREFIX).items():
-            try:
-                outcomes[name] = read(_or_raise(result))
-            except LabError as error:
-                outcomes[name] = error
-        return outcomes
-
     def _consumer_description(self, group: Any) -> GroupDescription | None:
         """Return None unless the group uses the consumer protocol."""
         if group.error_code in (ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.UNSUPPORTED_VERSION):
@@ -204,17 +199,15 @@ class GroupCalls:
         check_result(group, ERROR_PREFIX)
         name, members = group.group_id, tuple(map(_consumer_member, group.members))
         epochs = group.group_epoch, group.assignment_epoch
-        return GroupDescription(name, group.group_state, members, group.assignor_name, self._coordinator(name), *epochs)
+        return GroupDescription(
+            name, group.group_state, members, group.assignor_name, self._queries.coordinator(name), *epochs
+        )
 
     def _classic_description(self, group: Any) -> GroupDescription:
         check_result(group, ERROR_PREFIX)
         name, has_partitions = group.group_id, group.protocol_type in _CONSUMER_PROTOCOL_TYPES
         members = tuple(_classic_member(member, has_partitions=has_partitions) for member in group.members)
-        return GroupDescription(name, group.group_state, members, group.protocol_data, self._coordinator(name))
-
-    def _coordinator(self, name: str) -> str:
-        node = self._coordinators[name]
-        return f"{host_and_port(node.host, node.port)}  ({node.node_id})"
+        return GroupDescription(name, group.group_state, members, group.protocol_data, self._queries.coordinator(name))
 
     def _log_ends_or_errors(
         self, partitions: Sequence[TopicAndPartition], *, is_shared: bool
@@ -247,7 +240,7 @@ class GroupCalls:
     def _list_offsets(self, partitions: Sequence[TopicAndPartition], timestamp: int) -> dict[TopicAndPartition, int]:
         """Return an offset for each partition that has a leader."""
         offsets = self._offsets_or_errors(partitions, timestamp)
-        return {partition: _or_raise(offsets[partition]) for partition in partitions if partition in offsets}
+        return {partition: or_raise(offsets[partition]) for partition in partitions if partition in offsets}
 
     def _offsets_or_errors(
         self, partitions: Sequence[TopicAndPartition], timestamp: int
@@ -266,12 +259,6 @@ class GroupCalls:
                     except LabError as error:
                         offsets[topic.name, entry.partition_index] = error
         return offsets
-
-
-def _or_raise(outcome: T | LabError) -> T:
-    if isinstance(outcome, LabError):
-        raise outcome
-    return outcome
 
 
 def _commits_in(response: Any) -> dict[TopicAndPartition, CommittedOffset]:

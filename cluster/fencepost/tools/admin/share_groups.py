@@ -6,11 +6,14 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from fencepost.base.errors import ErrorCode
+from fencepost.client.connection import NEWEST
 from fencepost.lab.errors import LabError
 from fencepost.protocol.wire import ApiKey, Fields
+from fencepost.tools.admin.group_queries import GroupQueries, or_raise
 from fencepost.tools.admin.group_text import GroupListing, TopicAndPartition
 from fencepost.tools.admin.share_group_text import DescribedShareGroup, ShareMember, ShareStart
-from fencepost.tools.client.protocol_client import GROUP_KEY, ProtocolClient, check
+from fencepost.tools.client.bootstrap_router import GroupQuery
+from fencepost.tools.client.protocol_client import ProtocolClient, check
 from fencepost.tools.errors import failure
 
 SHARE = "share"
@@ -24,12 +27,24 @@ _LEADER_ERRORS = (
 )
 """The coordinator got no high watermark from a partition's leader. The other partitions are still described."""
 
+_DESCRIBE = GroupQuery(
+    ApiKey.SHARE_GROUP_DESCRIBE,
+    lambda names: {"group_ids": tuple(names), "include_authorized_operations": False},
+    NEWEST,
+)
+_DESCRIBE_OFFSETS = GroupQuery(
+    ApiKey.DESCRIBE_SHARE_GROUP_OFFSETS,
+    lambda names: {"groups": [{"group_id": name, "topics": None} for name in names]},
+    NEWEST,
+)
+
 
 class ShareGroupCalls:
-    """Blocking share group requests. All methods raise LabError."""
+    """Blocking share group requests. All methods raise LabError. Some return the errors of single groups instead."""
 
     def __init__(self, client: ProtocolClient) -> None:
         self._client = client
+        self._queries = GroupQueries(client, ERROR_PREFIX)
 
     def listings(self) -> list[GroupListing]:
         """Return all share groups, by name."""
@@ -41,17 +56,21 @@ class ShareGroupCalls:
 
     def describe(self, name: str) -> DescribedShareGroup:
         """Fetch a group's description from its coordinator."""
-        group = self.find(name)
-        if group is None:
-            raise _not_found(name)
-        return group
+        return or_raise(self.describe_each([name])[name])
+
+    def describe_each(self, names: Sequence[str]) -> dict[str, DescribedShareGroup | LabError]:
+        """Describe each group, or say why it failed."""
+        described = self._queries.read(_DESCRIBE, names, self._description)
+        return {name: described[name] or _not_found(name) for name in names}
 
     def find(self, name: str) -> DescribedShareGroup | None:
         """Fetch a group's description, or return None if there is no such share group."""
-        request = {"group_ids": (name,), "include_authorized_operations": False}
-        group = self._send_to_coordinator(name, ApiKey.SHARE_GROUP_DESCRIBE, request).groups[0]
+        return or_raise(self._queries.read(_DESCRIBE, [name], self._description)[name])
+
+    def _description(self, group: Any) -> DescribedShareGroup | None:
         if group.error_code == ErrorCode.GROUP_ID_NOT_FOUND:
             return None
+        name = group.group_id
         self._check(name, group.error_code, group.error_message)
         members = tuple(
             ShareMember(
@@ -63,18 +82,21 @@ class ShareGroupCalls:
             )
             for member in group.members
         )
-        node = self._client.coordinator(GROUP_KEY, name, ERROR_PREFIX)
-        coordinator = f"{node.address}  ({node.node_id})"
+        coordinator = self._queries.coordinator(name)
         return DescribedShareGroup(
             name, group.group_state, group.group_epoch, group.assignment_epoch, members, coordinator
         )
 
     def starts(self, name: str) -> list[ShareStart]:
         """Return the group's start offset in each partition of the topics that it has consumed."""
-        response = self._send_to_coordinator(
-            name, ApiKey.DESCRIBE_SHARE_GROUP_OFFSETS, {"groups": ({"group_id": name, "topics": None},)}
-        )
-        group = response.groups[0]
+        return or_raise(self.starts_of_each([name])[name])
+
+    def starts_of_each(self, names: Sequence[str]) -> dict[str, list[ShareStart] | LabError]:
+        """Return each group's start offsets, or why it has none."""
+        return self._queries.read(_DESCRIBE_OFFSETS, names, self._starts_in)
+
+    def _starts_in(self, group: Any) -> list[ShareStart]:
+        name = group.group_id
         self._check(name, group.error_code, group.error_message)
         offsets = []
         for topic in group.topics:

@@ -32,12 +32,26 @@ _FAILOVER_ERRORS = (
 
 @dataclass(frozen=True, slots=True)
 class GroupQuery:
-    """A request that reads groups. A batched one takes many, and has an entry for each in its response's `groups`."""
+    """A request about several groups, whose response has an entry for each.
+
+    An older version may take only one group. `request_for` must then have that version's fields too, for the first
+    group, and `max_version` must be below the newest, so that the fields of other versions are dropped.
+    """
 
     api: ApiKey
     request_for: Callable[[Sequence[str]], Fields]
     max_version: int
-    is_batched: bool = True
+    entries_field: str = "groups"
+    name_field: str = "group_id"
+
+
+_FIND_COORDINATORS = GroupQuery(
+    ApiKey.FIND_COORDINATOR,
+    lambda names: {"key_type": GROUP_KEY, "coordinator_keys": tuple(names), "key": names[0]},
+    max_version=4,
+    entries_field="coordinators",
+    name_field="key",
+)
 
 
 class BootstrapRouter(Router):
@@ -141,33 +155,37 @@ class BootstrapRouter(Router):
             if (node := coordinators.get(group)) is not None:
                 by_address.setdefault(host_and_port(node.host, node.port), []).append(group)
         for address, own in by_address.items():
-            try:
-                for batch in [own] if query.is_batched else [[group] for group in own]:
-                    request = query.request_for(batch)
-                    response = await self._send(address, query.api, request, max_version=query.max_version)
-                    if query.is_batched:
-                        results |= {entry.group_id: entry for entry in response.groups}
-                    else:
-                        results[batch[0]] = response
-                unanswered = Rejected(ErrorCode.UNKNOWN_SERVER_ERROR, "(the response omits the group)")
-            except Rejected as rejected:
-                unanswered = rejected
-            results |= {group: unanswered for group in own if group not in results}
+            results |= await self._ask(query, own, address)
         return results
+
+    async def _ask(
+        self, query: GroupQuery, groups: Sequence[str], address: str | None
+    ) -> dict[str, Message | Rejected]:
+        """Ask one broker, or any, about groups. A failed request fails the rest, which could each take a timeout."""
+        results: dict[str, Message | Rejected] = {}
+        unanswered = Rejected(ErrorCode.UNKNOWN_SERVER_ERROR, "(the response omits the group)")
+        try:
+            for position, group in enumerate(groups):
+                request, broker = query.request_for(groups[position:]), address or await self.any_broker()
+                response = await self._send(broker, query.api, request, max_version=query.max_version)
+                if (entries := getattr(response, query.entries_field, None)) is not None:
+                    results |= {getattr(entry, query.name_field): entry for entry in entries}
+                    break
+                results[group] = response
+        except Rejected as rejected:
+            unanswered = rejected
+        return {group: results.get(group, unanswered) for group in groups}
 
     async def _locate(self, groups: Sequence[str], coordinators: dict[str, Message]) -> dict[str, Rejected]:
         """Add the groups' coordinators, without retries, and return the errors of the lookups that failed."""
         errors: dict[str, Rejected] = {}
-        for position, group in enumerate(groups):
-            request = {"key": group, "key_type": GROUP_KEY}
-            try:
-                response = await self._send(await self.any_broker(), ApiKey.FIND_COORDINATOR, request, version=2)
-            except Rejected as silence:  # each further lookup could take another timeout
-                return errors | dict.fromkeys(groups[position:], silence)
-            if error := next(errors_in(ApiKey.FIND_COORDINATOR, response), None):
+        for group, result in (await self._ask(_FIND_COORDINATORS, groups, address=None)).items():
+            if isinstance(result, Rejected):
+                errors[group] = result
+            elif error := next(errors_in(ApiKey.FIND_COORDINATOR, result), None):
                 errors[group] = error
             else:
-                coordinators[group] = response
+                coordinators[group] = result
         return errors
 
     def _check_for_failover(self, api: ApiKey, responses: Sequence[Message]) -> None:
