@@ -4,6 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from fencepost.analysis.account.link import Config
 from fencepost.analysis.report.figures.definitions import LOST, Figure
 from fencepost.analysis.report.figures.measurement import Figures
 from fencepost.scenario import make_plan, read_document
@@ -70,8 +71,14 @@ def test_harmed_clients_settings_go_up_and_down_and_a_bystanders_stay():
     labels = [change.label for change in tuned_settings(PLAN, [WAIT])]
     assert {"with max.poll.records=200 for worker", "with max.poll.records=2 for worker"} <= set(labels)
     assert {"with session.timeout.ms=450000 for worker", "with session.timeout.ms=6000 for worker"} <= set(labels)
-    assert {f"with heartbeat.interval.ms={value} for worker" for value in (300, 30000)} <= set(labels)
     assert not [label for label in labels if "auditor" in label]
+
+
+def test_heartbeat_is_tuned_only_if_an_account_names_it():
+    tuned = {f"with heartbeat.interval.ms={value} for worker" for value in (300, 30000)}
+    named = [Config("heartbeat.interval.ms", "3000", "worker")]
+    assert tuned <= {change.label for change in tuned_settings(PLAN, [WAIT], named)}
+    assert tuned.isdisjoint(change.label for change in tuned_settings(PLAN, [WAIT]))
 
 
 def test_longer_request_timeout_raises_the_delivery_timeout_with_it():
@@ -94,7 +101,9 @@ def advice(monkeypatch, harm, results, stuck="", *, plan=PLAN, cut_short=()):
         return Figures({LOST: 0, **values}, harmful, lower_bounds=harmful.intersection(cut_short))
 
     monkeypatch.setattr("fencepost.scenario.why.experiment.harm_of", lambda *_: figures({harm: 20}))
-    experiment = Experiment(plan, SimpleNamespace(seed=1, checks=[], failed_checks=[], remarks=()), seeds=1)
+    experiment = Experiment(
+        plan, SimpleNamespace(seed=1, checks=[], failed_checks=[], remarks=(), accounts=()), seeds=1
+    )
     for tested in experiment.tested:
         outcomes = {"clients-recover": "violated" if tested.change.label == stuck else "holds"}
         tested.runs.append(Observed(figures(results.get(tested.change.label, {harm: 20})), outcomes))
@@ -151,7 +160,9 @@ def test_sends_that_still_wait_at_the_end_are_no_cure_for_failed_ones(monkeypatc
 def test_long_wait_that_is_no_harm_suggests_a_check(monkeypatch, wait_s, has_hint):
     figures = Figures({LOST: 0, WAIT: wait_s, Figure("wait"): wait_s})
     monkeypatch.setattr("fencepost.scenario.why.experiment.harm_of", lambda *_: figures)
-    findings = findings_of(Experiment(PLAN, SimpleNamespace(seed=1, checks=[], failed_checks=[], remarks=()), seeds=1))
+    findings = findings_of(
+        Experiment(PLAN, SimpleNamespace(seed=1, checks=[], failed_checks=[], remarks=(), accounts=()), seeds=1)
+    )
     assert ("delay(group:billing) < 1s" in str(findings)) == has_hint
 
 

@@ -243,7 +243,7 @@ steps: [{id: patch, at: 1s, stop: b2}]
 
 @pytest.mark.thorough
 def test_changes_with_equal_figures_share_a_row():
-    experiment = experiment_on(ONE_OF_TWO)
+    experiment = experiment_on(ONE_OF_TWO.replace("rate: 5/s", "rate: 5/s, config: {max.block.ms: 6000}"))
     experiment.baseline.runs.extend(experiment.baseline.runs * 2)
     for tested in experiment.tested:
         tested.runs += [Observed(Figures(dict.fromkeys(experiment.studied, 0)))] * 3

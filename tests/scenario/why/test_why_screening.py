@@ -147,7 +147,7 @@ def test_cheaper_run_with_another_harm_is_not_used(explain):
     assert "screened" not in findings_text(findings)
 
 
-def test_standard_remedy_is_confirmed_first_and_named_once(explain, result, capsys):
-    assert [row.label for row in explain([CURED] * 5, [CURED] * 5, runs_max=15).changes] == [REMEDY]
+def test_finding_is_named_once(explain, result, capsys):
+    assert [row.label for row in explain([CURED] * 5, [CURED] * 5).changes] == [REMEDY]
     WhyRequest(None, None, 1, "", None, as_json=False, verbose=True).explain(PLAN, result, None)
     assert capsys.readouterr().err.count(REMEDY) == 1

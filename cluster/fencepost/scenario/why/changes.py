@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import reduce
+from operator import getitem
 from typing import Any, Literal
 
 from fencepost.analysis.cluster.wording import listed
@@ -46,6 +47,8 @@ class Change:
     trade_off: str = ""
     """What a remedy gives up in general, whether or not the runs show it."""
     origin: Origin = "stated"
+    cures: tuple[str, ...] = ()
+    """The kinds of harm that it is known to help against."""
 
     @property
     def is_setting(self) -> bool:
@@ -75,6 +78,18 @@ def paths_of(patch: Document) -> Iterator[Path]:
     """Yield the path of each value that a patch sets or removes."""
     for key, value in patch.items():
         yield from ((key, *rest) for rest in paths_of(value)) if isinstance(value, dict) else [(key,)]
+
+
+def combined(changes: Sequence[Change]) -> Change:
+    """Return one change that makes all of them. They must set different keys."""
+    edits = {path: reduce(getitem, path, change.patch) for change in changes for path in paths_of(change.patch)}
+    return Change("setting", ", and ".join(change.label for change in changes), patch_of(edits))
+
+
+def can_combine(changes: Sequence[Change], document: Document) -> bool:
+    """Whether some changes are valid together. Two of one config are not, because one may override the other."""
+    keys = [key for change in changes for key in dict.fromkeys(path[-1] for path in paths_of(change.patch))]
+    return len(set(keys)) == len(keys) and _is_valid(combined(changes).applied_to(document))
 
 
 def runnable(change: Change, document: Document) -> Change | None:

@@ -10,7 +10,7 @@ A lower bound can show that a run is worse than another, but never that it is be
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from statistics import fmean
 
 from fencepost.analysis.outages.amount import Amount
@@ -56,6 +56,15 @@ class Baseline:
         if not after.is_as_exact_as(before):
             return after > before
         return len(harmful) == len(changed) and figure.is_above(Amount(min(harmful)), before)
+
+    def is_unaffected(self, harms: Sequence[Figure], run: Figures) -> bool:
+        """Whether a run has no less of any harm, and no more of the first, than the runs as written."""
+        worst = harms[0]
+        if not self.recurs(worst, run) or run.lower_bounds != self.runs[0].lower_bounds:
+            return False
+        at_best = replace(run, lower_bounds=frozenset())
+        has_more = worst.exceeds(run.amount(worst), max(values_of(worst, self.runs)))
+        return not has_more and not any(self.is_reduced(figure, [at_best]) for figure in harms)
 
     def reduction(self, figure: Figure, changed: Sequence[Figures]) -> float:
         """Return the share of a harm that a change removes, in steps of `SHARE_MIN`."""

@@ -3,6 +3,9 @@
 A change is dropped at the first seed after which it cannot have reduced a harm, so most changes cost one run.
 A seed has the same timer phases and step times with every change.
 
+What the run's accounts name is tested first. The other settings rarely matter, so several share a run, and each gets
+its own only if that affects a harm. Once a setting has helped, the unlikely changes are skipped.
+
 If a cheaper form of the scenario has the same harms, each change is first screened on that, with all seeds. One that
 passes is confirmed on the scenario as written. Two seeds suffice for that, unless they differ from the screening.
 If no setting then reduces the worst harm, the standard remedies that were ruled out run in full after all.
@@ -33,13 +36,14 @@ from fencepost.scenario.language.planning.resolved import resolved_document
 from fencepost.scenario.language.planning.step_jitter import exact_times_patch
 from fencepost.scenario.run.backends.launch import run_in_simulation
 from fencepost.scenario.why import omissions
-from fencepost.scenario.why.changes import Change, paths_of, runnable
+from fencepost.scenario.why.changes import Change, can_combine, combined, paths_of, runnable
 from fencepost.scenario.why.comparison import Baseline
 from fencepost.scenario.why.guarantees import Weakening, delays_discovery, weakened
-from fencepost.scenario.why.harm import harm_of, studied
+from fencepost.scenario.why.harm import DAMAGE, harm_of, studied
 from fencepost.scenario.why.remedies import remedies
 from fencepost.scenario.why.screening import Screening, screenings
-from fencepost.scenario.why.tuning import tuned_settings
+from fencepost.scenario.why.suspects import Suspects
+from fencepost.scenario.why.tuning import SLOW_TIMERS, harms_of, shorter_timers, tuned_settings
 from fencepost.scenario.why.values import values_text
 
 SEEDS = 5
@@ -53,6 +57,9 @@ _SEEDS_FACTOR_MAX = 4
 
 _BATCH = 8
 """The changes that run side by side. They are finished before others begin, in case the experiment ends early."""
+
+_COMBINED_MAX = 4
+"""The changes that share a run. With more, too many runs would have an effect, and be repeated for each change."""
 
 _NOT_REPEATED = ("lesson", "incident", "found")
 _STEP_CHECKS = ("steps", "faults")
@@ -91,6 +98,8 @@ class Tested:
     screened: list[Figures] = field(default_factory=list)
     """The figures of its cheaper runs, which are never shown."""
     is_screened_out: bool = False
+    is_ruled_out_with_others: bool = False
+    """Whether a run with this and other changes had the same harms as the scenario."""
 
     @property
     def harms(self) -> list[Figures]:
@@ -136,8 +145,16 @@ def _harms_in(runs: Sequence[Figures]) -> set[Figure]:
 class Experiment:
     """The state of one experiment. It is consistent after every run, so it can be reported after an interrupt."""
 
-    def __init__(self, plan: Plan, result: RunResult, *, seeds: int | None = None, runs_max: int = RUNS_MAX) -> None:
-        """A stated number of `seeds` also applies to the runs that confirm a screened change."""
+    def __init__(
+        self,
+        plan: Plan,
+        result: RunResult,
+        *,
+        seeds: int | None = None,
+        runs_max: int = RUNS_MAX,
+        is_exhaustive: bool = False,
+    ) -> None:
+        """A stated number of `seeds` applies to every change that helps. `is_exhaustive` gives each its own runs."""
         resolved = resolved_document(plan, result.seed)
         self.document = {key: value for key, value in resolved.items() if key not in _NOT_REPEATED}
         self.seed = result.seed
@@ -158,7 +175,10 @@ class Experiment:
         self.screening: Screening | None = None
         self._screened_baseline = Baseline([], self.seeds)
         self.studied: tuple[Figure, ...] = studied(self._as_written[0], result.failed_checks)
+        self._is_exhaustive = is_exhaustive
+        self._suspects = Suspects.of(self._plan, result.accounts)
         self.tested: list[Tested] = []
+        self.skipped: list[Change] = []
         self.invalid: list[Change] = []
         """The changes with which the scenario is not valid."""
         self.sufficient: list[tuple[str, ...]] = []
@@ -171,6 +191,11 @@ class Experiment:
     def repeatable(self) -> list[Figure]:
         """The studied harms that recur on enough seeds to be compared."""
         return [figure for figure in self.studied if self.baseline.recurrences(figure) >= self.baseline.required]
+
+    @property
+    def _compared(self) -> Sequence[Figure]:
+        """Never empty, although further seeds can show that no harm is repeatable."""
+        return self.repeatable or self.studied
 
     def may_help(self, tested: Tested) -> bool:
         """Whether the runs of a change so far have all reduced one of the harms."""
@@ -199,9 +224,20 @@ class Experiment:
     def is_decided(self, tested: Tested) -> bool:
         """Whether a change needs no more runs."""
         if not tested.runs:
-            return tested.is_screened_out
+            return tested.is_screened_out or tested.is_ruled_out_with_others
+        if self._confirms_account(tested.change, tested.harms):
+            return True
         has_every_seed = len(tested.runs) == len(self._as_written)
         return not self.may_help(tested) or (has_every_seed and not self._differs_from_screening(tested))
+
+    def _confirms_account(self, change: Change, runs: Sequence[Figures]) -> bool:
+        """Whether the worst harm is gone without a suspected cause. The account predicts that, so two seeds suffice."""
+        if self._is_exhaustive or change.can_be_cure or len(runs) < self._confirming_seeds:
+            return False
+        worst = self.studied[0]
+        is_usual = self.baseline.recurrences(worst) == len(self._as_written)
+        is_gone = self.baseline.is_reduced(worst, runs) and not any(self.baseline.recurs(worst, run) for run in runs)
+        return is_usual and is_gone and self._suspects.include(change)
 
     def _differs_from_screening(self, tested: Tested) -> bool:
         """Whether the seeds that were only screened could change what is said about a change."""
@@ -233,20 +269,87 @@ class Experiment:
             return
         steps = [tested for tested in self.tested if tested.change.kind == "step"]
         standard = [tested for tested in self.tested if tested.change.origin == "standard"]
-        self._test(pool, standard)
+        suspected = [tested for tested in self.tested if self._is_suspected_setting(tested.change)]
+        self._test(pool, suspected)
         self._test(pool, steps)
         self._find_sufficient_steps(pool, steps)
-        self._test(pool, self.tested)
-        if not any(map(self._is_remedy, self.tested)):
+        unlikely = [tested for tested in self.tested if self._is_unlikely(tested.change)]
+        likely = [tested for tested in self.tested if not self._is_unlikely(tested.change)]
+        self._rule_out_together(pool, likely, self.screening)
+        self._test(pool, likely)
+        if self._has_answer():
+            self.tested, self.skipped = likely, [tested.change for tested in unlikely]
+        else:
+            self._rule_out_together(pool, unlikely, self.screening)
+            self._test(pool, unlikely)
+        if self.screening is not None and not any(map(self._is_remedy, self.tested)):
             for tested in standard:
-                tested.is_screened_out = False
+                tested.is_screened_out = tested.is_ruled_out_with_others = False
+            self._rule_out_together(pool, standard, None)
             self._run_in_full(pool, self.tested)
+
+    def _is_suspected_setting(self, change: Change) -> bool:
+        """The account of a record names few settings, so every known cure for its harm is a suspect."""
+        worst = self._compared[0]
+        cures_records = worst.kind in change.cures and not worst.is_time
+        return change.is_setting and (cures_records or self._suspects.include(change))
+
+    def _has_answer(self) -> bool:
+        """Whether the unlikely changes can be skipped. No account shows what a check without a figure depends on."""
+        kind = self._compared[0].kind
+        is_explained = kind in DAMAGE or (self._suspects.is_complete and kind != "check")
+        return is_explained and not self._is_exhaustive and any(map(self._reduces_worst_harm, self.tested))
+
+    def _is_unlikely(self, change: Change) -> bool:
+        """Whether no account points to a probe or a placement, or a change omits the clients that measure the harm."""
+        if change.kind != "client":
+            # An account cannot name a timer that never expired, although a shorter one might have ended the wait.
+            sets_slow_timer = any(path[-1] in SLOW_TIMERS for path in paths_of(change.patch))
+            may_end_wait = sets_slow_timer and self._suspects.include_client_of(change)
+            return change.origin in ("probe", "placement") and not (may_end_wait or self._is_suspected_setting(change))
+        clients = self._plan.stated_clients
+        kept = [name for name in clients if name not in change.patch["clients"]]
+        keeps_producer = any(clients[name].writes for name in kept)
+        keeps_harmed_client = any(harms_of(self._plan, name, self.repeatable[:1]) for name in kept)
+        return not (keeps_producer and keeps_harmed_client)
+
+    def _reduces_worst_harm(self, tested: Tested) -> bool:
+        """Whether a setting that a user could adopt does so."""
+        is_reduced = any(self.baseline.is_reduced(worst, tested.harms) for worst in self.repeatable[:1])
+        return tested.change.can_be_cure and is_reduced
 
     def _is_remedy(self, tested: Tested) -> bool:
         """Whether a setting reduces the worst harm, and keeps every guarantee."""
-        reduces_worst_harm = any(self.baseline.is_reduced(worst, tested.harms) for worst in self.repeatable[:1])
-        gives_up_guarantee = any(weakening.is_given_up for weakening in tested.weakened)
-        return tested.change.can_be_cure and reduces_worst_harm and not gives_up_guarantee
+        return self._reduces_worst_harm(tested) and not any(weakening.is_given_up for weakening in tested.weakened)
+
+    def _rule_out_together(self, pool: Pool, changes: Sequence[Tested], screening: Screening | None) -> None:
+        """Try several settings in one run. More harm rules nothing out, because one may hide another's effect."""
+        baseline = self.baseline if screening is None else self._screened_baseline
+        groups = self._combinations([tested for tested in changes if self._may_share_run(tested)])
+        calls = [self._trial(0, combined([tested.change for tested in group]), screening) for group in groups]
+        for number, run in self._observe(pool, calls):
+            if baseline.is_unaffected(self._compared, run.harm) and not run.has_missed_skip:
+                for tested in groups[number]:
+                    tested.is_ruled_out_with_others = True
+
+    def _may_share_run(self, tested: Tested) -> bool:
+        """A bundle or a placement nearly always has some effect."""
+        change = tested.change
+        needs_own_run = self._is_exhaustive or change.origin in ("bundle", "placement")
+        is_unsuspected = change.is_setting and not self._is_suspected_setting(change)
+        return is_unsuspected and not needs_own_run and not tested.runs and not self.is_decided(tested)
+
+    def _combinations(self, changes: Sequence[Tested]) -> list[list[Tested]]:
+        groups: list[list[Tested]] = []
+        for tested in changes:
+            for group in groups:
+                together = [other.change for other in (*group, tested)]
+                if len(together) <= _COMBINED_MAX and can_combine(together, self.document):
+                    group.append(tested)
+                    break
+            else:
+                groups.append([tested])
+        return [group for group in groups if len(group) > 1]
 
     def _choose_screening(self, pool: Pool) -> None:
         """Use the first cheaper form that has the harms of the run, if they also recur on every seed."""
@@ -275,7 +378,8 @@ class Experiment:
         yield from (change for _, change in standard)
         defaults = [change for change in omissions.default_settings(plan) if set(paths_of(change.patch)) - restored]
         yield from (change for change in defaults if change.origin != "workload")
-        for tuned in tuned_settings(plan, self.studied):
+        timers = shorter_timers(plan, self._suspects.main_configs)
+        for tuned in (*tuned_settings(plan, self.studied, self._suspects.configs), *timers):
             is_in_remedy = any(patched(change.patch, tuned.patch) == change.patch for _, change in standard)
             if not is_in_remedy and runnable(tuned, self.document):
                 yield tuned
@@ -336,10 +440,12 @@ class Experiment:
                 prevents_skip = tested.change.is_setting and observed.has_missed_skip and not self._result.unfired
                 tested.runs.append(Observed(Figures(), error=_MISSED_SKIP) if prevents_skip else observed)
 
+    def _needs_screening(self, tested: Tested) -> bool:
+        is_settled = tested.is_screened_out or self._confirms_account(tested.change, tested.screened)
+        return len(tested.screened) < self.seeds and not is_settled
+
     def _screen(self, pool: Pool, changes: Sequence[Tested]) -> None:
-        while remaining := [
-            tested for tested in changes if len(tested.screened) < self.seeds and not tested.is_screened_out
-        ]:
+        while remaining := [tested for tested in changes if self._needs_screening(tested)]:
             calls = [self._trial(len(tested.screened), tested.change, self.screening) for tested in remaining]
             for number, observed in self._observe(pool, calls):
                 tested = remaining[number]

@@ -237,6 +237,10 @@ def _row(experiment: Experiment, tested: Tested, columns: Sequence[Figure]) -> R
         remarks.append("cost: a client or the cluster never recovered")
     if tested.is_screened_out:
         remarks.append("only screened")
+    if tested.is_ruled_out_with_others:
+        remarks.append("only tried together with other changes")
+    if experiment.may_help(tested) and experiment.is_decided(tested) and len(runs) < len(baseline.runs):
+        remarks.append(f"tested on {count(len(runs), 'seed')}")
     if tested.delays_discovery:
         remarks.append("the client finds the added partitions later, possibly after the end of the run")
     if change.dependents:
@@ -299,8 +303,11 @@ def _limits(experiment: Experiment, unhelpful: int, has_rows: bool) -> Iterator[
     yield from _phase_limits(experiment)
     if unhelpful:
         yield f"{count(unhelpful, 'other change' if has_rows else 'change')} did not help{_within_run(experiment)}."
+    if experiment.skipped:
+        skipped = count(len(experiment.skipped), "unlikely change")
+        yield f"Not tried: {skipped}. --why --verbose tries every change."
     if experiment.screening is not None:
-        screened_out = sum(tested.is_screened_out for tested in experiment.tested)
+        screened_out = sum(not tested.runs and experiment.is_decided(tested) for tested in experiment.tested)
         yield (
             f"Changes were first screened on up to {experiment.seeds} seeds, in {experiment.screening.text} that had "
             f"the same harm. That ruled out {screened_out}. All figures are from full runs."

@@ -419,5 +419,6 @@ def remedies(plan: Plan, harms: Collection[str]) -> Iterator[tuple[Remedy, Chang
                 names_value="=" in remedy.name,
                 trade_off=remedy.trade_off,
                 origin=remedy.origin,
+                cures=remedy.harms,
             )
             yield remedy, change

@@ -1,11 +1,12 @@
-"""Tries the numeric configs of the harmed clients at ten times and at a tenth of their values."""
+"""Tries the numeric configs of the harmed clients at ten times and at a tenth of their values, and suspected timers."""
 
 from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
+from fencepost.analysis.account.link import Config
 from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.base.config.client_configs import NUMBERS
 from fencepost.scenario.language.keys.clients import Client
@@ -56,59 +57,76 @@ _TUNABLES = {
     "metadata.max.age.ms": _Tunable(_MORE_REQUESTS, damage=("skipped",)),
     "connections.max.idle.ms": _Tunable("more new connections", damage=("lost", "dropped")),
 }
-_SLOW_TIMERS = ("metadata.max.age.ms", "connections.max.idle.ms")
+_NAMED_IF_THEY_MATTER = ("heartbeat.interval.ms", "delivery.timeout.ms", "max.block.ms")
+"""At their defaults, these are tried only if an account names them."""
+SLOW_TIMERS = ("metadata.max.age.ms", "connections.max.idle.ms")
 """Their defaults are minutes, so a tenth may still not expire in a run."""
+_TIMERS_WITH_REMEDIES = ("broker.session.timeout.ms", "replica.lag.time.max.ms", "retention.ms")
+_SHORTER_TIMER = "a shorter timer causes more requests or more false alarms"
 
 
-def tuned_settings(plan: Plan, harms: Sequence[Figure]) -> Iterator[Change]:
+def tuned_settings(plan: Plan, harms: Sequence[Figure], suspected: Sequence[Config] = ()) -> Iterator[Change]:
     """Yield the changes, some of which may be invalid. Clients of one role that share a value change together."""
     clients = plan.stated_clients
-    harms = [
-        harm._replace(subject=plan.stated_name(harm.subject))
-        if harm.subject in plan.clients and harm.definition.subject != "topic"
-        else harm
-        for harm in harms
-    ]
-    harmed_readers = [client for name, client in clients.items() if client.read_topics and _kinds(name, client, harms)]
+    harmed_readers = [client for name, client in clients.items() if client.read_topics and harms_of(plan, name, harms)]
+    named = {config.name for config in suspected}
     sharing = defaultdict(list)
     for name, client in clients.items():
-        kinds = _kinds(name, client, harms)
+        kinds = harms_of(plan, name, harms)
         if kinds or any(client.writes in reader.read_topics for reader in harmed_readers):
             role = client.writes, client.read_topics, client.group, client.share_group
-            for config in _configs(client, kinds):
+            for config in _configs(client, kinds, named):
                 if (value := client_number(client, config)) is not None:
                     sharing[config, value, config in client.config, role].append(name)
     for (config, value, *_), names in sharing.items():
         tunable = _TUNABLES.get(config, _Tunable())
+        cures = tuple(kind for kind in tunable.damage if kind in harms_of(plan, names[0], harms))
         for new in _other_values(plan, config, value):
             trade_off = tunable.lower if new < value else tunable.higher
-            yield _change(plan, names, config, new, trade_off)
+            yield replace(_change(plan, names, config, new, trade_off), cures=cures)
 
 
-def _kinds(name: str, client: Client, harms: Sequence[Figure]) -> set[str]:
-    """Return the kinds of harm that a client had. That of a topic is its producers'."""
+def shorter_timers(plan: Plan, suspected: Sequence[Config]) -> Iterator[Change]:
+    """Yield a tenth of each suspected timer that is at its default, and that no other change covers."""
+    owners = defaultdict(list)
+    for config in suspected:
+        if config.name.endswith(".ms") and config.name not in (*_TUNABLES, *_TIMERS_WITH_REMEDIES):
+            owners[config.name, int(float(config.value)) // _FACTOR].append(config.owner)
+    for (name, value), names in owners.items():
+        clients = [owner for owner in names if owner in plan.stated_clients]
+        if clients and name not in plan.stated_clients[clients[0]].config:
+            yield _change(plan, clients, name, value, _SHORTER_TIMER)
+        elif "" in names:
+            label, patch = f"with {name}={value}", patch_of({("cluster", "config", name): value})
+            yield Change("remedy", label, patch, names_value=True, trade_off=_SHORTER_TIMER, origin="probe")
+
+
+def harms_of(plan: Plan, name: str, harms: Sequence[Figure]) -> set[str]:
+    """Return the kinds of harm that a stated client had. That of a topic is its producers'."""
+    client = plan.stated_clients[name]
 
     def concerns(harm: Figure) -> bool:
         if harm.definition.subject == "topic":
             return client.writes == harm.subject
         if harm.kind == "reordered":
             return client.writes is not None
-        return harm.kind == "check" or harm.subject in (name, client.group, client.share_group)
+        subject = plan.stated_name(harm.subject) if harm.subject in plan.clients else harm.subject
+        return harm.kind == "check" or subject in (name, client.group, client.share_group)
 
     return {harm.kind for harm in harms if concerns(harm)}
 
 
-def _configs(client: Client, harms: set[str]) -> Iterator[str]:
+def _configs(client: Client, harms: set[str], named: set[str]) -> Iterator[str]:
     """Yield the numeric configs that a client states, and then the others that can matter to its harms."""
     yield from (config for config in client.config if config in NUMBERS)
     is_used = {
         "max.poll.interval.ms": client.group is not None,
         "max.poll.records": client.work > 0,
         "session.timeout.ms": client.commits_offsets,
-        "heartbeat.interval.ms": client.commits_offsets,
         "auto.commit.interval.ms": client.commits_automatically,
         "transaction.timeout.ms": client.is_transactional,
         "buffer.memory": client.size > 0,  # records without padding do not fill even a tenth of the default
+        **{config: config in named for config in _NAMED_IF_THEY_MATTER},
     }
     for config, tunable in _TUNABLES.items():
         can_help = any(harm not in DAMAGE or harm in tunable.damage for harm in harms)
@@ -119,7 +137,7 @@ def _configs(client: Client, harms: set[str]) -> Iterator[str]:
 def _other_values(plan: Plan, config: str, value: int) -> Iterator[int]:
     """Yield a higher and a lower value. Two times that both outlast the run would give the same result."""
     duration_ms = plan.scenario.duration // 1000
-    lower = min(value, duration_ms) // _FACTOR if config in _SLOW_TIMERS else value // _FACTOR
+    lower = min(value, duration_ms) // _FACTOR if config in SLOW_TIMERS else value // _FACTOR
     for wanted in (max(value, 1) * _FACTOR, lower):
         new = _within_limits(plan, config, wanted)
         outlasts_run = config.endswith(".ms") and min(new, value) > duration_ms

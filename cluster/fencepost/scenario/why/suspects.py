@@ -1,0 +1,97 @@
+"""The steps, settings and clients that a run's accounts name. An experiment tests these first."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from typing import TypeVar
+
+from fencepost.analysis.account.link import UNEXPLAINED, Account, Config, Link
+from fencepost.base.trace.events import base_step
+from fencepost.scenario.language.planning.plan import Plan
+from fencepost.scenario.why.changes import Change, Path, paths_of
+
+_Key = TypeVar("_Key")
+
+_WAIT_SHARE_MIN = 0.15
+"""What decided less of a wait, such as a backoff after a failover, is no suspect."""
+
+_OPEN_ENDED_PARTS = ("backlog", "busy", "capacity", "quota", "link", "follower", "slow-follower", UNEXPLAINED)
+"""No timer ends these waits. Any size of a batch or a buffer may change them."""
+
+
+@dataclass(frozen=True, slots=True)
+class Suspects:
+    """Clients have the names that the scenario states, and not those of their instances."""
+
+    steps: frozenset[str]
+    configs: tuple[Config, ...]
+    main_configs: tuple[Config, ...]
+    """Those that decided most of a wait."""
+    clients: frozenset[str]
+    """Those that a record waited for, alone or with their group."""
+    is_complete: bool
+    """Whether the accounts can be expected to name the timers that matter."""
+
+    @classmethod
+    def of(cls, plan: Plan, accounts: Sequence[Account]) -> Suspects:
+        """Return the suspects of all harms of a run."""
+        of_events = [config for one in accounts for link in one.links if link.wait_s is None for config in link.configs]
+        of_waits = _awaited(accounts, lambda part: part.configs)
+        main_configs = _awaited(accounts, lambda part: part.configs, share_min=0.5)
+        subjects = {_stated(plan, subject) for subject in _awaited(accounts, lambda part: [part.subject])}
+        clients = [
+            name
+            for name, client in plan.stated_clients.items()
+            if not subjects.isdisjoint((name, client.group, client.share_group))
+        ]
+        is_open_ended = any(_awaited(accounts, lambda part: [part.kind in _OPEN_ENDED_PARTS]))
+        return cls(
+            frozenset(base_step(firing) for account in accounts for firing in account.steps),
+            _with_stated_owners(plan, (*of_events, *of_waits)),
+            _with_stated_owners(plan, main_configs),
+            frozenset(clients),
+            is_complete=any(account.harm for account in accounts) and not is_open_ended,
+        )
+
+    def include(self, change: Change) -> bool:
+        """Whether a change omits suspected steps, sets a suspected config, or is a remedy for a suspected client."""
+        if change.kind == "step":
+            return self.steps.issuperset(change.steps)
+        if change.origin == "standard" and self.include_client_of(change):
+            return True
+        return any(_is_at(config, path) for config in self.configs for path in paths_of(change.patch))
+
+    def include_client_of(self, change: Change) -> bool:
+        """Whether a change is to a suspected client."""
+        return not self.clients.isdisjoint(change.patch.get("clients", ()))
+
+
+def _awaited(
+    accounts: Sequence[Account], keys_of: Callable[[Link], Iterable[_Key]], share_min: float = _WAIT_SHARE_MIN
+) -> Iterator[_Key]:
+    """Yield the keys whose parts add up to a share of a wait."""
+    for account in accounts:
+        waited_s: dict[_Key, float] = defaultdict(float)
+        for part in account.parts:
+            for key in keys_of(part):
+                waited_s[key] += part.wait_s or 0
+        yield from (key for key, wait_s in waited_s.items() if wait_s >= share_min * (account.wait_s or 0))
+
+
+def _with_stated_owners(plan: Plan, configs: Iterable[Config]) -> tuple[Config, ...]:
+    return tuple(dict.fromkeys(replace(config, owner=_stated(plan, config.owner)) for config in configs))
+
+
+def _stated(plan: Plan, name: str) -> str:
+    return plan.stated_name(name) if name in plan.clients else name
+
+
+def _is_at(config: Config, path: Path) -> bool:
+    match path:
+        case ("clients", client, *_, key):
+            return (client, key) == (config.owner, config.name)
+        case ("cluster", "topics", topic, "replication-factor"):
+            return (topic, "replication.factor") == (config.owner, config.name)
+    return path[-1] == config.name
