@@ -67,8 +67,8 @@ class Usage(NamedTuple):
     files_mb: float
 
 
-def measure(command: Sequence[str], folder: str) -> Usage:
-    """Run a command in a folder. Raises CalledProcessError if it fails."""
+def measure(command: Sequence[str], folder: str, exit_codes: Sequence[int] = (0,)) -> Usage:
+    """Run a command in a folder. Raises CalledProcessError if it has another exit code."""
     environment = {**os.environ, "FENCEPOST_HOME": folder}
     with tempfile.TemporaryFile() as output:
         started = time.perf_counter()
@@ -76,7 +76,7 @@ def measure(command: Sequence[str], folder: str) -> Usage:
         _, status, used = os.wait4(process.pid, 0)
         wall_s = time.perf_counter() - started
         process.returncode = os.waitstatus_to_exitcode(status)
-        if process.returncode:
+        if process.returncode not in exit_codes:
             output.seek(0)
             sys.stderr.buffer.write(output.read())
             raise subprocess.CalledProcessError(process.returncode, command)
