@@ -26,6 +26,12 @@ from fencepost.scenario.why.ranking import Advice, by_advice
 from fencepost.scenario.why.variants import variants_text
 
 _LOG_EVERY = 25
+_CAVEATS = {
+    Advice.TRADE: ", but it gives up a guarantee or causes another harm",
+    Advice.LESSER_RELIEF: ", but the worst harm remains",
+    Advice.POSTPONEMENT: ", but it may only be postponed",
+    Advice.PLACEMENT: ", but it may only move a coordinator",
+}
 
 
 @dataclass(frozen=True)
@@ -43,10 +49,11 @@ class WhyRequest:
 
     def explain(self, plan: Plan, result: RunResult, saved: SavedRuns | None) -> None:
         """Run the experiment and report it. After Ctrl-C, report the finished trials."""
-        experiment = Experiment(plan, result, seeds=self.seeds, runs_max=self.budget or RUNS_MAX)
+        runs_max = self.budget or RUNS_MAX
+        experiment = Experiment(plan, result, seeds=self.seeds, runs_max=runs_max, is_exhaustive=self.verbose)
         if experiment.studied:
             changes, runs = count(len(experiment.tested), "change"), count(experiment.runs_max, "run")
-            typer.echo(f"Testing {changes} in at most {runs} (--budget). Ctrl-C shows what is known.", err=True)
+            typer.echo(f"Testing up to {changes} in at most {runs} (--budget). Ctrl-C shows what is known.", err=True)
         announced: set[str] = set()
         try:
             experiment.run(self.jobs or usable_cores(), lambda: _show_progress(experiment, announced), self.scheduler)
@@ -70,13 +77,13 @@ class WhyRequest:
 
 
 def _show_progress(experiment: Experiment, announced: set[str]) -> None:
-    """Name each standard remedy once it is confirmed. One that trades the harm for another waits for the table."""
-    sections = by_advice(experiment)
-    for tested in (*sections.get(Advice.CURE, ()), *sections.get(Advice.RELIEF, ())):
-        if tested.change.origin == "standard" and tested.change.label not in announced:
-            announced.add(tested.change.label)
-            clear_progress()
-            typer.echo(f"Confirmed: less harm {tested.change.label}.", err=True)
+    """Name each change that helps once it is confirmed."""
+    for advice, changes in by_advice(experiment).items():
+        for label in (tested.change.label for tested in changes):
+            if label not in announced:
+                announced.add(label)
+                clear_progress()
+                typer.echo(f"Confirmed: less harm {label}{_CAVEATS.get(advice, '')}.", err=True)
     decided, total = sum(map(experiment.is_decided, experiment.tested)), len(experiment.tested)
     unit = f"changes tested, {count(experiment.run_count, 'run')}"
     draw_progress(decided, max(1, total), unit)
