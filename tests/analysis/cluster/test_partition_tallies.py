@@ -63,6 +63,7 @@ def answers(state):
         "led": state.all_partitions_led(),
         "electable": state.electable_partitions_led(),
         "isr-full": state.isr_full(),
+        "in sync": state.in_sync_replicas(),
         "elected": state.all_leaders_elected(),
         "failed in ISR": frozenset(unnoticed.in_reported_isr(state)),
         "failed leaders": frozenset(unnoticed.as_any_leader(state)),

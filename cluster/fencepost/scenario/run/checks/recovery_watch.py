@@ -152,7 +152,7 @@ class RecoveryWatch(Watch):
         self.evaluations += 1
         is_true = self.expression.is_true(scope)
         if self.is_load_over and self.expression.reads_isr:
-            self._fewest_in_sync = min(self._fewest_in_sync, _in_sync_replicas(scope))
+            self._fewest_in_sync = min(self._fewest_in_sync, scope.view.in_sync_replicas())
         if self.recovered_us is not None:
             self.relapsed_us = None if is_true else self.relapsed_us or scope.now_us
         elif is_true:
@@ -178,7 +178,7 @@ class RecoveryWatch(Watch):
             self.may_have_only_dipped = self.expression.limits_lag(scope)
 
     def _has_caught_up(self, scope: Scope) -> bool:
-        has_isr_grown = _in_sync_replicas(scope) > self._fewest_in_sync
+        has_isr_grown = scope.view.in_sync_replicas() > self._fewest_in_sync
         return has_isr_grown or self.expression.limits_backlog(scope)
 
     def _note_unnoticed(self, scope: Scope) -> None:
@@ -187,7 +187,3 @@ class RecoveryWatch(Watch):
             self.unnoticed &= self.unnoticed_at_later_fault
         can_end = self.fault is None or BY_VERB[self.fault.event.action].is_lasting
         self.has_outlasted_faults = can_end and not scope.view.active_steps and not self.unnoticed
-
-
-def _in_sync_replicas(scope: Scope) -> int:
-    return sum(len(scope.view.isr(partition)) for partition in scope.view.partitions)
