@@ -17,7 +17,6 @@ from fencepost.scenario.explore import process_pool
 from fencepost.scenario.language.planning.step_jitter import jittered
 from fencepost.scenario.why.experiment import Experiment, Observed, observe
 from fencepost.scenario.why.findings import findings_of
-from fencepost.scenario.why.html import findings_html
 from fencepost.scenario.why.variants import variants_text
 from fencepost.ui.jobs.why_job import explain
 
@@ -103,7 +102,7 @@ def test_remedy_that_trades_loss_for_a_wait_shows_both():
     assert "wait" in [figure.kind for figure in remedy.new_harms]
     kinds = [cell.kind for cell in remedy.cells]
     assert {"wait", "unwritable", "offline"} <= set(kinds) and kinds.count("lost") == 1
-    assert "offline" in findings_text(findings) and "offline" in findings_html(findings)
+    assert "offline" in findings_text(findings)
 
 
 @pytest.mark.thorough
@@ -150,16 +149,6 @@ def test_run_without_harm_needs_no_trial():
 
 
 @pytest.mark.thorough
-def test_names_stay_text_in_the_report():
-    name = "<b>mail"
-    consumer = f"  mailer: {{consume: orders, group: '{name}', config: {{auto.offset.reset: earliest}}}}"
-    html = findings_html(
-        findings_of(experiment_on(f"{CLUSTER}{consumer}\nsteps: [{{id: cut, at: 2s, pause: mailer}}]"))
-    )
-    assert "&lt;b&gt;mail" in html and name not in html
-
-
-@pytest.mark.thorough
 @pytest.mark.parametrize("runs_max", [1, 3, 8])
 def test_budget_is_kept_and_no_conclusion_is_drawn_from_part_of_the_seeds(runs_max):
     _, findings = finished(ONE_OF_TWO, runs_max=runs_max)
@@ -180,7 +169,7 @@ def test_interrupt_keeps_the_finished_trials():
         experiment.run(1, interrupt)
     findings = findings_of(experiment)
     assert ([row.label for row in findings.changes], findings.is_finished) == (["without step cut"], False)
-    assert "without step cut" in findings_html(findings)
+    assert "without step cut" in findings_text(findings)
 
 
 @pytest.mark.thorough

@@ -8,7 +8,7 @@ const EFFECTS = {
   "loses-records": ["lost", "loses acknowledged records"],
   unreadable: ["RW", "no reads or writes until the failure ends"],
   unwritable: ["W", "no writes with acks=all"],
-  recovers: ["↻", "interrupted; a time says for how long writes with acks=all were"],
+  recovers: ["↻", "interrupted (9 s: no writes with acks=all for that long)"],
   unknown: ["?", "unknown"],
   unaffected: ["", "empty: lost no replica, or no interruption was measured"],
 };
@@ -76,7 +76,7 @@ function matrixSection({ failures, cells, rows }, update) {
     h("h2", {}, "Topics and failures"),
     filters(failures, update),
     h("p.row.footnote", {}, legend),
-    h("div.cells", { tabindex: 0 }, h("table", {}, h("thead", {}, h("tr", {}, headings)), h("tbody", {}, body))),
+    h("div.scrolls", { tabindex: 0 }, h("table", {}, h("thead", {}, h("tr", {}, headings)), h("tbody", {}, body))),
     h("p.soft", { role: "status" }, `Showing ${body.length} of ${matching.length} matching topics.`),
     body.length < matching.length && button("Show more", showMore, "link"),
   );

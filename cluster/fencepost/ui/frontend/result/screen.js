@@ -32,6 +32,12 @@ const runFindings = (session, player, width) => [
   ),
 ];
 
+/** What --why found, in a report. @param {Session} session */
+function whySection({ source }) {
+  const why = includedRun(source)?.why;
+  return why && h("section", { id: "why" }, h("h2", {}, "Why"), h("pre", {}, why));
+}
+
 /** @param {Session} session @param {number} width */
 function singleRun(session, width) {
   const { player } = session;
@@ -42,6 +48,7 @@ function singleRun(session, width) {
     h("div", { id: "recovery" }, summary.recovery),
     verdict({ ...summary, closing: summary.short_closing ?? summary.closing }),
     h("div", {}, runFindings(session, player, width)),
+    whySection(session),
     runDetails(session, summary),
   ];
 }
@@ -108,6 +115,7 @@ function severalRuns(session, comparison, width) {
         selectedRun(session, comparison, width),
     ),
     sweepPlots(comparison, open),
+    whySection(session),
     summary && runDetails(session, summary),
   ];
 }
@@ -138,12 +146,11 @@ function resultOf(session, width) {
 /** A report also has the findings of the command that wrote it, and the scenario's own texts. @param {Session} session @param {number} width */
 function reportOf(session, width) {
   const { imported, about = [] } = embedded ?? {};
-  const why = includedRun(session.source)?.why;
   const texts = about.map(([label, text]) => h("p", {}, h("b", {}, `${label}: `), text));
   return [
     imported && importFindings(imported, session.update),
     h("div", {}, resultOf(session, width)),
-    why && h("section", { id: "why" }, h("h2", {}, "Why"), h("pre", {}, why)),
+    leadingStory(session) && whySection(session),
     texts.length > 0 && h("details.about", {}, h("summary", {}, "About the scenario"), texts),
   ];
 }
