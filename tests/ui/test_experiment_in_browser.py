@@ -194,6 +194,10 @@ def test_yaml_survives_a_mistake_and_a_reload_and_travels_in_a_link(page: Page, 
     expect(page.locator("#mistakes")).to_contain_text(re.compile("Line 8: .*did you mean"))
     expect(page.locator(".mistaken")).to_have_attribute("data-line", "8")
 
+    editor.fill("lab: [v2")
+    user.press("Edit as a form")
+    expect(page.locator("#mistakes")).to_contain_text(re.compile("The form cannot show this text.*not YAML"))
+
     editor.fill(OWN.replace("acks: all", "rate: 7/s"))
     assert "rate: 7/s" in user.download("scenario", folder)
     rows = answer(user, folder)
@@ -216,7 +220,7 @@ def test_large_sweep_waits_for_run_and_keeps_its_rows_when_cancelled(page: Page,
     user.enter("seeds", "5001")
     expect(page.locator("#mistakes")).to_contain_text("the limit is")
     page.reload()
-    expect(page.locator("#headline")).to_have_text("This experiment has not run yet.")
+    expect(page.locator("#headline")).to_contain_text(re.compile(r"^After \d+ of 10,000 runs: "))
 
 
 def test_range_in_a_field_finds_and_marks_its_threshold(page: Page, home: str) -> None:
@@ -231,7 +235,11 @@ def test_range_in_a_field_finds_and_marks_its_threshold(page: Page, home: str) -
 
 def test_saved_sweep_opens_from_home_with_its_experiment(page: Page, home: str, folder: Path) -> None:
     rows = csv_of_command("fencepost run own.yaml --seed 4 --set p2/rate=9/s --vary p1/acks=1,all", folder)
-    user = opened(page, home, f"own: {max(folder.glob('runs/own/*')).name}")
+    name = f"own: {max(folder.glob('runs/own/*')).name}"
+    page.goto(home)
+    page.get_by_role("button", name="Open a run").click()
+    expect(page.locator("dialog").get_by_role("link", name=name)).to_be_visible()
+    user = opened(page, home, name)
     expect(page.locator(".varied")).to_have_count(2)
     assert user.download("CSV", folder) == rows
     user.download("scenario", folder)
@@ -254,15 +262,99 @@ def test_editor_says_what_overrides_a_long_text(page: Page, home: str, folder: P
     expect(page.get_by_text("Applied on top of this text: variant acks-1")).to_be_in_viewport()
 
 
-def test_run_does_not_hide_that_an_edit_was_rejected(page: Page, home: str) -> None:
-    user = opened(page, home, "own.yaml")
-    user.enter("Producer p1: acks", "1")
+def test_typed_text_stays_in_its_field_until_it_is_applied(page: Page, home: str) -> None:
+    user, mistakes = opened(page, home, "own.yaml"), page.locator("#mistakes")
+    acks, marked = page.get_by_label("Producer p1: acks", exact=True), page.locator("[aria-invalid=true]")
     user.enter("seeds", "1,000")
+    acks.fill("0, 1, all")
+    page.reload()
+    expect(acks).to_have_value("0, 1, all")
+    expect(marked).to_have_value("1,000")
+    user.press("Run")
+    expect(mistakes).to_contain_text("seeds is not applied: '1,000' is not a number of seeds")
+    expect(page.locator(".varied")).to_have_count(3)
+    assert "vary" not in page.url
+    user.press("Discard the changes")
+    expect(mistakes).to_be_empty()
+
+    for wrong in ("[0, 1", "*", "2"):
+        user.enter("Producer p1: acks", wrong)
+        expect(marked).to_have_value(wrong)
+        expect(mistakes).to_contain_text(re.compile("p1(: |/)acks"))
+    page.route("**/api/jobs", lambda route: route.fulfill(status=503, body="Unavailable"), times=1)
+    user.enter("Producer p1: acks", "1")
+    expect(marked).to_have_value("1")
     user.press("Run")
     expect(page).to_have_url(re.compile("acks%3D1"))
-    expect(page.locator("#mistakes")).to_contain_text("Not applied: '1,000' is not a number of seeds")
-    user.enter("seeds", "2")
-    expect(page.locator("#mistakes")).to_be_empty()
+    expect(marked).to_have_count(0)
+
+
+def test_change_is_judged_by_its_harm(page: Page, home: str) -> None:
+    user = opened(page, f"{home}&scenario=demo&variant=acks-1")
+    page.locator("#watch").click()
+    page.locator("[data-target=p1]").first.click()
+    page.get_by_role("menuitem", name="Wait for all in-sync replicas").click()
+    page.get_by_role("button", name="Result", exact=True).click()
+    expect(page.locator("#results tbody th")).to_have_text(["acks=1", "acks=all"])
+    expect(page.locator("#results td:last-child")).to_have_text(["failed as expected", "passed"])
+
+    user.enter("Producer p1: acks", "0")
+    user.press("Run")
+    page.get_by_role("button", name="Follow a lost record").click()
+    expect(page.locator("#headline.loss")).to_contain_text(re.compile(r"Record p1-\d+ is lost"))
+    expect(page.locator("#stage .selected.unnoticed").first).to_be_visible()
+    page.get_by_role("button", name="Follow its messages").click()
+    expect(page.locator(".sequence-choices")).to_contain_text("the worst harm")
+    expect(page.locator(".sequence-choices")).not_to_contain_text("undefined")
+
+
+def test_incident_passes_with_its_fix(page: Page, home: str) -> None:
+    user = Experimenter(page)
+    page.goto(f"{home}&scenario=poison-record")
+    user.press("Change the experiment")
+    user.find_setting("on-poison")
+    expect(page.get_by_label("Consumer worker: on poison", exact=True)).to_be_focused()
+    page.keyboard.type("skip")
+    page.reload()
+    expect(page.locator("#incident")).to_be_visible()
+    expect(page.get_by_label("Consumer worker: on poison", exact=True)).to_have_value("skip")
+    user.press("Run")
+    expect(page.locator("#result > .verdict")).to_contain_text("PASS")
+
+
+def test_why_is_readable_and_says_that_it_stopped(page: Page, home: str) -> None:
+    opened(page, f"{home}&{Source(text=STALLED).query}")
+    page.route("**/api/jobs", lambda _: None, times=1)  # the first search never responds
+    page.get_by_role("button", name="Why?").click()
+    page.get_by_role("button", name="Stop").click()
+    expect(page.locator("dialog")).to_contain_text("Stopped before the first finding")
+    page.get_by_role("button", name="Close").click()
+    page.get_by_role("button", name="Why?").click()
+    table = page.locator("dialog > table")
+    expect(table).to_be_in_viewport(ratio=1)
+    assert table.locator("td").first.bounding_box()["width"] > 250
+
+
+def test_finished_sweep_survives_back_and_a_reload_but_not_a_changed_file(page: Page, home: str, folder: Path) -> None:
+    (file := folder / "long-sweep.yaml").write_text(
+        STALLED.replace("duration: 4s", "duration: 301s").replace("2/s", "1/m")
+    )
+    user = Experimenter(page)
+    page.goto(f"{home}&scenario={file.name}&vary=steps/step-1/for=1s,2s#view=cluster")
+    expect(page.locator("#headline")).to_have_text("This experiment has not run yet.")
+    user.press("Run 2 combinations")
+    page.locator("#watch").click()
+    page.locator("[data-target=shop]").first.click()
+    page.get_by_role("menuitem", name="Kill").first.click()
+    page.go_back()
+    expect(page.locator("[data-target=shop]").first).to_be_visible()
+    page.reload()
+    user.press("Result")
+    expect(page.locator("#results tbody tr")).to_have_count(2)
+    assert len(figures(user.download("CSV", folder), "seed")) == 2
+    file.write_text(file.read_text().replace("at: 2s", "at: 3s"))
+    page.reload()
+    expect(page.locator("#headline")).to_have_text("This experiment has not run yet.")
 
 
 def test_fault_added_to_a_row_is_compared_with_that_row(page: Page, home: str) -> None:
@@ -272,7 +364,8 @@ def test_fault_added_to_a_row_is_compared_with_that_row(page: Page, home: str) -
     page.get_by_role("menuitem", name="Kill").first.click()
     page.get_by_role("button", name="Result", exact=True).click()
     expect(page.locator("#results [aria-pressed=true]")).to_contain_text("kill b3")
-    expect(page.locator("#results [aria-pressed=false]")).to_have_text("acks=1")
+    expect(page.locator("#results [aria-pressed=false]")).to_have_text("original")
+    assert "&set=clients%2Fp1%2Facks%3D1" in page.url
 
 
 def test_names_stay_text(page: Page, home: str, folder: Path) -> None:

@@ -101,7 +101,10 @@ def csv_of_command(command: str, folder: Path) -> str:
         ([{"verb": "pause", "target": "r1"}], "--set 'steps/pause={id: pause, at: 4s, pause: r1}'"),
         ([{"verb": "pause", "target": "r1"}, typed("steps/pause/at", "1s"), {"remove": "steps/pause"}], ""),
         ([{"variants": ["", "acks-1"]}], "--seeds 1 --all-variants"),
-        ([{"variants": ["acks-1"]}, typed("clients/p1/acks", "all")], "--set clients/p1/acks=all --variant acks-1"),
+        (
+            [{"variants": ["acks-1"]}, typed("clients/p1/acks", "all")],
+            "--set clients/p1/acks=all --set what-if=true --variant acks-1",
+        ),
     ],
 )
 def test_edits_become_options(edits: list[dict[str, Any]], options: str) -> None:
@@ -227,7 +230,7 @@ def test_change_to_an_aliased_value_changes_one_client() -> None:
 def test_download_has_the_variant_and_the_change_on_top_of_it() -> None:
     form = form_after("scenario=demo&variant=acks-1", typed("clients/p1/acks", "0"))
     plan = make_plan(read_document(form["download"]))
-    assert (plan.clients["p1"].acks, plan.checks[0].expected) == (0, "violated")
+    assert (plan.clients["p1"].acks, plan.checks[0].expected) == (0, "holds")
 
 
 @pytest.mark.parametrize(
@@ -313,6 +316,56 @@ def test_no_route_leaves_the_simulator(path: str, value: str, reason: str) -> No
         for name, kind in (("run", "job"), ("save", "job"), ("why", "job"), ("sequence", "session")):
             assert reason in job(name, source.query, kind)[-1]["error"]["cause"]
     assert not Path("ran").exists()
+
+
+LOSING = """
+lab: v2
+name: losing
+duration: 3s
+cluster: {brokers: 2, controllers: 1, profile: fast, topics: {orders: {replication-factor: 2}}}
+clients: {p1: {produce: orders, rate: 20/s, acks: 1}}
+steps:
+  - {at: 500ms, slow: followers(orders-0) -> leader(orders-0), apis: [Fetch], latency: 300ms, for: 1s}
+  - {at: 1s, kill: leader(orders-0), for: 1s}
+expect: [{id: durable, finally: no-lost-acks, verdict: violated}, {id: busy, finally: sent(p1) > 20}]
+"""
+
+
+def unexpected(query: str) -> list[str]:
+    checks = job("run", query)[-1]["end"]["checks"]
+    return [check["id"] for check in checks if check["expected"] not in ("any", check["outcome"])]
+
+
+@pytest.mark.parametrize(
+    ("options", "failed"),
+    [
+        ("", []),
+        ("&set=acks=all", []),
+        ("&then={at: 0s, pause: p1, for: 1500ms}", []),
+        ("&set=p1/linger.ms=1", ["durable"]),
+        ("&set=acks=all&set=rate=2/s", ["busy"]),
+        ("&set=acks=all&set=what-if=false", ["durable"]),
+    ],
+)
+def test_changed_run_drops_only_the_expected_failure(options: str, failed: list[str]) -> None:
+    assert unexpected(Source(text=LOSING).query + options) == failed
+
+
+def test_edited_text_drops_the_expected_failure_unless_it_runs_the_same() -> None:
+    original = Source(text=LOSING).query
+    cured = form_after(original, {"text": LOSING.replace("acks: 1", "acks: all")}, {"since": original})
+    assert "what-if: true" in cured["text"]
+    assert unexpected(cured["query"]) == []
+    assert "what-if" not in form_after(original, {"text": f"{LOSING}# a remark\n"}, {"since": original})["text"]
+
+
+def test_sweep_drops_the_expected_failure_as_its_command_and_rows_do() -> None:
+    Path("losing.yaml").write_text(LOSING)
+    query = "scenario=losing.yaml&vary=acks=1,all"
+    report = job("sweep", query)[-2]
+    assert [row["verdict"] for row in report["comparison"]["rows"]] == ["1 failed", "1 passed"]
+    assert all("what-if=true" in row["runs"][0]["source"]["set"] for row in report["comparison"]["rows"])
+    assert form_after(query)["command"] == "fencepost run losing.yaml --set what-if=true --vary acks=1,all"
 
 
 def test_real_clients_and_clusters_are_out_of_reach() -> None:

@@ -25,7 +25,14 @@ from fencepost.scenario.language.setting_names import full_paths, with_setting
 from fencepost.scenario.sweep.combinations import StatedSweep, SweepPlan, check_size, plan_sweep, stated_sweep
 from fencepost.scenario.sweep.variations import Variation, parse_variation
 from fencepost.ui.experiment.scenario_text import dumped, is_scenario, rewritten
-from fencepost.ui.runs.plans import changed_document, require_contained, scenario_path
+from fencepost.ui.runs.plans import (
+    as_what_if,
+    changed_document,
+    needs_what_if,
+    require_contained,
+    scenario_path,
+    source_to_run,
+)
 from fencepost.ui.runs.saved_results import sweep_scenario
 from fencepost.ui.runs.sources import Source
 from fencepost.ui.workers.job_table import IS_IN_BROWSER
@@ -126,6 +133,24 @@ class ExperimentDraft:
             return full_paths(name, self.document) == [path]
         return False
 
+    @property
+    def is_changed(self) -> bool:
+        """Whether its options make other runs than the scenario's own."""
+        return bool(self.source.changes or self.source.vary) or (self.source.seeds or 1) > 1
+
+    @property
+    def needs_what_if(self) -> bool:
+        """Whether a change would drop an expected failure of a variant that runs."""
+        if self.plan.scenario.lesson and any(variation.has_range for variation in self.variations):
+            return False  # the lesson would have no condition left for the search
+        return any(needs_what_if(make_plan(self.written, name, self.source.changes)) for name in self.variants)
+
+    def to_run(self) -> ExperimentDraft:
+        """Return the experiment as it runs: a changed one has no expected failures."""
+        if self.is_changed and self.needs_what_if:
+            return ExperimentDraft(as_what_if(self.source), self.text)
+        return self
+
     def sweep(self) -> tuple[SweepPlan, int]:
         """Return the runs, all of which stay inside the simulator, and their total duration in microseconds."""
         source = self.source
@@ -138,7 +163,7 @@ class ExperimentDraft:
             self.variations,
             seeds,
             variants=self.variants,
-            overrides=source.changes,
+            overrides=self.to_run().source.changes,
             backend="sim",
             figures=self.stated.figures if self.is_stated_sweep else (),
         )
@@ -182,7 +207,7 @@ def open_draft(source: Source) -> ExperimentDraft:
     if len(source.variants) == 1:  # so that the column shows that variant's values
         source = replace(source, variant=source.variants[0], variants=(), seeds=source.seeds or 1)
     if source.steps:
-        return ExperimentDraft(Source(), "").with_text(dumped(changed_document(source)))
+        return ExperimentDraft(Source(), "").with_text(dumped(changed_document(source_to_run(source))))
     if source.text:
         return ExperimentDraft(source, source.text)
     if text := sweep_scenario(Path(source.run or source.scenario)):

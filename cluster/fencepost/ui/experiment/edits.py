@@ -5,14 +5,16 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from fencepost.lab.errors import USAGE, LabError
+from fencepost.scenario import ScenarioError
 from fencepost.scenario.language.document import read_value
+from fencepost.scenario.language.planning.what_if import WHAT_IF
 from fencepost.scenario.sweep.ranges import is_range
 from fencepost.scenario.sweep.variations import Variation
-from fencepost.ui.experiment.draft import ExperimentDraft
+from fencepost.ui.experiment.draft import ExperimentDraft, open_draft
 from fencepost.ui.experiment.faults import new_step
 from fencepost.ui.experiment.form import items_of, setting_groups, valid_plan, written_values
-from fencepost.ui.experiment.scenario_text import one_value, split_values
-from fencepost.ui.runs.sources import seed_count
+from fencepost.ui.experiment.scenario_text import one_value, rewritten, split_values
+from fencepost.ui.runs.sources import parse_source, seed_count
 
 _DEFAULT = "null"
 
@@ -39,11 +41,25 @@ def edited(draft: ExperimentDraft, edit: object) -> ExperimentDraft:
                 result = _with_variants(result, tuple(stated.variants))
         case {"text": str(text)}:
             result = draft.as_file.with_text(text or "\n")
+        case {"since": str(query)}:
+            result = _with_what_if(draft, query)
         case {"plain": True}:
             result = draft.as_file.changed(changes=(), vary=(), variant="", variants=(), seed=None)
         case _:
             raise LabError("The page sent an unknown edit.", "Reload the page.", USAGE)
     return result
+
+
+def _with_what_if(draft: ExperimentDraft, earlier_query: str) -> ExperimentDraft:
+    """Write `what-if` into a text that was edited since an earlier run, because no option shows that it is changed."""
+    if not draft.source.text or valid_plan(draft) is None:
+        return draft
+    earlier = open_draft(parse_source(earlier_query))
+    if valid_plan(earlier) is None or not (earlier.needs_what_if and draft.needs_what_if):
+        return draft
+    if earlier.is_changed or written_values(earlier.plan.document) != written_values(draft.plan.document):
+        return draft.with_text(rewritten(draft.text, {**draft.written, WHAT_IF: True}))
+    return draft
 
 
 def _with_typed(draft: ExperimentDraft, path: str, index: int, typed: str) -> ExperimentDraft:
@@ -54,7 +70,10 @@ def _with_typed(draft: ExperimentDraft, path: str, index: int, typed: str) -> Ex
     values[index : index + 1] = split_values(typed)
     values = list(dict.fromkeys(values)) or [_DEFAULT]
     for value in values:
-        read_value(value)
+        try:
+            read_value(value)
+        except ScenarioError:
+            raise LabError(f"{value} is not YAML.", "Close its brackets, or put quotes around it.", USAGE) from None
 
     # One variation may cover several clients, whose rows then change together.
     variations = {variation.name: variation for variation in draft.variations}

@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from fencepost.analysis.report.csv_rows import write_csv
+from fencepost.base.release import __version__
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.errors import LabError
 from fencepost.lab.text_files import read_text
@@ -54,7 +55,7 @@ def describe(arguments: Mapping[str, Any], _emit: Emit) -> dict[str, Any]:
     return {
         "query": source.query,
         "link": _portable_query(draft),
-        "identity": sha256(ascii(saved.source).encode()).hexdigest(),
+        "identity": _identity(draft),
         "seeds": source.seeds or 1,
         "variants": [name or "" for name in draft.variants],
         "text": saved.text,
@@ -68,14 +69,20 @@ def describe(arguments: Mapping[str, Any], _emit: Emit) -> dict[str, Any]:
 
 
 def run_sweep(arguments: Mapping[str, Any], emit: Emit) -> dict[str, Any]:
-    """Run the sweep in `query`, and emit its results so far. Unless it is `asked` for, a large one is only counted."""
+    """Run the sweep in `query`, and emit its results so far.
+
+    Unless it is `asked` for, it is only counted if it is large, or if the page has the results of its identity.
+    """
     draft = open_draft(parse_source(arguments.get("query")))
+    identity = _identity(draft)
     sweep, duration_us = draft.sweep()
     is_large = sweep.run_count > UNASKED_RUNS_MAX or duration_us > UNASKED_DURATION_US_MAX
-    if is_large and arguments.get("asked") is not True:
-        return {"unasked": sweep.run_count}
+    is_finished = arguments.get("finished") == identity
+    if (is_large or is_finished) and arguments.get("asked") is not True:
+        return {"unasked": sweep.run_count, "identity": identity}
     results = SweepResults(sweep, "sim", partial(replay_of, draft))
-    emit({"progress": {"done": 0, "total": results.expected_count, "csv": ""}, "scenario": _fixed_scenario(draft)})
+    progress = {"done": 0, "total": results.expected_count, "csv": ""}
+    emit({"progress": progress, "scenario": _fixed_scenario(draft), "identity": identity})
     next_report_s = 0.0
     with ProcessPool(worker_count(sweep.run_count, None)) as pool:
         for run in simulate_all(sweep, pool):
@@ -85,6 +92,11 @@ def run_sweep(arguments: Mapping[str, Any], emit: Emit) -> dict[str, Any]:
                 emit(_report(results))
                 next_report_s = began_s + (time.monotonic() - began_s) / _REPORTING_SHARE
     return {}
+
+
+def _identity(draft: ExperimentDraft) -> str:
+    """Return a hash that is equal for drafts with the same results."""
+    return sha256(ascii((__version__, draft.as_file.source)).encode()).hexdigest()
 
 
 def _report(results: SweepResults) -> dict[str, Any]:
@@ -140,8 +152,9 @@ def _validated(draft: ExperimentDraft) -> dict[str, Any]:
         if draft.source.text:
             check_stated_sweep(make_all_plans(draft.written)[0])
         draft.sweep()
-        comment = "".join(f"# {line}\n" for line in command_of(saved).splitlines())
-        return {"problems": [], "command": command_of(draft), "download": comment + saved.text}
+        running = draft.to_run()
+        comment = "".join(f"# {line}\n" for line in command_of(running.as_file).splitlines())
+        return {"problems": [], "command": command_of(running), "download": comment + running.as_file.text}
     except ScenarioError as error:
         problems = [{"text": problem, "line": _line(saved.text, problem)} for problem in error.problems]
         return {"problems": problems, "command": "", "download": saved.text}

@@ -6,14 +6,17 @@ from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from msgspec import structs
+
 from fencepost.course.answers import with_json_parts
 from fencepost.lab.text_files import read_text
 from fencepost.scenario import Document, Plan, ScenarioError, make_plan, read_document
 from fencepost.scenario.language.document import patched, read_value
 from fencepost.scenario.language.planning.resolved import resolved_document
 from fencepost.scenario.language.planning.step_jitter import exact_times_patch
+from fencepost.scenario.language.planning.what_if import WHAT_IF, describes_failure
 from fencepost.scenario.library import scenario_file
-from fencepost.ui.runs.saved_results import sweep_scenario
+from fencepost.ui.runs.saved_results import is_sweep_folder, saved_comparison, sweep_scenario
 from fencepost.ui.runs.sources import Source
 
 _KEYS_FILE = "sasl.oauthbearer.jwks.endpoint.url"
@@ -38,6 +41,38 @@ def document_of(source: Source) -> Document:
 
 def planned(source: Source) -> Plan:
     """Return the plan. Raises ScenarioError and LabError."""
+    return _stated_plan(source_to_run(source))
+
+
+def source_to_run(source: Source) -> Source:
+    """Return the source without its expected failures, if the user changed it. Raises ScenarioError and LabError."""
+    is_changed = bool(source.steps) or (bool(source.changes) and not _is_run_of_saved_sweep(source))
+    if is_changed and needs_what_if(_stated_plan(structs.replace(source, steps=()))):
+        return as_what_if(source)
+    return source
+
+
+def needs_what_if(plan: Plan) -> bool:
+    """Whether a change to this plan drops an expected failure. A scenario that states `what-if` decides that itself."""
+    return plan.scenario.what_if is None and describes_failure(plan)
+
+
+def as_what_if(source: Source) -> Source:
+    """Return the source with the option that drops its expected failures."""
+    return structs.replace(source, changes=(*source.changes, f"{WHAT_IF}=true"))
+
+
+def _is_run_of_saved_sweep(source: Source) -> bool:
+    """Such a run must get the verdict that the sweep saved for it."""
+    folder = Path(source.scenario)
+    comparison = saved_comparison(folder) if source.scenario and is_sweep_folder(folder) else None
+    if comparison is None:
+        return False
+    return any(tuple(run["source"]["set"]) == source.changes for row in comparison["rows"] for run in row["runs"])
+
+
+def _stated_plan(source: Source) -> Plan:
+    """Return the plan with the verdicts that its scenario states. Raises ScenarioError and LabError."""
     if source.is_sweep:
         raise ScenarioError(["this link is for a sweep: select one of its runs"])
     plan = make_plan(document_of(source), source.variant or None, source.changes)
@@ -59,7 +94,7 @@ def planned(source: Source) -> Plan:
 
 def changed_document(source: Source) -> Document:
     """Return the source's scenario with its variant, changes and seed applied. Raises ScenarioError and LabError."""
-    plan = planned(source)
+    plan = _stated_plan(source)
     return resolved_document(plan, _seed_of(source, plan))
 
 

@@ -417,6 +417,11 @@ class IncidentChart(Strict):
         return self
 
 
+FIX_VARIANT = "fix"
+METRIC_CHECK = "metric"
+"""The ID of the check that holds while an incident's metric shows the problem."""
+
+
 class Incident(Strict):
     """A production incident that the scenario reproduces. The variant `fix` applies the remedy."""
 

@@ -140,6 +140,8 @@ class Scenario(Strict):
     timer_phases: Literal["varied", "fixed"] | None = None
     """Whether a seed draws the phases of periodic timers. By default it does, except for the file's own seed and in a
     run that expects a violation."""
+    what_if: bool | None = None
+    """Whether this is a changed copy, to which the original's expected failures do not apply."""
     duration: DurationUs = 60_000_000
     overtime: bool | None = None
     """Whether the faults stay beyond `duration` while something waits. By default they do, but a lesson or an imported

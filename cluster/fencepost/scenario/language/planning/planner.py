@@ -42,6 +42,7 @@ from fencepost.scenario.language.planning.restart_configs import (
 )
 from fencepost.scenario.language.planning.step_order import never_fired
 from fencepost.scenario.language.planning.step_planner import StepPlanner, bound_names
+from fencepost.scenario.language.planning.what_if import without_expected_failures
 from fencepost.scenario.language.setting_names import with_setting
 
 _T = TypeVar("_T")
@@ -300,7 +301,7 @@ class _Planner:
             self.problems += never_fired([step for step in steps if step is not None], scenario.duration)
         if self.problems:
             raise ScenarioError(self.problems)
-        return Plan(
+        plan = Plan(
             scenario=scenario,
             variant=self.variant,
             cluster=self.spec,
@@ -309,6 +310,7 @@ class _Planner:
             document=with_parsed_booleans(self.document, scenario),
             expansion=self.expansion,
         )
+        return without_expected_failures(plan) if scenario.what_if else plan
 
     def _try(self, where: str, function: Callable[..., _T], *arguments: Any) -> _T | None:
         try:

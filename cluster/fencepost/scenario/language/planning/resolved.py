@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.planning.plan import Plan
+from fencepost.scenario.language.planning.what_if import WHAT_IF
 from fencepost.scenario.language.programs.secret_values import without_secrets
 from fencepost.scenario.language.solutions import without_solution
 
@@ -14,6 +15,7 @@ def resolved_document(plan: Plan, seed: int) -> Document:
     document.pop("variants", None)
     document.pop("sweep", None)
     document.pop("imported", None)
+    document.pop(WHAT_IF, None)  # each check gets its verdict below
     if plan.is_overridden:
         document.pop("incident", None)
     expected = {check.id: check.expected for check in plan.checks}

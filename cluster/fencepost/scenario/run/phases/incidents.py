@@ -9,22 +9,19 @@ from fencepost.analysis.report import RunResult
 from fencepost.analysis.report.incident import IncidentStory
 from fencepost.lab.text_files import read_text
 from fencepost.scenario.language.document import Document, changes_by_owner, read_document
-from fencepost.scenario.language.keys.lesson import Incident
+from fencepost.scenario.language.keys.lesson import FIX_VARIANT, METRIC_CHECK, Incident
 from fencepost.scenario.language.keys.scenario import Scenario
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.library import known_scenarios
 from fencepost.scenario.run.phases.incident_chart import ChartRecorder
 
-_FIX_VARIANT = "fix"
-_METRIC_CHECK = "metric"
-
 
 def with_incident(result: RunResult, plan: Plan, chart: ChartRecorder | None = None) -> RunResult:
     """Return the result with its story, and with a mark on the check whose failure means that the incident is gone."""
     if (incident := plan.scenario.incident) is None:
         return result
-    checks = tuple(replace(check, detects_incident=check.id == _METRIC_CHECK) for check in result.checks)
+    checks = tuple(replace(check, detects_incident=check.id == METRIC_CHECK) for check in result.checks)
     is_as_written = result.verdict == "as-expected" and not plan.is_overridden
     story = _story(incident, plan, result) if is_as_written else None
     if story and chart:
@@ -46,12 +43,12 @@ def _story(incident: Incident, plan: Plan, result: RunResult) -> IncidentStory |
     cause = "Cause", incident.cause
     written = make_plan(original) if original else plan
     settings = _fix_settings(written.scenario)
-    if is_run_of(_FIX_VARIANT):
+    if is_run_of(FIX_VARIANT):
         paragraphs = ("Without the fix", incident.symptom), cause, ("Fix in this run", incident.fix)
         return IncidentStory(paragraphs, is_fixed=True, fix_settings=settings)
     if not is_run_of(None):
         return None
-    has_own_fix = _FIX_VARIANT in plan.scenario.variants and plan.variant is None
+    has_own_fix = FIX_VARIANT in plan.scenario.variants and plan.variant is None
     name, picture = original.get("name", ""), incident.picture
     replay = result.replay if has_own_fix else name and f"fencepost run {name} --seed {result.seed}"
     has_written_timing = result.target == "sim" and result.seed == written.scenario.seed
@@ -66,7 +63,7 @@ def _story(incident: Incident, plan: Plan, result: RunResult) -> IncidentStory |
 
 def _fix_settings(scenario: Scenario) -> tuple[str, ...]:
     """Return what the variant `fix` changes."""
-    fix = scenario.variants.get(_FIX_VARIANT)
+    fix = scenario.variants.get(FIX_VARIANT)
     if fix is None or not fix.patch:
         return ()
     steps = fix.patch.get("steps")

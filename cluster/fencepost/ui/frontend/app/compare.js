@@ -29,40 +29,50 @@ function changedChecks({ source, player, other }) {
 /** Such as "acks=1". @param {string} assignment */
 const shortAssignment = (assignment) => assignment.slice(assignment.lastIndexOf("/", assignment.indexOf("=")) + 1);
 
-/** Each change, with the source that results from undoing it. @param {Session} session */
+/** @param {string} assignment */
+const pathOf = (assignment) => assignment.split("=")[0];
+
+/** Such as "acks=1", if a run's scenario states that setting of a client. @param {Player} player @param {string} path */
+function statedAssignment({ head }, path) {
+  const value = path.split("/").reduce((owner, key) => owner?.[key], /** @type {Json} */ ({ clients: head.clients }));
+  return value === undefined || typeof value === "object" ? "" : shortAssignment(`${path}=${value}`);
+}
+
+/** Each change, with what the original has instead if that is known, and the source that results from undoing it. @param {Session} session */
 function changesOf({ source, changed, player, other }) {
   const { variant = "", set = [], steps = [] } = changed ?? {};
+  const ofVariant = {
+    text: variant ? player.head.changes?.[variant] || variant : "the scenario as written",
+    before: source.variant || "as written",
+    without: { ...changed, variant: source.variant },
+  };
+  /** @param {string} assignment */
+  function ofSetting(assignment) {
+    const replaced = source.set?.find((one) => pathOf(one) === pathOf(assignment));
+    return {
+      text: shortAssignment(assignment),
+      before: replaced ? shortAssignment(replaced) : statedAssignment(player, pathOf(assignment)),
+      without: { ...changed, set: set.flatMap((one) => (one === assignment ? (replaced ?? []) : one)) },
+    };
+  }
   return [
-    ...(variant === (source.variant ?? "")
-      ? []
-      : [
-          {
-            text: variant ? player.head.changes?.[variant] || variant : "the scenario as written",
-            without: { ...changed, variant: source.variant },
-          },
-        ]),
-    ...set
-      .filter((one) => !source.set?.includes(one))
-      .map((one) => ({
-        text: shortAssignment(one),
-        without: { ...changed, set: set.filter((kept) => kept !== one) },
-      })),
+    ...(variant === (source.variant ?? "") ? [] : [ofVariant]),
+    ...set.filter((one) => !source.set?.includes(one)).map(ofSetting),
     ...steps
       .map((step, i) => ({
         text: other?.head.added?.[i] ?? step,
+        before: "",
         without: { ...changed, steps: steps.toSpliced(i, 1) },
       }))
       .slice(source.steps?.length ?? 0),
   ];
 }
 
-/** What the Result page calls the two runs. @param {Session} session */
+/** What the Result page calls the two runs: only what differs between them. @param {Session} session */
 export function runNames(session) {
-  const change = changesOf(session)
-    .map(({ text }) => text)
-    .join(", ");
-  const original = [session.player.head.variant, ...(session.source.set ?? []).map(shortAssignment)];
-  return [original.filter(Boolean).join(", ") || "as written", change || "unchanged"];
+  const changes = changesOf(session);
+  const [before, after] = [changes.map((one) => one.before), changes.map((one) => one.text)];
+  return [before.filter(Boolean).join(", ") || "original", after.join(", ") || "unchanged"];
 }
 
 /** Describes the changed run by its most important difference. @param {Session} session @param {Player} other @returns {Headline} */

@@ -128,16 +128,16 @@ function ownLinks(title, links) {
   );
 }
 
+/** @param {NonNullable<Library["sweeps"]>[number]} sweep */
+const sweepLink = ({ run, scenario, detail }) => h("a", { ...linkTo({ run }), title: run }, `${scenario}: ${detail}`);
+
 /** @param {Library} library */
 const ownWork = ({ files = [], sweeps = [] }) => [
   ownLinks(
     "Your scenarios",
     files.map((scenario) => h("a", linkTo({ scenario }), scenario)),
   ),
-  ownLinks(
-    "Saved sweeps",
-    sweeps.map(({ run, scenario, detail }) => h("a", { ...linkTo({ run }), title: run }, `${scenario}: ${detail}`)),
-  ),
+  ownLinks("Saved sweeps", sweeps.map(sweepLink)),
 ];
 
 const starting = { isPending: false, problem: "" };
@@ -240,10 +240,12 @@ function browseLessons({ chapters }) {
 const VERDICT_LABELS = { "as-expected": "passed", different: "failed" };
 
 /** @param {Library} library */
-function browseRuns({ runs = [] }) {
+function browseRuns({ runs = [], sweeps = [] }) {
   openDialog(
     "Saved runs",
-    !runs.length && h("p", {}, "There are none under runs/ in this directory. fencepost run saves them there."),
+    runs.length + sweeps.length === 0 &&
+      h("p", {}, "There are none under runs/ in this directory. fencepost run saves them there."),
+    sweeps.map((sweep) => h("p", {}, sweepLink(sweep), " sweep")),
     runs.map((run) =>
       h(
         "p",

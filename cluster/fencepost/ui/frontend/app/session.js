@@ -131,6 +131,7 @@ export class Session {
   /** @param {Json} message */
   #receiveRows({ waiting, comparison, end, error }) {
     this.waiting = waiting ?? null;
+    if (waiting) this.isOnResult = true; // there is no run for a view to show
     this.comparison = comparison ?? this.comparison;
     this.isSweeping = !end && !error;
     if (error) this.notice = { text: `${error.cause} ${error.remedy}`, tone: "loss" };

@@ -7,41 +7,45 @@ import { dialog, openDialog } from "./help.js";
 /** The fields of `Row` and `Findings` in scenario/why/findings.py that the page shows. */
 /** @typedef {{label: string, remarks: string[], cells: {title: string, text: string, is_reduced: boolean}[]}} WhyRow */
 /** @typedef {{title: string, rows: (Omit<WhyRow, "label"> & {labels: string[]})[]}} WhySection */
-/** @typedef {{heading: string, as_written: WhyRow | null, sections: WhySection[], others: WhyRow[], remarks: string[], runs: number, runs_max: number}} WhyFindings */
+/** @typedef {{heading: string, as_written: (WhyRow & {figures: unknown[]}) | null, sections: WhySection[], others: WhyRow[], remarks: string[], runs: number, runs_max: number}} WhyFindings */
 
-/** @param {WhyRow} row */
-const rowCells = ({ label, remarks, cells }) => [
-  [label, remarks.map((remark) => h("div.soft.small", {}, remark))],
-  ...cells.map(({ text, is_reduced }) => (is_reduced ? h("b", {}, text) : text)),
-];
+/** The columns from `first` to before `end`. Only the first table has the remarks. @param {WhyRow} asWritten @param {WhySection[]} sections @param {number} first @param {number} [end] */
+function changeTable(asWritten, sections, first, end) {
+  /** @param {string} label @param {Omit<WhyRow, "label">} row */
+  const rowCells = (label, { remarks, cells }) => [
+    [label, first === 0 && remarks.map((remark) => h("div.soft.small", {}, remark))],
+    ...cells.slice(first, end).map(({ text, is_reduced }) => (is_reduced ? h("b", {}, text) : text)),
+  ];
+  const titles = asWritten.cells.slice(first, end).map(({ title }) => title);
+  const body = sections.flatMap(({ title, rows }) => [
+    ...(title ? [[h("b", {}, title), ...titles.map(() => "")]] : []),
+    ...rows.map((row) => rowCells(row.labels.join(", or "), row)),
+  ]);
+  return table(["Change", ...titles], [rowCells(asWritten.label, asWritten), ...body], { class: "why" });
+}
 
-/** @param {WhySection} section */
-const sectionRows = ({ title, rows }) => [
-  [h("b", {}, title), ...rows[0].cells.map(() => "")],
-  ...rows.map((row) => rowCells({ ...row, label: row.labels.join(", or ") })),
-];
-
-/** @param {WhyRow} asWritten @param {WhyRow[]} rows @param {WhySection[]} sections */
-const changeTable = (asWritten, rows, sections = []) =>
-  table(
-    ["Change", ...asWritten.cells.map(({ title }) => title)],
-    [...rows.map(rowCells), ...sections.flatMap(sectionRows)],
-  );
-
-/** @param {WhyFindings} findings */
-const findingsView = ({ heading, as_written: asWritten, sections, others, remarks }) => [
-  h("p.soft", {}, heading),
-  asWritten && changeTable(asWritten, [asWritten], sections),
-  remarks.map((remark) => h("p", {}, remark)),
-  asWritten &&
-    others.length > 0 &&
-    h("details", {}, h("summary", {}, "Changes that did not help"), changeTable(asWritten, others)),
-];
+/** As in the terminal, the harms of the run come first, and its other figures have their own table. @param {WhyFindings} findings */
+function findingsView({ heading, as_written: asWritten, sections, others, remarks }) {
+  const notes = remarks.map((remark) => h("p", {}, remark));
+  if (!asWritten) return [h("p", {}, heading), notes];
+  const harms = asWritten.figures.length;
+  const unhelpful = [{ title: "", rows: others.map((row) => ({ ...row, labels: [row.label] })) }];
+  /** @param {string} title @param {Child} content */
+  const folded = (title, content) => h("details", {}, h("summary", {}, title), content);
+  return [
+    h("p.soft", {}, heading),
+    changeTable(asWritten, sections, 0, harms),
+    h("div", {}, notes),
+    asWritten.cells.length > harms && folded("Other figures of the same runs", changeTable(asWritten, sections, harms)),
+    others.length > 0 && folded("Changes that did not help", changeTable(asWritten, unhelpful, 0, harms)),
+  ];
+}
 
 /** Runs the experiment while its dialog is open. @param {Source} source @param {string} name */
 export function openWhy(source, name) {
   /** @type {{findings?: WhyFindings, variants?: string}} */ let known = {};
   let isRunning = true;
+  let isStopped = false;
   let problem = "";
 
   function render() {
@@ -56,6 +60,7 @@ export function openWhy(source, name) {
         "div.row",
         {},
         isRunning && [h("p.grow", { role: "status" }, progress), button("Stop", stop, "outline")],
+        isStopped && h("p.grow", { role: "status" }, findings ? "Stopped." : "Stopped before the first finding."),
         !isRunning && Boolean(variants) && button("Save these as variants", save, "outline"),
       ),
     );
@@ -64,6 +69,7 @@ export function openWhy(source, name) {
   function stop() {
     cancel();
     isRunning = false;
+    isStopped = true;
     render();
   }
 

@@ -1,9 +1,9 @@
 // The column beside a result: the experiment's settings and faults, and the button that runs it again.
 
-import { canSimulate, embedded, toQuery } from "../app/backend.js";
+import { canSimulate, embedded } from "../app/backend.js";
 import { button, h } from "../draw/dom.js";
 import { count, listed } from "../format.js";
-import { ExperimentDraft } from "./draft.js";
+import { ExperimentDraft, experimentQuery, isEdited } from "./draft.js";
 import { field, labelled, settingRows, valueFields } from "./fields.js";
 import { openFaults, openSettingSearch } from "./menus.js";
 import { sharing } from "./sharing.js";
@@ -16,10 +16,8 @@ const USUAL_HELP = "Give a setting several values to compare them: select its +,
 
 /** The draft of the open result, once that can be known. @param {Session} session */
 function draftOf(session) {
-  const { origin, source, changed, comparison, player } = session;
-  // A folder of variants has no scenario of its own, but each of its runs has.
-  const saved = comparison?.experiment ? { ...origin, ...comparison.experiment } : source;
-  const query = String(toQuery(changed ?? (origin.run ? saved : origin)));
+  const { origin, comparison, player } = session;
+  const query = experimentQuery(session);
   if (current) current.session ??= session;
   if (current?.query === query && current.session === session) return current;
   const isRunning = isSweep(origin) ? Boolean(sweep.cancel) : !comparison && !player.isComplete;
@@ -232,8 +230,7 @@ function recordedVariants(session) {
 
 /** The other tabs have no column, but still show the run from before its changes. @param {Session} session */
 export const outdatedNotice = (session) =>
-  current?.session === session &&
-  current.isChanged &&
+  isEdited(session) &&
   h(
     "div.row",
     { id: "outdated" },

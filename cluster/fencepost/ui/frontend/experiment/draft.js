@@ -18,19 +18,35 @@ function stored(key, value) {
   }
 }
 
+/** @param {string} query */
+const keyOf = (query) => `experiment ${query}`;
+
+/** @param {Session} session */
+export function experimentQuery({ origin, source, changed, comparison }) {
+  // A folder of variants has no scenario of its own, but each of its runs has.
+  const saved = comparison?.experiment ? { ...origin, ...comparison.experiment } : source;
+  return String(toQuery(changed ?? (origin.run ? saved : origin)));
+}
+
+/** Whether the experiment has changes that have not run, perhaps from before a reload. @param {Session} session */
+export const isEdited = (session) => stored(keyOf(experimentQuery(session))) !== null;
+
+/** A field's text, the edit that would apply it, and why that failed. @typedef {{name: string, text: string, edit: Json, rejection?: string}} Typed */
+
 export class ExperimentDraft {
   /** The experiment whose result is shown. @type {ExperimentForm | null} */ ran = null;
   /** @type {ExperimentForm | null} */ form = null;
   /** Why the last action failed. */ error = "";
-  /** Why the last edit was not applied. It outlasts Run, whose click may have sent that edit. */ rejection = "";
-  /** What the user has typed, by the ID of its field, until the form has it. @type {Map<string, string>} */
+  /** What the user has typed, by the ID of its field, until the form has it. @type {Map<string, Typed>} */
   typed = new Map();
+  /** The setting whose edit made the experiment invalid. */ mistakenPath = "";
   /** The editor's text, until the form has it. @type {string | null} */ typedText = null;
   /** The settings that are shown because the user found or changed them. @type {Set<string>} */ pinned = new Set();
   isYaml = false;
   /** The ID of the control that gets the focus once it is drawn. */ wantedFocus = "";
   pendingCount = 0;
   /** @type {Promise<unknown>} */ #queue = Promise.resolve();
+  /** @type {Set<Typed>} */ #inFlight = new Set();
   #failures = 0;
   #timer = 0;
 
@@ -46,6 +62,9 @@ export class ExperimentDraft {
       this.isYaml = !this.form?.groups.length;
       if (!earlier) return;
       this.typedText = earlier.text;
+      this.typed = new Map(earlier.typed);
+      this.pinned = new Set(earlier.pinned);
+      this.mistakenPath = earlier.mistakenPath;
       this.isYaml ||= earlier.isYaml;
       this.form = await jobResult("experiment", { query: earlier.query });
       this.#sendText();
@@ -53,7 +72,7 @@ export class ExperimentDraft {
   }
 
   get #key() {
-    return `experiment ${this.query}`;
+    return keyOf(this.query);
   }
 
   /** Whether the result on the page may be that of another experiment. */
@@ -62,15 +81,15 @@ export class ExperimentDraft {
     return this.form !== null && (isEditing || this.form.identity !== this.ran?.identity);
   }
 
-  /** @param {() => Promise<unknown>} work @param {"error" | "rejection"} errorField */
-  #enqueue(work, errorField = "error") {
+  /** @param {() => Promise<unknown>} work */
+  #enqueue(work) {
     this.pendingCount++;
-    this.error = this[errorField] = "";
+    this.error = "";
     this.#queue = this.#queue
       .then(work)
       .catch((error) => {
         this.#failures++;
-        this[errorField] = explain(error);
+        this.error = explain(error);
       })
       .then(() => {
         this.pendingCount--;
@@ -81,17 +100,52 @@ export class ExperimentDraft {
   }
 
   #changed() {
-    const edits = { query: this.form?.query, text: this.typedText, isYaml: this.isYaml };
+    const { typedText: text, isYaml, mistakenPath } = this;
+    const fields = { typed: [...this.typed], pinned: [...this.pinned], mistakenPath };
+    const edits = { query: this.form?.query, text, isYaml, ...fields };
     if (this.form) stored(this.#key, this.isChanged ? edits : null);
     this.update();
   }
 
   /** Applies an edit of ui/experiment/edits.py. @param {Json} edit */
   edit(edit) {
-    return this.#enqueue(async () => {
-      this.form = await jobResult("experiment", { query: this.form?.query, edit });
-      if (edit.text === this.typedText) this.typedText = null;
-    }, "rejection");
+    return this.#enqueue(() => this.#apply(edit));
+  }
+
+  /** @param {Json} edit */
+  async #apply(edit) {
+    const wasValid = !this.form?.problems.length;
+    /** @type {ExperimentForm} */ const form = await jobResult("experiment", { query: this.form?.query, edit });
+    this.form = form;
+    if (edit.text === this.typedText) this.typedText = null;
+    if (wasValid || !form.problems.length) this.mistakenPath = (form.problems.length && edit.path) || "";
+    // A step's fields go with it, and their text could no longer be corrected.
+    for (const [id, typed] of this.typed) if (typed.edit.path?.startsWith(`${edit.remove}/`)) this.typed.delete(id);
+  }
+
+  /** Keeps a field's text until it is applied, or drops it. @param {string} id @param {Typed | null} typed */
+  typeField(id, typed) {
+    if (typed) this.typed.set(id, typed);
+    else this.typed.delete(id);
+    if (typed?.edit.path) this.pinned.add(typed.edit.path);
+    this.#changed();
+  }
+
+  /** Applies a field's text. It stays in the field if that fails. @param {string} id */
+  sendField(id) {
+    const typed = this.typed.get(id);
+    if (!typed || this.#inFlight.has(typed)) return;
+    this.#inFlight.add(typed);
+    this.#enqueue(async () => {
+      try {
+        await this.#apply(typed.edit);
+        if (this.typed.get(id) === typed) this.typed.delete(id);
+      } catch (error) {
+        this.#failures++;
+        typed.rejection = explain(error);
+      }
+      this.#inFlight.delete(typed);
+    });
   }
 
   /** @param {string} text */
@@ -111,26 +165,30 @@ export class ExperimentDraft {
   async settled() {
     const failures = this.#failures;
     this.#sendText();
+    for (const id of this.typed.keys()) this.sendField(id);
     while (this.pendingCount) await this.#queue;
     return failures === this.#failures ? this.form : null;
   }
 
   async toggleYaml() {
-    if (await this.settled()) this.isYaml = !this.isYaml;
+    const form = await this.settled();
+    if (form?.groups.length) this.isYaml = !this.isYaml;
+    else if (form && this.isYaml) this.error = "The form cannot show this text. Correct its mistake first.";
+    else if (form) this.isYaml = true;
     this.#changed();
   }
 
   async discardChanges() {
+    this.typed.clear();
     await this.settled();
-    Object.assign(this, { form: this.ran, typedText: null, error: "", rejection: "", wantedFocus: "run-experiment" });
+    const cleared = { typedText: null, error: "", mistakenPath: "" };
+    Object.assign(this, { form: this.ran, ...cleared, wantedFocus: "run-experiment" });
     this.#changed();
   }
 
   async run() {
     if (!(await this.settled())) return;
-    this.#enqueue(async () => {
-      this.form = await jobResult("experiment", { query: this.form?.query }); // the user's file may have changed
-    });
+    this.edit({ since: this.ran?.query }); // this also reads the user's file again, which may have changed
     const form = await this.settled();
     const source = form && !form.problems.length && fromQuery(new URLSearchParams(form.query));
     if (!source) return;

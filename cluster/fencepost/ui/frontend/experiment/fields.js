@@ -2,8 +2,8 @@
 
 import { h } from "../draw/dom.js";
 
-/** Fields with text that has not been sent yet. @type {Set<string>} */
-const unsent = new Set();
+/** An index beyond a setting's values, at which an edit adds one. */
+const AFTER_LAST = 1e6;
 
 /** @param {string} path @param {number | string} index */
 export const fieldId = (path, index) => `value-${encodeURIComponent(path)}-${index}`;
@@ -14,24 +14,21 @@ export const fieldId = (path, index) => `value-${encodeURIComponent(path)}-${ind
  * @param {{id: string, name: string, value: string, help: string, placeholder?: string, style?: string}} options
  */
 export function field(draft, editOf, { id, name, value, help, placeholder = "", style = "" }) {
-  const text = draft.typed.get(id) ?? value;
-  const send = async () => {
-    if (!unsent.delete(id)) return;
-    const typed = draft.typed.get(id) ?? "";
-    await draft.edit(editOf(typed));
-    if (!unsent.has(id) && draft.typed.get(id) === typed) draft.typed.delete(id);
-    draft.update();
-  };
+  const typed = draft.typed.get(id);
+  const text = typed?.text ?? value;
+  const isMistaken = Boolean(typed?.rejection) || (value !== "" && editOf(text).path === draft.mistakenPath);
   return h(`input.value.${style}`, {
     id,
     "aria-label": name,
     "aria-description": help,
+    "aria-invalid": String(isMistaken),
+    "aria-errormessage": isMistaken ? "mistakes" : undefined,
     "data-text": text,
     placeholder,
     autocomplete: "off",
     spellcheck: "false",
     style: `--length: ${(text || placeholder).length}`,
-    onblur: send,
+    onblur: () => draft.sendField(id),
     /** @param {FocusEvent} event */
     onfocus({ target }) {
       if (!draft.typed.has(id)) /** @type {HTMLInputElement} */ (target).select();
@@ -39,15 +36,13 @@ export function field(draft, editOf, { id, name, value, help, placeholder = "", 
     },
     /** @param {Event} event */
     oninput({ target }) {
-      draft.typed.set(id, /** @type {HTMLInputElement} */ (target).value);
-      unsent.add(id);
-      draft.update();
+      const { value: text } = /** @type {HTMLInputElement} */ (target);
+      draft.typeField(id, { name, text, edit: editOf(text) });
     },
     /** @param {KeyboardEvent} event */
     onkeydown({ key }) {
-      if (key === "Enter") send();
-      if (key === "Escape" && unsent.delete(id)) draft.typed.delete(id);
-      draft.update();
+      if (key === "Enter") draft.sendField(id);
+      if (key === "Escape") draft.typeField(id, null);
     },
   });
 }
@@ -56,17 +51,18 @@ export function field(draft, editOf, { id, name, value, help, placeholder = "", 
 export const labelled = (label, ...controls) =>
   h("div.setting", {}, h("span", {}, label), h("span.fields", {}, controls));
 
-/** @param {ExperimentDraft} draft @param {string} path @param {number} index */
-const editAt = (draft, path, index) => (/** @type {string} */ typed) => {
-  draft.pinned.add(path);
-  return { path, index, typed };
-};
+/** @param {string} path @param {number} index */
+const editAt = (path, index) => (/** @type {string} */ typed) => ({ path, index, typed });
 
 /** @param {ExperimentDraft} draft @param {SettingGroup} group @param {Setting} setting */
 export function valueFields(draft, { title }, { path, label, values, help, placeholder }) {
   const isVaried = values.length > 1;
-  return (values.length ? values : [""]).map((value, index) =>
-    field(draft, editAt(draft, path, index), {
+  const shown = values.length ? [...values] : [""];
+  // A wrong text stays in view when an earlier value is removed.
+  for (const { edit } of draft.typed.values())
+    if (edit.path === path && edit.index !== AFTER_LAST) while (shown.length <= edit.index) shown.push("");
+  return shown.map((value, index) =>
+    field(draft, editAt(path, index), {
       id: fieldId(path, index),
       name: `${title}: ${label}${index ? `, value ${index + 1}` : ""}`,
       value,
@@ -79,8 +75,8 @@ export function valueFields(draft, { title }, { path, label, values, help, place
 
 /** @param {ExperimentDraft} draft @param {SettingGroup} group @param {Setting} setting */
 function settingRow(draft, group, setting) {
-  const { path, label, values, help } = setting;
-  const another = field(draft, editAt(draft, path, values.length || 1), {
+  const { path, label, help } = setting;
+  const another = field(draft, editAt(path, AFTER_LAST), {
     id: fieldId(path, "more"),
     name: `${group.title}: ${label}, another value`,
     value: "",

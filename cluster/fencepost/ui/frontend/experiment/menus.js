@@ -51,10 +51,12 @@ function matchingSettings(groups, typed) {
   const words = typed.toLowerCase().match(/[^\s/-]+/g) ?? [];
   /** @param {Setting} setting */
   const wordsInName = ({ label }) => words.filter((word) => label.includes(word)).length;
+  /** @param {Setting} setting */
+  const exactness = ({ label }) => Number(label === words.join(" "));
   return groups
     .flatMap(({ title, settings }) => settings.map((setting) => ({ title, ...setting })))
     .filter(({ title, path, help }) => words.every((word) => `${title} ${path} ${help}`.toLowerCase().includes(word)))
-    .sort((a, b) => wordsInName(b) - wordsInName(a) || a.label.length - b.label.length);
+    .sort((a, b) => exactness(b) - exactness(a) || wordsInName(b) - wordsInName(a) || a.label.length - b.label.length);
 }
 
 /** @param {ExperimentDraft} draft @param {MouseEvent | null} event */

@@ -51,8 +51,11 @@ function goToLine(line) {
 }
 
 /** @param {ExperimentDraft} draft */
-export function mistakes({ error, rejection, form, isYaml }) {
-  const remarks = [error, rejection && `Not applied: ${rejection}`, ...(form?.warnings ?? [])].filter(Boolean);
+export function mistakes({ error, typed, form, isYaml }) {
+  const rejections = [...typed.values()].map(
+    ({ name, rejection }) => rejection && `${name} is not applied: ${rejection}`,
+  );
+  const remarks = [error, ...rejections, ...(form?.warnings ?? [])].filter(Boolean);
   const all = [...remarks.map((text) => ({ text, line: null })), ...(form?.problems ?? [])];
   return h(
     "div.loss",

@@ -1,17 +1,30 @@
 // The history of one record: the frames that concern it, and its outcome at the end of the run.
 
 import { listed } from "../format.js";
-import { holds, partitionNames, partitionOf } from "./state.js";
+import { clientOf, holds, partitionNames, partitionOf } from "./state.js";
 
 const OUTCOMES = {
   unstored: "No replica is known to have stored it.",
   lost: "Acknowledged, then lost: the leader does not have it.",
+  unnoticed: "Sent with acks=0, then lost: it is no longer in the leader's log, and its producer cannot know.",
   deleted: "Deleted from the start of the log.",
   discarded: "Not confirmed by a broker, and no longer in the leader's log.",
   duplicated: "Stored more than once.",
   committed: "Committed: every in-sync replica has it.",
   pending: "Not committed yet.",
 };
+
+/** With acks=0 no broker acknowledges a record, so a partition's count of lost records omits it. @param {Player} player @param {Place} place */
+function isSentWithoutAcks(player, place) {
+  const client = player.records.batchAt(place)?.client;
+  return Boolean(client) && clientOf(player, client ?? "", player.latest).acks === "0";
+}
+
+/** Whether the leader lacks a record that its producer counts as sent. @param {Player} player @param {Partition} partition @param {Place} place */
+export function isLostUnnoticed(player, { log }, place) {
+  const isMissing = log.up && log.role === "leader" && place.offset >= log.start && !holds(log, place);
+  return isMissing && isSentWithoutAcks(player, place);
+}
 
 /** @param {Player} player @param {Place[]} places @returns {keyof OUTCOMES} */
 function outcomeOf(player, places) {
@@ -26,7 +39,8 @@ function outcomeOf(player, places) {
     )
   )
     return "lost";
-  return places.some((place) => place.offset < log.start) ? "deleted" : "discarded";
+  if (places.some((place) => place.offset < log.start)) return "deleted";
+  return isSentWithoutAcks(player, places[0]) ? "unnoticed" : "discarded";
 }
 
 /** @param {Player} player @param {string} selection */

@@ -2,6 +2,7 @@
 
 import { canSimulate, embedded, isRecorded } from "../app/backend.js";
 import { button, h } from "../draw/dom.js";
+import { isEdited } from "../experiment/draft.js";
 import { count } from "../format.js";
 import { incidentPicture } from "./incident-picture.js";
 
@@ -25,6 +26,7 @@ export function hidesSettings(session) {
   const { player, other, comparison } = session;
   const isRunningAlone = !player.isComplete && !other && !comparison;
   const isIncident = leadingStory(session) || (isRunningAlone && player.head.is_incident);
+  if (isIncident && isEdited(session)) edited = session.name;
   return Boolean(isIncident) && edited !== session.name;
 }
 

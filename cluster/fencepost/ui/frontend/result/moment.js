@@ -13,7 +13,8 @@ const LEAD = 0.5 * SECOND;
 function ofLoss(player, partitions, name) {
   // With acks=0, no broker acknowledged it, so only the result counts it as lost.
   const { places, outcome } = recordHistory(player, name);
-  const lost = firstLost(player.latest, partitions) ?? (outcome === "discarded" ? places[0] : undefined);
+  const lost =
+    firstLost(player.latest, partitions) ?? (["unnoticed", "discarded"].includes(outcome) ? places[0] : undefined);
   if (!lost) return null;
   const { partition } = lost;
   const appended = player.records.batchAt(lost)?.t;

@@ -64,7 +64,7 @@ export function historyPanel(scene) {
       button("Close", () => session.select(""), "link.soft"),
     ),
     h(
-      `p.outcome.${outcome === "lost" ? "loss" : ""}`,
+      `p.outcome.${["lost", "unnoticed"].includes(outcome) ? "loss" : ""}`,
       {},
       h("span.soft", {}, player.end ? "Outcome: " : "So far: "),
       summary,

@@ -345,6 +345,7 @@ export function legendOf(partitions, styles, shows) {
   const open = `${colorOf(shows, epochs.at(-1) ?? 0)} open`;
   const marks = {
     [drawn.has("at-risk") ? "acknowledged, at risk" : "acknowledged, will be lost"]: "danger",
+    "sent with acks=0, lost": "unnoticed",
     "just removed": "removed",
     "duplicate (same #)": "duplicate",
     "not flushed, no power": "hatched",

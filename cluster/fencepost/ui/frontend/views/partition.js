@@ -3,7 +3,7 @@
 import { button, h, partyName } from "../draw/dom.js";
 import { count, duration, naturalOrder } from "../format.js";
 import { sum } from "../model/arrays.js";
-import { duplicatesIn, firstLost } from "../model/history.js";
+import { duplicatesIn, firstLost, isLostUnnoticed } from "../model/history.js";
 import { producerNoun } from "../model/parties.js";
 import { placeKey } from "../model/records.js";
 import { assignmentOf, finalEnd, partitionNames, partitionOf, progressName, topicOf } from "../model/state.js";
@@ -37,8 +37,9 @@ function closeUpOf({ player, session, get }, partition, duplicates) {
     decorate(place) {
       const record = records.at(place);
       const name = record?.name ?? placeKey(place);
+      const loss = isLostUnnoticed(player, partition, place) ? "unnoticed" : "";
       return {
-        style: `selectable ${copies.has(placeKey(place)) ? "duplicate" : ""} ${name === session.selected ? "selected" : ""}`,
+        style: `selectable ${loss} ${copies.has(placeKey(place)) ? "duplicate" : ""} ${name === session.selected ? "selected" : ""}`,
         // Only the producer's own number shows that two offsets hold the same record.
         caption: newest && record ? records.labelOf(record) : "",
         props: { onclick: () => session.select(name) },
@@ -86,6 +87,18 @@ function headlineOf({ player, get }, { name, headline, health, replicas }, dupli
   return {
     text: `${name} holds ${held}.`,
     detail: "The producer sent records that the leader had already appended, and the leader appended them again.",
+    tone: "loss",
+  };
+}
+
+/** The partition's own headline counts only acknowledged records. @param {Scene} scene @param {Partition} partition @returns {Headline | undefined} */
+function unnoticedLossHeadline({ player, session }, partition) {
+  const place = player.records.find(session.selected).places.find((one) => one.partition === partition.name);
+  const isAppended = place && (player.records.batchAt(place)?.t ?? Infinity) <= player.time;
+  if (!isAppended || !isLostUnnoticed(player, partition, place)) return undefined;
+  return {
+    text: `Record ${session.selected} is lost: the leader, ${partition.log.node}, does not have it.`,
+    detail: "With acks=0, its producer counted it as sent without waiting for a broker.",
     tone: "loss",
   };
 }
@@ -141,7 +154,11 @@ export const partitionView = {
               recentEvents(scene, [focus, ...[...producers, ...consumers].map(({ name }) => `client:${name}`)]),
       ),
     ];
-    return { height, headline: headlineOf(scene, partition, duplicates), details };
+    return {
+      height,
+      headline: unnoticedLossHeadline(scene, partition) ?? headlineOf(scene, partition, duplicates),
+      details,
+    };
   },
   zoom: zoomOf,
   lanes(scene) {
