@@ -1,14 +1,16 @@
-"""The Messages view in a real browser."""
+"""The page of a running cluster that has a schema registry and requires a login, in a real browser."""
 
 import re
 from contextlib import closing
+from itertools import pairwise
 
 import pytest
+import yaml
 from confluent_kafka import Consumer, Producer, TopicPartition
 from playwright.sync_api import expect
-from tests.ui.exported_site import CHROMIUM, browser_page
-from tests.ui.live_cluster import running_cluster, running_registry
-from tests.ui.test_page_in_browser import AXE, click
+from tests.ui.exported_site import CHROMIUM
+from tests.ui.live_cluster import fencepost, running_cluster, running_registry
+from tests.ui.test_page_in_browser import AXE, click, download, show
 
 pytestmark = [
     pytest.mark.live,
@@ -18,68 +20,223 @@ pytestmark = [
 
 _SERIOUS = "async () => (await axe.run()).violations.filter(({ impact }) => ['serious', 'critical'].includes(impact))"
 
+_RECORD_CLOCKS = """
+window.clocks = [];
+window.EventSource = class extends EventSource {
+  constructor(url) {
+    super(url);
+    this.addEventListener("message", () => session.player.frames.length && clocks.push(session.player.length));
+  }
+};
+"""
+_LONG = "shop.payments.authorized.v1"
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    """Yield the config of its clients, and the URL of its page."""
+    quick = "--config=broker.session.timeout.ms=4000", "--config=broker.heartbeat.interval.ms=500"
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("FENCEPOST_HOME", str(tmp_path_factory.mktemp("home")))
+        topics = f"--topic={_LONG}:4:3", "--topic=refunds:1:3"
+        with running_cluster("--ui", "--security=sasl", *topics, *quick) as started, running_registry():
+            yield started
+
+
+@pytest.fixture
+def page(page):
+    page.set_viewport_size({"width": 1280, "height": 720})
+    return page
+
+
+def create_topic(page, name, min_isr=""):
+    click(page, "New topic")
+    page.get_by_label("Name").fill(name)
+    page.get_by_label("Partitions", exact=True).last.fill("1")
+    page.get_by_label("min.insync.replicas").fill(min_isr)
+    expect(page.locator("dialog")).to_contain_text(f"min.insync.replicas={min_isr}" if min_isr else name)
+    click(page, "Create")
+    expect(page.locator("#headline")).to_have_text(name)
+
+
+def open_removal(page, topic, verb):
+    show(page, "Messages")
+    page.get_by_label("List of topics").get_by_role("button", name=topic).click()
+    expect(page.locator("#headline")).to_have_text(topic)
+    click(page, "Configs")
+    click(page, f"{verb} the topic…")
+
+
+def test_views_follow_a_group_and_the_saved_scenario_repeats_what_was_done(page, cluster, tmp_path):
+    dialog, headline, stage = page.locator("dialog"), page.locator("#headline"), page.locator("#stage")
+    page.goto(f"{cluster[1]}#topic={_LONG}")
+    headings = stage.locator("text", has_text=re.compile(r"v1-\d$"))
+    expect(headings).to_have_count(4)
+    boxes = sorted((box["x"], box["x"] + box["width"]) for box in (one.bounding_box() for one in headings.all()))
+    assert all(left[1] < right[0] for left, right in pairwise(boxes))
+    fencepost("sample", "start", "--topic", _LONG, "--rate", "20")
+    show(page, "Group")
+    expect(stage.locator("text", has_text=re.compile(r"^committed [1-9]"))).to_have_count(4)
+
+    open_removal(page, _LONG, "Empty")
+    click(page, "Empty the topic")
+    expect(dialog).to_be_hidden()
+    fencepost("sample", "start", "--topic", "refunds")
+    show(page, "Group")
+    expect(headline).to_contain_text("billing reads 1 partition, with a lag")
+    expect(page.locator("#detail")).to_contain_text("No member reads")
+    fencepost("break", "isolate", "billing", "--for", "100ms")
+
+    open_removal(page, "refunds", "Delete")
+    expect(dialog).to_contain_text("The sample clients would create it again")
+    expect(dialog.get_by_role("button", name="Delete the topic")).to_be_disabled()
+    click(page, "Stop the sample clients")
+    expect(dialog.get_by_role("button", name="Delete the topic")).to_be_enabled()
+    click(page, "Cancel")
+
+    def reset():
+        show(page, "Group")
+        click(page, "Reset offsets…")
+        dialog.get_by_label("Topic").select_option("refunds")
+        expect(dialog).to_contain_text("--topic refunds")
+        click(page, "Reset offsets")
+        expect(stage).to_contain_text("committed 0")
+
+    reset()
+    expect(stage.locator(".events")).to_contain_text("resets group billing to offset 0 of refunds-0")
+    fencepost("sample", "start")
+    expect(page.locator("#detail")).to_contain_text(re.compile(r"The group fetched \d+ records? again"))
+    expect(stage.locator(".cell.refetched").first).to_be_visible()
+    fencepost("sample", "stop")
+    reset()
+    expect(headline).to_contain_text("may be processed twice")
+    open_removal(page, "refunds", "Empty")
+    click(page, "Empty the topic")
+    expect(dialog).to_be_hidden()
+    show(page, "Group")
+    expect(headline).to_have_text("billing has no members.")
+    expect(page.locator("#detail")).to_contain_text("after the committed offsets were deleted")
+
+    show(page, "Messages")
+    click(page, "Configs")
+    dialog.get_by_label("Partitions", exact=True).fill("3")
+    click(page, "Apply")
+    expect(dialog).to_be_hidden()
+    open_removal(page, "refunds", "Delete")
+    click(page, "Delete the topic")
+    expect(dialog).to_be_hidden()
+    text = download(page, "Save as scenario", tmp_path / "saved.yaml").read_text()
+    expect(dialog).to_contain_text("verdict is PASS")
+    for comment in re.findall("^# (Left out: .*)", text, re.MULTILINE):
+        expect(dialog).to_contain_text(comment.removeprefix("Left out: "))
+    saved = yaml.safe_load(text)
+    for verb, arguments in (
+        ("reset-offsets", {"group": "billing", "topic": "refunds", "partition": 0, "to": "earliest"}),
+        ("delete-records", {"partition": "refunds-0"}),
+        ("add-partitions", {"topic": "refunds", "total": 3}),
+        ("delete-topic", {"topic": "refunds"}),
+    ):
+        assert arguments in [step.get(verb) for step in saved["steps"]]
+    (isolated,) = [step["isolate"] for step in saved["steps"] if "isolate" in step]
+    assert (saved["clients"]["billing"]["consume"], saved["clients"][isolated]["consume"]) == (_LONG, "refunds")
+
+
+def test_address_keeps_the_tab_and_a_search_that_follows_deletions(page, cluster):
+    config, url = cluster
+    rows = page.locator(".messages tbody tr")
+    page.goto(f"{url}#view=messages")
+    create_topic(page, "__my.own")
+    expect(page.get_by_label("List of topics")).to_contain_text("__my.own")
+    expect(page.get_by_label("List of topics")).not_to_contain_text("__consumer_offsets")
+    click(page, "New topic")
+    page.get_by_label("Name").fill("__my_own")
+    expect(page.locator("dialog")).to_contain_text("collides with the topic __my.own, because")
+    click(page, "Cancel")
+
+    producer = Producer(config)
+    for value in ("paid 1", "open 2", "paid 3"):
+        producer.produce("__my.own", value)
+    assert producer.flush(60) == 0
+    page.get_by_role("searchbox").fill("paid")
+    click(page, "Follow")
+    expect(rows).to_have_count(2)
+    fencepost("break", "delete-records", "partition=__my.own-0", "keep=2")
+    expect(rows).to_contain_text(["paid 3"])
+    expect(rows).to_have_count(1)
+
+    show(page, "Quorum")
+    expect(page.locator("#stage")).to_contain_text("term")
+    expect(page.get_by_role("button", name="Follow the election")).to_have_count(0)
+    page.go_back()
+    page.go_back()
+    expect(page.get_by_role("searchbox")).to_have_value("paid")
+
+    with page.context.new_page() as reloaded:
+        reloaded.add_init_script(_RECORD_CLOCKS)
+        present = page.evaluate("session.player.length")
+        reloaded.goto(page.url)
+        expect(reloaded.locator("#paging")).to_contain_text("Following new matches.")
+        expect(reloaded.get_by_role("searchbox")).to_have_value("paid")
+        reloaded.wait_for_function("() => clocks.length > 0")
+        assert reloaded.evaluate("clocks[0]") >= present
+
 
 @pytest.mark.skipif(not AXE.exists(), reason="tests/frontend/install installs axe-core")
-def test_record_is_found_corrected_and_followed_through_a_failover(tmp_path, monkeypatch):
-    monkeypatch.setenv("FENCEPOST_HOME", str(tmp_path))
-    with (
-        running_cluster(
-            "--ui", "--config=broker.session.timeout.ms=4000", "--config=broker.heartbeat.interval.ms=500"
-        ) as (config, url),
-        running_registry(),
-        browser_page() as page,
-    ):
-        errors = []
-        page.on("pageerror", lambda error: errors.append(str(error)))
-        dialog, selected = page.locator("dialog"), page.get_by_label("Selected record")
-        value, rows = page.get_by_label("Value", exact=True), page.locator(".messages tbody tr")
-        page.goto(f"{url}#view=messages")
-        page.evaluate(AXE.read_text())
-        click(page, "New topic")
-        page.get_by_label("Name").fill("orders")
-        page.get_by_label("Partitions").fill("1")
-        page.get_by_label("min.insync.replicas").fill("2")
-        expect(dialog).to_contain_text("min.insync.replicas=2")
-        click(page, "Create")
+def test_record_is_found_corrected_and_followed_through_a_failover(page, cluster):
+    config, url = cluster
+    dialog, selected = page.locator("dialog"), page.get_by_label("Selected record")
+    value, rows = page.get_by_label("Value", exact=True), page.locator(".messages tbody tr")
+    page.goto(f"{url}#view=messages")
+    page.evaluate(AXE.read_text())
+    create_topic(page, "orders", min_isr="3")
 
-        click(page, "Send a record")
-        click(page, "Insert a template")
-        expect(value).to_have_value(re.compile(r'"price": 0,\s+"due": null'))
-        value.fill('{"id": 1, "item": "<b>Tee</b>"}')
-        expect(dialog).to_contain_text("needs the field price")
-        value.fill('{"id": 1, "item": "<b>Tee</b>", "price": 19.9}')
-        page.get_by_label("acks").select_option("1")
-        expect(dialog).to_contain_text("--request-required-acks 1")
-        assert page.evaluate(_SERIOUS) == []
-        click(page, "Send")
-        click(page, "Follow")
-        producer = Producer({**config, "enable.idempotence": True})
-        for content in [b"\xff"] * 50 + [None]:
-            producer.produce("orders", content)
-        producer.flush(60)
-        expect(rows).to_contain_text(["tombstone", "binary, 1 byte ff"])
-        click(page, "Follow")
-        click(page, "Older")
-        expect(rows).to_have_count(2)
+    click(page, "Send a record")
+    click(page, "Insert a template")
+    expect(value).to_have_value(re.compile(r'"price": 0,\s+"due": null'))
+    value.fill('{"id": 1, "item": "<b>Tee</b>"}')
+    expect(dialog).to_contain_text("needs the field price")
+    value.fill('{"id": 1, "item": "<b>Tee</b>", "price": 19.9}')
+    page.get_by_label("acks").select_option("1")
+    expect(dialog).to_contain_text("--request-required-acks 1")
+    assert page.evaluate(_SERIOUS) == []
+    click(page, "Send")
+    click(page, "Follow")
+    producer = Producer({**config, "enable.idempotence": True})
+    for content in [b"\xff"] * 50 + [None]:
+        producer.produce("orders", content)
+    producer.flush(60)
+    expect(rows).to_contain_text(["tombstone", "binary, 1 byte ff"])
+    click(page, "Follow")
+    click(page, "Older")
+    expect(rows).to_have_count(2)
 
-        page.get_by_role("searchbox").fill("<B>te")
-        expect(page.locator("#paging")).to_contain_text("1 match in all 52 records.")
-        click(page, "Edit and resend")
-        value.fill(value.input_value().replace("Tee", "Tea"))
-        click(page, "Send")
-        expect(rows).to_contain_text(['"<b>Tea</b>", "price": 19.90', "<b>Tee</b>"])
+    page.get_by_role("searchbox").fill("<B>te")
+    expect(page.locator("#paging")).to_contain_text("1 match in all 52 records.")
+    click(page, "Edit and resend")
+    value.fill(value.input_value().replace("Tee", "Tea"))
+    click(page, "Send")
+    expect(rows).to_contain_text(['"<b>Tea</b>", "price": 19.90', "<b>Tee</b>"])
 
-        with closing(Consumer({**config, "group.id": "billing"})) as consumer:
-            consumer.committed([TopicPartition("orders", 0)], 60)  # unlike a commit, it waits for a new coordinator
-            consumer.commit(offsets=[TopicPartition("orders", 0, 53)], asynchronous=False)
-        expect(selected).to_contain_text("committed past it")
-        click(page, "Move a group to here…")
-        expect(dialog).to_contain_text("reads 1 offset again")
-        click(page, "Reset offsets")
-        expect(selected).to_contain_text("resumes at it")
+    with closing(Consumer({**config, "group.id": "audit"})) as consumer:
+        consumer.committed([TopicPartition("orders", 0)], 60)  # unlike a commit, it waits for a new coordinator
+        consumer.commit(offsets=[TopicPartition("orders", 0, 53)], asynchronous=False)
+    expect(selected).to_contain_text("committed past it")
+    click(page, "Move a group to here…")
+    expect(dialog).to_contain_text("reads 1 offset again")
+    click(page, "Reset offsets")
+    expect(selected).to_contain_text("resumes at it")
 
-        selected.locator("tr", has_text="leader").get_by_role("button").click()
-        page.get_by_role("menuitem", name="Kill the process dies").click()
-        expect(selected.locator("tr", has_text="killed")).to_contain_text("stored when last seen")
-        expect(selected.locator("tr", has_text="leader")).to_contain_text("✔ stored")
-        assert page.evaluate(_SERIOUS) == errors == []
+    selected.locator("tr", has_text="leader").get_by_role("button").click()
+    page.get_by_role("menuitem", name="Kill the process dies").click()
+    expect(selected.locator("tr", has_text="killed")).to_contain_text("stored when last seen")
+    expect(selected.locator("tr", has_text="leader")).to_contain_text("✔ stored")
+    assert page.evaluate(_SERIOUS) == []
+
+    click(page, "Edit and resend")
+    click(page, "Send")
+    expect(dialog).to_contain_text("The record was not stored")
+    expect(dialog).not_to_contain_text("Look for it")
+    page.get_by_label("acks").select_option("1")
+    click(page, "Send")
+    expect(selected).to_contain_text("The leader has stored it, but it is not committed.")
+    fencepost("heal")

@@ -75,6 +75,11 @@ partition_key = lru_cache(maxsize=4096)(TopicPartition)
 """`TopicPartition`, several times cheaper for code that needs one per record."""
 
 
+def is_internal_topic(topic: str) -> bool:
+    """Whether a topic is one of the coordinators'. As in Kafka, a user's topic may also begin with `__`."""
+    return topic in ("__consumer_offsets", "__share_group_state", "__transaction_state")
+
+
 def check_topic_name(name: str) -> None:
     """Raise KafkaError(INVALID_TOPIC_EXCEPTION) for a name that Kafka does not allow."""
     problem = ""

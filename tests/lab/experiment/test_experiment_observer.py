@@ -14,7 +14,7 @@ from fencepost.scenario import make_plan, run_in_simulation
 SECOND = 1_000_000
 
 
-def observed(step, duration, **producer):
+def observed(step, duration, *later_steps, **producer):
     """Return the recording of a simulated run, and the run's result."""
     document = {
         "lab": "v2",
@@ -22,7 +22,7 @@ def observed(step, duration, **producer):
         "duration": duration,
         "cluster": {"brokers": 2, "controllers": 1, "topics": {"t": {"replicas": [["b1", "b2"]]}}},
         "clients": {"p1": {"produce": "t", "rate": "2/s", "acks": "all", **producer}},
-        "steps": [{"id": "fault", **step}],
+        "steps": [{"id": "fault", **step}, *later_steps],
     }
     run = run_in_simulation(make_plan(document), 1, "", is_hashing=False)
     model, recording = TraceModel(ClusterState(), keeps_details=False, follows_reads=False), ExperimentRecording()
@@ -42,6 +42,29 @@ def test_retries_count_as_duplicates_only_if_they_are_stored_again(is_idempotent
     step = {"at": "1s", "lose-reply": "b1", "apis": ["Produce"], "count": 1}
     recording, result = observed(step, "3s", config={"enable.idempotence": is_idempotent})
     assert sum(recording.duplicates.values()) == result.duplicates == duplicates
+
+
+@pytest.mark.thorough
+def test_operations_are_recorded_once_and_relative_to_their_logs():
+    reset = {"group": "g", "topic": "t", "partition": 0}
+    done_and_recorded = [
+        ("reset-offsets", reset | {"to": 0}, reset | {"to": "earliest"}),
+        ("reset-offsets", reset | {"to": 7}, reset | {"to": "latest", "lag": 3}),
+        ("reset-offsets", reset | {"to": "latest", "lag": 2}, None),
+        ("delete-records", {"partition": "t-0", "before": 4}, {"partition": "t-0", "keep": 6}),
+        ("delete-records", {"partition": "t-0", "keep": 1}, None),
+        ("delete-records", {"partition": "t-0"}, None),
+        ("add-partitions", {"topic": "t", "total": 3}, None),
+        ("add-partitions", {"topic": "t", "total": 4}, None),
+        ("delete-topic", {"topic": "t"}, None),
+        ("create-topic", {"topic": "t", "partitions": 2, "replication-factor": 2}, None),
+    ]
+    steps = [{"id": f"s{i}", "at": f"{i + 2}s", verb: done} for i, (verb, done, _) in enumerate(done_and_recorded)]
+    restart = {"id": "replay", "at": "12s", "kill": "b2", "for": "1s"}
+    recording, _ = observed(steps[0], "15s", *steps[1:], restart, rate="20/s", count=10)
+    assert [(operation.verb, operation.arguments) for operation in recording.operations[1:]] == [
+        (verb, recorded or done) for verb, done, recorded in done_and_recorded
+    ]
 
 
 @pytest.mark.thorough

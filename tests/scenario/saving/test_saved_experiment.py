@@ -8,13 +8,14 @@ from fencepost.analysis.outages.observed_waits import ObservedWaits, SecondOfWai
 from fencepost.lab.experiment.recording import (
     ClusterLayout,
     ExperimentRecording,
+    ObservedOperation,
     ObservedReader,
     ObservedWriter,
     TopicLayout,
 )
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 from fencepost.scenario.saving.document import saved_experiment
-from fencepost.scenario.saving.outcome import comparison_lines, not_simulated
+from fencepost.scenario.saving.outcome import comparison_lines, not_simulated, simulated
 from fencepost.scenario.saving.period import saved_period
 
 NODES = [{"name": "c1", "roles": ["controller"]}, *({"name": f"b{number}", "roles": ["broker"]} for number in (1, 2))]
@@ -92,6 +93,54 @@ def test_sample_producer_keeps_its_acks_and_their_changes():
     experiment, plan = save(KILL, samples=[(1, sample("all")), (50, sample("1")), (104, sample("all", 5))])
     assert plan.scenario.clients["shop"].acks == 1
     assert experiment.document["steps"][1]["reconfigure"] == {"client": "shop", "acks": "all", "rate": "5/s"}
+
+
+def operation(at_s, verb, topic="orders", **arguments):
+    return ObservedOperation(
+        at_s, topic, verb, arguments if verb == "delete-records" else {"topic": topic, **arguments}
+    )
+
+
+def test_changes_by_other_tools_are_steps_or_listed():
+    operations = [
+        operation(50, "delete-records", partition="orders-0"),
+        operation(101, "add-partitions", total=2),
+        operation(102, "delete-topic", "scratch"),
+        operation(103, "delete-topic"),
+        operation(104, "create-topic", partitions=1),
+        operation(300, "reset-offsets", group="g", to="earliest"),
+    ]
+    unseen = fault({"delete-records": {"partition": "orders-0", "before": 96}})
+    configs = [(104, "orders", {"retention.ms": "5000"})]
+    experiment, plan = save(unseen, now_s=400, operations=operations, config_changes=configs)
+    assert [step.verb for step in plan.steps] == ["add-partitions", "delete-topic", "create-topic"]
+    assert experiment.document["steps"][-1]["create-topic"]["config"] == {"retention.ms": "5000"}
+    for omitted in ("scratch", "1 later change by other tools: reset-offsets", "f1, delete-records"):
+        assert sum(omitted in line for line in experiment.omissions) == 1
+
+
+def test_kill_names_only_the_sample_consumer_that_was_running():
+    rows = [[{"name": "billing", "topic": "orders", "group": "billing"}], []]
+    samples = [(at_s, rows[number % 2]) for number, at_s in enumerate((50, 101, 102, 110, 111))]
+    experiment, _ = save(KILL, fault({"kill": "billing"}, ["billing"], 104, 115), samples=samples)
+    assert [step["kill"] for step in experiment.document["steps"] if "kill" in step] == ["b2", "billing-2"]
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("last_seen_s", [99.9, 103], ids=["gone", "returns"])
+def test_group_has_no_members_when_the_scenario_resets_it(last_seen_s):
+    reset = operation(100, "reset-offsets", group="g", to="earliest")
+    readers = [ObservedReader("app", "orders", "g", "classic", 50, last_seen_s)]
+    experiment, _ = save(fault({"reset-offsets": reset.arguments}), now_s=103, operations=[reset], readers=readers)
+    assert simulated(experiment).verdict == ["The saved scenario's verdict is PASS."]
+
+
+@pytest.mark.thorough
+def test_file_opens_with_its_verdict_and_the_reason():
+    refused = operation(100, "delete-records", partition="orders-0", before=9600)
+    experiment, _ = save(fault({"delete-records": refused.arguments}), now_s=101, operations=[refused])
+    comments, _ = simulated(experiment).text.split("\n\n", 1)
+    assert comments.startswith("# The saved scenario's verdict is INCONCLUSIVE.\n# This scenario does not pass.")
 
 
 def test_rate_ignores_an_outage_and_follows_a_change():

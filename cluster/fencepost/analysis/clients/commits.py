@@ -24,6 +24,7 @@ from fencepost.base.key_hash import key_hash
 from fencepost.base.trace.events import CoordinatorLoaded, Traced
 from fencepost.base.trace.faults import OffsetsReset
 from fencepost.base.trace.groups import (
+    OffsetCommitted,
     OffsetLoaded,
     OffsetRemoved,
     TxnOffsetCommitted,
@@ -63,6 +64,11 @@ class GroupCursors:
         if existing is None:
             existing = self.cursors[key][group] = ReadCursor(group, key)
         return existing
+
+    def is_reset(self, event: OffsetCommitted) -> bool:
+        """Whether the commit that was just applied is an operator's, and not a consumer's."""
+        commit = self.cursor(event.group, event.topic, event.partition).commits.latest
+        return commit is not None and commit.is_by_operator
 
     def _log(self, key: TopicPartition, node: str = "") -> PartitionLog | None:
         """Return the log that a node leads or has led in a partition, or else the partition's latest log."""

@@ -110,13 +110,16 @@ class RecordRange(Struct):
         """Whether these records were fetched because the group's own consumer went back to them.
 
         `change` is the latest jump of the position before these records. It must have gone back over the first of them:
-        a jump from 10 to 5 explains a range that begins at 5 to 9.
+        a jump from 10 to 5 explains a range that begins at 5 to 9. After an operator's reset, the jump was the reset's,
+        and the consumer only resumes there.
 
         A Fetch request names no group, so an apparent jump may really be an unrelated consumer with the same client ID.
         That is suspected if the jump looks like a seek or a repeated fetch, and came from another instance than the
         previous fetch, although the partition has no new owner.
         """
         change = self.change
+        if change is not None and change.cause == "operator-reset":
+            return change.offset <= self.first
         if change is None or not change.offset <= self.first < change.previous:
             return False
         is_unexplained = change.cause in ("seek", "refetch")

@@ -17,7 +17,7 @@ from msgspec.structs import replace
 from fencepost.analysis.cluster.entities import ObservedGroup
 from fencepost.analysis.cluster.faults import sides_of
 from fencepost.analysis.cluster.wording import count, listed, span
-from fencepost.base.ids import NO_NODE
+from fencepost.base.ids import NO_NODE, is_internal_topic
 from fencepost.base.trace import clients, events, faults, gaps, groups, log_dirs, restarts, shares, transactions
 from fencepost.base.trace.event import Traced, TraceEvent
 from fencepost.base.units import US_PER_SECOND
@@ -59,9 +59,14 @@ def phrase(event: TraceEvent, name: Name) -> Phrase | None:
     """Describe an event. `name` returns a node's name for its ID."""
     describe = _TEXTS.get(type(event))
     description = None if describe is None else describe(event, name)
-    if description is not None and description.weight and getattr(event, "topic", "").startswith("__"):
+    if description is not None and description.weight and is_internal_topic(getattr(event, "topic", "")):
         return replace(description, weight=ROUTINE)
     return description
+
+
+def reset_phrase(event: groups.OffsetCommitted) -> Phrase:
+    """Describe a commit that an operator made."""
+    return Phrase(f"resets group {event.group} to offset {event.offset} of {_partition(event)}", MAJOR, "lab")
 
 
 def concerns(traced: Traced) -> str:

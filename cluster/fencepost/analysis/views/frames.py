@@ -14,7 +14,7 @@ from typing import Any
 
 from fencepost.analysis.clients.trace_model import TraceModel
 from fencepost.analysis.cluster.deleted_names import DeletedNames
-from fencepost.analysis.cluster.event_text import Phrase, concerns, phrase, sentence
+from fencepost.analysis.cluster.event_text import Phrase, concerns, phrase, reset_phrase, sentence
 from fencepost.analysis.cluster.handlers import Handler
 from fencepost.analysis.cluster.setting import ClientSetting, Setting
 from fencepost.analysis.cluster.state import ClusterState
@@ -43,6 +43,7 @@ from fencepost.base.trace.clients import (
 )
 from fencepost.base.trace.event import Traced, TraceEvent, event_classes
 from fencepost.base.trace.events import DiskFailed, PartitionMetadataApplied, StepFired
+from fencepost.base.trace.groups import OffsetCommitted
 from fencepost.base.trace.log_dirs import ReplicaPlaced
 from fencepost.base.trace.messages import MessageArrived, MessageLost
 from fencepost.base.trace.shares import ShareEvent
@@ -235,7 +236,11 @@ class Frames:
             self._messages += self._implied.on_event(traced)
         if type(event) is StepFired:
             event = self._out.without_absent(event)
-        if (described := phrase(event, cluster.name)) is not None:
+        if type(event) is OffsetCommitted and self.ledger.reads.is_reset(event):
+            described: Phrase | None = reset_phrase(event)
+        else:
+            described = phrase(event, cluster.name)
+        if described is not None:
             self._phrases.append(described)
             if described.weight:
                 self._out.frame.about[concerns(traced)] = None

@@ -101,7 +101,8 @@ def _save_experiment(file: Path, name: str, cluster: str, last_s: float | None) 
     saved = simulated(experiment)
     write_named(file, saved.text)
     notes = [line for note in saved.notes for line in wrapped(note, 0, 2)]
-    typer.echo("\n".join([*saved.comparison, "", *notes, ""]))
+    verdict = [line for remark in saved.verdict for line in wrapped(remark, 0, 2)]
+    typer.echo("\n".join([*saved.comparison, "", *notes, "", *verdict]))
     typer.echo(f"Next: fencepost run {shlex.quote(str(file))} --why")
 
 

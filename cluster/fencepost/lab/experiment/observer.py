@@ -14,13 +14,14 @@ from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.analysis.outages.write_waits import CLOSE_NOTICED_US
 from fencepost.analysis.views.headline.monitor import PartitionMonitor
 from fencepost.analysis.views.headline.status import Condition
-from fencepost.base.ids import NO_NODE, TopicPartition
+from fencepost.base.ids import NO_NODE, TopicPartition, is_internal_topic
 from fencepost.base.own_clients import OWN_CLIENTS
 from fencepost.base.trace import events
 from fencepost.base.trace.events import Traced
 from fencepost.base.trace.gaps import TraceInterrupted, TraceResumed
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.experiment.duplicates import DuplicateCounter
+from fencepost.lab.experiment.operations import OperationObserver
 from fencepost.lab.experiment.recording import ClusterLayout, ExperimentRecording, ObservedWriter, TopicLayout
 from fencepost.lab.experiment.traffic import TrafficObserver
 from fencepost.rpc.inspect_pb2 import Activity
@@ -59,6 +60,7 @@ class ExperimentObserver:
         self.monitor = PartitionMonitor(model)
         self.monitor.include_committed()
         self.traffic = TrafficObserver(model, self.monitor.waits, recording, self.origin_s, now_s)
+        OperationObserver(model, recording, self.origin_s, self.traffic)
         self._duplicates = DuplicateCounter(model.ledger, recording, self.origin_s)
         self._lost: dict[TopicPartition, int] = {}
         self._silenced: dict[TopicPartition, tuple[str, tuple[str, ...]]] = {}
@@ -111,7 +113,7 @@ class ExperimentObserver:
         for key, partition in self._cluster.partitions.items():
             leader = self._cluster.acting_leader(key)
             is_seen = leader is not None and self._cluster.node(leader.node).state != "unreachable"
-            if not is_seen and partition.led.end and not key.topic.startswith("__"):
+            if not is_seen and partition.led.end and not is_internal_topic(key.topic):
                 return True
         return False
 
@@ -200,7 +202,7 @@ class ExperimentObserver:
             return
         for key, partition in self._cluster.partitions.items():
             replica = partition.replicas.get(event.target)
-            if replica is not None and replica.role == "leader" and not key.topic.startswith("__"):
+            if replica is not None and replica.role == "leader" and not is_internal_topic(key.topic):
                 self._recording.leader_silenced_s = self._seconds(traced.time_us)
                 if replica.leader_epoch >= partition.acting_epoch:
                     self._silenced[key] = event.target, tuple(self._cluster.named(replica.isr))
@@ -218,7 +220,7 @@ class ExperimentObserver:
 
     def _count_lost(self, key: TopicPartition, node: str) -> None:
         leader = self._cluster.replica(node, key)
-        if leader is None or key.topic.startswith("__"):
+        if leader is None or is_internal_topic(key.topic):
             return
         self.monitor.count_lost(self._cluster.partitions[key], leader)
         loss = self.monitor.loss(key)

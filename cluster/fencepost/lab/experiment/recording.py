@@ -87,6 +87,16 @@ class ObservedReader:
 
 
 @dataclass(slots=True)
+class ObservedOperation:
+    """A change of a topic, its records or a group's offsets in it, as the verb and the arguments of a step."""
+
+    at_s: float
+    topic: str
+    verb: str
+    arguments: dict[str, Any]
+
+
+@dataclass(slots=True)
 class ExperimentRecording:
     """The lists are in order of time."""
 
@@ -94,6 +104,7 @@ class ExperimentRecording:
     layouts: list[ClusterLayout] = field(default_factory=list)
     config_changes: list[tuple[float, str, dict[str, str | None]]] = field(default_factory=list)
     """When which configs of a topic changed, by whatever tool."""
+    operations: list[ObservedOperation] = field(default_factory=list)
     samples: list[tuple[float, list[dict[str, Any]]]] = field(default_factory=list)
     """The rows of the sample clients after each change."""
     writers: list[ObservedWriter] = field(default_factory=list)
@@ -123,7 +134,7 @@ class ExperimentRecording:
         self.writers = [writer for writer in self.writers if is_kept(writer.first_s, writer.last_s)]
         self.readers = [reader for reader in self.readers if is_kept(reader.first_s, reader.last_s)]
         self.losses = [(at_s, records) for at_s, records in self.losses if is_kept(at_s, at_s)]
-        self.config_changes = [change for change in self.config_changes if is_kept(change[0], change[0])]
+        self._release_changes(is_kept)
         self.read_waits_s = kept(self.read_waits_s)
         self.duplicates = kept(self.duplicates)
         for writer in self.writers:
@@ -131,7 +142,7 @@ class ExperimentRecording:
             writer.waits.release(is_kept)
 
     def release_between_experiments(self, changed_s: float, now_s: float, is_known: Callable[[str], bool]) -> None:
-        """Release config changes, and the clients of topics that are no longer known, without waiting for an hour.
+        """Release changes of topics, and the clients of topics that are no longer known, without waiting for an hour.
 
         Call it only after `RETENTION_S` without a fault. Until then, one scenario can span that fault and the next.
         """
@@ -144,7 +155,11 @@ class ExperimentRecording:
 
         self.writers = list(filter(is_client_kept, self.writers))
         self.readers = list(filter(is_client_kept, self.readers))
+        self._release_changes(is_kept)
+
+    def _release_changes(self, is_kept: Callable[[float, float], bool]) -> None:
         self.config_changes = [change for change in self.config_changes if is_kept(change[0], change[0])]
+        self.operations = [operation for operation in self.operations if is_kept(operation.at_s, operation.at_s)]
 
 
 def _is_of_experiment(first_s: float, last_s: float, changed_s: float) -> bool:

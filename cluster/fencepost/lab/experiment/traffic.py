@@ -16,6 +16,7 @@ from fencepost.analysis.outages.write_waits import AttemptWait, WriteWaits
 from fencepost.base.ids import TopicPartition
 from fencepost.base.own_clients import OWN_CLIENTS
 from fencepost.base.trace.events import TopicDeleted, Traced
+from fencepost.base.trace.groups import OffsetCommitted
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.experiment.recording import ExperimentRecording, ObservedReader, ObservedWriter
 from fencepost.rpc.inspect_pb2 import Activity
@@ -108,6 +109,12 @@ class TrafficObserver:
     def is_known(self, topic: str) -> bool:
         """Whether a topic exists, or was deleted and is not forgotten yet."""
         return (topic, 0) in self._cluster.partitions or topic in self._cluster.incarnations.deleted
+
+    def is_manual_commit(self, event: OffsetCommitted) -> bool:
+        """Whether a commit may be that of a consumer that assigns its own partitions, and so is not a member."""
+        observed = self._cluster.observed.get(event.client)
+        reads_outside_group = self._groups.get((event.client, event.topic), event.group) != event.group
+        return reads_outside_group and observed is not None and bool(observed.connections)
 
     def forget_before(self, time_s: float) -> None:
         """Release the clients that were last seen before a time, and those that the recording has released."""

@@ -147,6 +147,13 @@ class DeleteRecords(Strict):
 
     partition: _Partition
     before: int | None = Field(None, ge=0, description="first offset to keep; by default all records are deleted")
+    keep: int | None = Field(None, ge=0, description="number of the newest offsets to keep, instead of `before`")
+
+    @model_validator(mode="after")
+    def _one_bound(self) -> Self:
+        if self.before is not None and self.keep is not None:
+            raise ValueError("write either before or keep")
+        return self
 
 
 class ResetOffsets(Strict):
@@ -156,6 +163,13 @@ class ResetOffsets(Strict):
     topic: _Topic
     to: Annotated[str | int, BeforeValidator(_position)] = Field(description="earliest, latest or an offset")
     partition: int | None = Field(None, ge=0, description="one partition's number; all by default")
+    lag: int | None = Field(None, ge=0, description="with `to: latest`, how many offsets before the end")
+
+    @model_validator(mode="after")
+    def _lag_counts_from_the_end(self) -> Self:
+        if self.lag is not None and self.to != "latest":
+            raise ValueError("lag needs to: latest")
+        return self
 
 
 class PermissionChange(Strict):

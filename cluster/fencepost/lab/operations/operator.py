@@ -175,7 +175,7 @@ class Operator:
                 async with self._turns.setdefault((type(operation), operation.topic), asyncio.Lock()):
                     await self._change_topic(router, operation, partition_count)
             case models.DeleteRecords():
-                await self._delete_records(router, TopicPartition.parse(operation.partition), operation.before)
+                await self._delete_records(router, operation)
             case models.ResetOffsets():
                 await self._reset_offsets(router, operation)
             case models.AddController():
@@ -289,11 +289,12 @@ class Operator:
         if not allows_unnamed:
             await router.request(ApiKey.CREATE_ACLS, {"creations": acls.entries_for(operation)})
 
-    async def _delete_records(self, router: Router, partition: TopicPartition, before: int | None) -> None:
+    async def _delete_records(self, router: Router, operation: models.DeleteRecords) -> None:
+        partition, before = TopicPartition.parse(operation.partition), operation.before
         end = await _offset(router, partition, "latest")
         if before is not None and before > end:  # checked here, or the trace would announce a deletion that fails
             raise Rejected(ErrorCode.OFFSET_OUT_OF_RANGE, f"{partition} ends at offset {end}")
-        offset = end if before is None else before
+        offset = max(0, end - (operation.keep or 0)) if before is None else before
         self._target.emit(LAB, RecordsDeleted(*partition, offset))
         request = {**_for_partition(partition, offset=offset), **_TIMEOUT}
         await router.request(ApiKey.DELETE_RECORDS, request, router.to_leader(partition))
@@ -305,7 +306,8 @@ class Operator:
         for index in await router.partitions(topic) if operation.partition is None else [operation.partition]:
             ends = {end: await _offset(router, TopicPartition(topic, index), end) for end in _TIMESTAMPS}
             # Like kafka-consumer-groups, move an offset outside the log to its nearest end.
-            offsets[index] = ends[to] if isinstance(to, str) else min(max(to, ends["earliest"]), ends["latest"])
+            wanted = ends[to] - (operation.lag or 0) if isinstance(to, str) else to
+            offsets[index] = min(max(wanted, ends["earliest"]), ends["latest"])
         partitions = [{"partition_index": index, "committed_offset": offset} for index, offset in offsets.items()]
         request = {"group_id": group, "member_id": "", "topics": [{"name": topic, "partitions": partitions}]}
         try:

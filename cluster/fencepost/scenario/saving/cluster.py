@@ -46,7 +46,7 @@ def first_layout(recording: ExperimentRecording, period: SavedPeriod) -> Cluster
 
 
 def users_topics(layout: ClusterLayout) -> dict[str, TopicLayout]:
-    """Return all but the internal topics."""
+    """Return the topics that a scenario's checks cover, which are those whose names do not look internal."""
     return {name: topic for name, topic in layout.topics.items() if not name.startswith("__")}
 
 
@@ -102,7 +102,8 @@ def _topic(draft: ScenarioDraft, name: str, topic: TopicLayout) -> dict[str, Any
     can_lose_old_records = any(
         BY_VERB[fault["verb"]].group == "disk" or fault["verb"] == "power-off" for fault in faults
     )
-    if topic.records and can_lose_old_records:
+    reaches_old_records = any("delete-records" in step or "reset-offsets" in step for step in draft.steps)
+    if topic.records and (can_lose_old_records or reaches_old_records):
         keys["records"] = min(topic.records, _EXISTING_RECORDS_MAX)
         draft.assumptions.append(f"{name} starts with {keys['records']} records that were written just now.")
     if any(fault["verb"] == "elect" for fault in faults):

@@ -10,6 +10,7 @@ import msgspec
 
 from fencepost.analysis.cluster.wording import count, listed
 from fencepost.base.fault_catalogue import BY_VERB
+from fencepost.base.ids import is_internal_topic
 from fencepost.lab.experiment.recording import PAUSE_MAX_S, ClusterLayout, ExperimentRecording, TopicLayout
 from fencepost.lab.supervisor.client import send_command
 from fencepost.scenario.errors import ScenarioError
@@ -18,8 +19,9 @@ from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.saving.cluster import cluster_section, first_layout, is_saved_config, users_topics
 from fencepost.scenario.saving.consumers import add_consumers
 from fencepost.scenario.saving.draft import ScenarioDraft, seconds_text
+from fencepost.scenario.saving.operations import OBSERVED_VERBS, add_operations
 from fencepost.scenario.saving.outcome import SavedExperiment
-from fencepost.scenario.saving.period import FaultRow, SavedPeriod, began_s, is_active, saved_period
+from fencepost.scenario.saving.period import FaultRow, SavedPeriod, began_s, ended_s, is_active, saved_period
 from fencepost.scenario.saving.producers import ASSUMED_RATE, add_producers
 from fencepost.scenario.saving.waits import longest_wait
 
@@ -53,18 +55,16 @@ def saved_experiment(
         draft.assumptions.append("The topic orders. The cluster has none.")
     topics = users_topics(layout)
     add_producers(draft, recording, topics)
+    add_operations(draft, recording, topics)
     add_consumers(draft, recording, topics)
     _add_stand_ins(draft, nodes, next(iter(topics)))
     for fault in period.faults:
         _add_fault(draft, fault)
-    for at_s, topic, changed in recording.config_changes:
-        if period.begin_s <= at_s <= period.end_s and topic in topics:
-            draft.add_step("configure", period.scenario_s(at_s), {"config": {"topic": topic, "set": changed}})
-    last_step_s = period.times_s[-2]
+    last_step_s = max(draft.last_step_s, period.scenario_s(period.times_s[-2]))
     document: Document = {
         "lab": "v2",
         "name": name,
-        "duration": seconds_text(round(max(period.scenario_s(period.end_s), period.scenario_s(last_step_s) + 1), 1)),
+        "duration": seconds_text(round(max(period.scenario_s(period.end_s), last_step_s + 1), 1)),
         "cluster": cluster_section(draft, layout, status),
         "clients": draft.clients,
     }
@@ -102,31 +102,36 @@ def _add_stand_ins(draft: ScenarioDraft, nodes: Collection[str], topic: str) -> 
 def _add_fault(draft: ScenarioDraft, fault: FaultRow) -> None:
     kind, step = BY_VERB[fault["verb"]], dict(fault["step"])
     argument = step[kind.verb]
+    is_recreation = kind.verb == "create-topic" and any(
+        saved.get("create-topic", {}).get("topic") == argument["topic"] for saved in draft.steps
+    )
+    if kind.verb in OBSERVED_VERBS or is_recreation or (kind.verb == "config" and "topic" in argument):
+        return  # the recording has each change of a topic, also those of other tools
     if kind.verb in ("add-broker", "create-topic"):
         draft.omissions.append(f"The step {fault['id']}, {kind.verb}. What it added is there from the start.")
         return
-    if kind.verb == "config" and "topic" in argument:
-        return  # the recording has each change of a topic, also those of other tools
     if kind.verb == "config" and "group" not in argument and not all(map(is_saved_config, argument["set"])):
         draft.omissions.append(f"The step {fault['id']}, which changes security settings.")
         return
+    at_s, until_s = draft.period.scenario_s(began_s(fault)), draft.period.scenario_s(ended_s(fault))
+    # A process must exist when it is killed or paused. Other faults also hit a client that starts later.
+    last_start_s = at_s if kind.group == "process" else until_s
+
+    def workloads(clients: Sequence[str]) -> list[str]:
+        return [name for client in clients for name in draft.workloads_of(client, at_s, last_start_s)]
+
     if kind.takes == "sides":
-        step[kind.verb] = [_with_workloads(draft, side) for side in argument]
+        step[kind.verb] = [",".join(workloads(side.split(","))) for side in argument]
     elif kind.takes != "operation":
-        step[kind.verb] = " -> ".join(_with_workloads(draft, end) for end in argument.split(" -> "))
+        step[kind.verb] = " -> ".join(",".join(workloads(end.split(","))) for end in argument.split(" -> "))
     if clients := fault["options"].get("clients"):
-        step["clients"] = [name for client in clients for name in draft.workloads.get(client, [client])]
-    at_s = draft.period.scenario_s(began_s(fault))
+        step["clients"] = workloads(clients)
     step.pop("for", None)
     if kind.is_lasting and not is_active(fault):
-        step["for"] = seconds_text(draft.period.scenario_s(fault["ended_ms"] / 1000) - at_s)
+        step["for"] = seconds_text(until_s - at_s)
     if kind.counts_hits or kind.verb in ("rolling-restart", "bit-rot", "damage", "start", "resume"):
         step["optional"] = True  # the workloads' requests, files and timing differ from the recorded ones
     draft.add_step(fault["id"], at_s, step)
-
-
-def _with_workloads(draft: ScenarioDraft, names: str) -> str:
-    return ",".join(workload for name in names.split(",") for workload in draft.workloads.get(name, [name]))
 
 
 def _valid_steps(draft: ScenarioDraft, document: Document) -> list[dict[str, Any]]:
@@ -164,14 +169,20 @@ def _note_differences(draft: ScenarioDraft, first: ClusterLayout, last: ClusterL
     verbs = {fault["verb"] for fault in period.faults}
     if "power-off" in verbs:
         draft.assumptions.append("The seed decides how much unsynced data survives a power loss.")
+    topics = users_topics(first)
+    if reserved := [name for name in first.topics if name not in topics and not is_internal_topic(name)]:
+        draft.omissions.append(f"{listed(reserved)}. A scenario treats a name that begins with __ as internal.")
+    deleted = [step["delete-topic"]["topic"] for step in draft.steps if "delete-topic" in step]
     moved = [
-        name for name, topic in users_topics(first).items() if last.topics.get(name, topic).replicas != topic.replicas
+        name
+        for name, topic in topics.items()
+        if name not in deleted and last.topics.get(name, topic).replicas[: len(topic.replicas)] != topic.replicas
     ]
-    if moved and verbs.isdisjoint(("reassign", "add-partitions")):
-        draft.omissions.append(f"Changes that other tools made to the partitions of {listed(moved)}.")
+    if moved and "reassign" not in verbs:
+        draft.omissions.append(f"The reassignments that other tools made in {listed(moved)}.")
     if first.configs != last.configs:
         draft.omissions.append("Changes that other tools made to broker configs.")
-    draft.omissions.append("Record contents, committed offsets, security, and earlier quotas and per-broker configs.")
+    draft.omissions.append("Record contents, security, and earlier committed offsets, quotas and per-broker configs.")
 
 
 def _is_loss_complete(recording: ExperimentRecording, period: SavedPeriod, lost: int) -> bool:

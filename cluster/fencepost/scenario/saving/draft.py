@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Collection
 from itertools import count
+from math import inf
 from typing import Any
 
 from fencepost.base.own_clients import RESERVED_NAMES
@@ -27,6 +28,8 @@ class ScenarioDraft:
         self.clients: dict[str, dict[str, Any]] = {}
         self.workloads: dict[str, list[str]] = {}
         """The names in `clients` that stand for each client ID."""
+        self.lifetimes_s: dict[str, tuple[float, float]] = {}
+        """When each consumer starts and stops."""
         self.assumptions: list[str] = []
         self.omissions: list[str] = []
         self._steps: list[tuple[float, dict[str, Any]]] = []
@@ -36,6 +39,24 @@ class ScenarioDraft:
     def steps(self) -> list[dict[str, Any]]:
         """The steps in order of time."""
         return [step for _, step in sorted(self._steps, key=lambda timed: timed[0])]
+
+    @property
+    def last_step_s(self) -> float:
+        """The time of the last step, or 0."""
+        return max((at_s for at_s, _ in self._steps), default=0)
+
+    def resets_s(self, group: str) -> list[float]:
+        """Return the times at which a step resets a group's offsets, in order."""
+        return sorted(at_s for at_s, step in self._steps if step.get("reset-offsets", {}).get("group") == group)
+
+    def workloads_of(self, client_id: str, from_s: float, until_s: float) -> list[str]:
+        """Return the workloads that stand for a client ID in a period, or all of them if none runs then."""
+        workloads, running = self.workloads.get(client_id, [client_id]), []
+        for name in workloads:
+            starts_s, stops_s = self.lifetimes_s.get(name, (0, inf))
+            if starts_s <= until_s and from_s < stops_s:
+                running.append(name)
+        return running or workloads
 
     def add_client(self, client_id: str, keys: dict[str, Any]) -> str:
         """Add a workload, and return its name. A client ID can be any text, and several clients can share it."""

@@ -19,7 +19,7 @@ from fencepost.analysis.report.layout import wrapped
 from fencepost.base.plain_text import shown
 from fencepost.lab.errors import LabError
 from fencepost.scenario import ScenarioError, make_plan, run_in_simulation
-from fencepost.scenario.saving.expectations import scenario_text
+from fencepost.scenario.saving.expectations import with_expectations
 
 _WAIT = Figure("wait")
 _DUPLICATES = Figure("duplicates")
@@ -52,8 +52,9 @@ class SavedExperiment:
 
 @dataclass(frozen=True, slots=True)
 class SavedScenario:
-    """A file's content: the lines that compare the outcomes, the assumptions and omissions, and the YAML."""
+    """A file's content: its verdict with the reasons, both outcomes, the assumptions and omissions, and the YAML."""
 
+    verdict: list[str]
     comparison: list[str]
     notes: list[str]
     body: str
@@ -61,7 +62,7 @@ class SavedScenario:
     @property
     def text(self) -> str:
         """The whole file. The web UI displays the comments before its first blank line."""
-        comments = [f"# {line}".rstrip() for line in (*self.comparison, "", *self.notes)]
+        comments = [f"# {line}".rstrip() for line in (*self.verdict, *self.comparison, "", *self.notes)]
         return "\n".join([*comments, "", self.body])
 
 
@@ -72,15 +73,16 @@ def simulated(experiment: SavedExperiment) -> SavedScenario:
         result = run_in_simulation(plan, plan.scenario.seed, "").result
     except (ScenarioError, LabError) as error:
         return not_simulated(experiment, str(error))
-    return SavedScenario(comparison_lines(experiment, result), _notes(experiment), scenario_text(plan, result))
+    verdict, remarks, body = with_expectations(plan, result)
+    lines = [f"The saved scenario's verdict is {verdict.word}.", *map(_one_line, remarks)]
+    return SavedScenario(lines, comparison_lines(experiment, result), _notes(experiment), body)
 
 
 def not_simulated(experiment: SavedExperiment, reason: str) -> SavedScenario:
     """Return the scenario without an outcome."""
     body = yaml.safe_dump(experiment.document, sort_keys=False, width=120)
-    return SavedScenario(
-        [_one_line(f"It was not simulated, so its outcome may differ: {reason}")], _notes(experiment), body
-    )
+    verdict = _one_line(f"It was not simulated, so its outcome may differ: {reason}")
+    return SavedScenario([verdict], [], _notes(experiment), body)
 
 
 def comparison_lines(experiment: SavedExperiment, result: RunResult) -> list[str]:

@@ -12,6 +12,7 @@ from fencepost.base.ids import TopicPartition
 from fencepost.base.own_clients import OPERATOR
 from fencepost.client.connection import NEWEST
 from fencepost.lab.client.kafka_client import NoResponse
+from fencepost.lab.faults.parsing import fault_request
 from fencepost.lab.supervisor.client import send_command
 from fencepost.protocol.wire import ApiKey, Fields
 from fencepost.tools.client.protocol_client import BrokerNode, ProtocolClient
@@ -114,6 +115,10 @@ class ClusterConnection(ProtocolClient):
             login = Path(self._access["data_directory"], "security", "admin.properties")
             words += ["--command-config", login if login.exists() else login.with_stem("client")]
         return shlex.join(map(str, [*words, *arguments]))
+
+    def perform(self, verb: str, **arguments: object) -> None:
+        """Make a change as an operator step, so that checks know of it and a saved scenario repeats it."""
+        send_command(self.name, "break", fault=fault_request(verb, arguments, {}))
 
     def _leader(self, key: TopicPartition) -> int:
         partition = self.layout.get(key.topic, {}).get(key.partition)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime
+from functools import partial
 from typing import Any, Literal
 
 from fencepost.base.ids import TopicPartition
@@ -160,7 +161,7 @@ class ResetGroup(ConsoleAction):
         group = describe_groups(cluster, [listing])[self.group]
         if isinstance(group, LabError):
             raise group
-        calls, is_share = GroupCalls(cluster), listing.type == SHARE
+        is_share = listing.type == SHARE
         target, options = self._target()
         notes: list[str] = []
         offsets = self._offsets(cluster, target, notes)
@@ -169,7 +170,10 @@ class ResetGroup(ConsoleAction):
         if self.execute:
             if obstacle:
                 raise usage(obstacle, remedy)
-            (ShareGroupCalls(cluster).alter_offsets if is_share else calls.commit)(self.group, offsets)
+            if is_share:
+                ShareGroupCalls(cluster).alter_offsets(self.group, offsets)
+            else:
+                self._reset(cluster, offsets)
         scope = self.topic if self.partition is None else f"{self.topic}:{self.partition}"
         arguments = "--reset-offsets", "--group", self.group, "--topic", scope, *options, "--execute"
         command = cluster.command("share-groups" if is_share else "consumer-groups", *arguments)
@@ -186,6 +190,14 @@ class ResetGroup(ConsoleAction):
             "obstacle": obstacle and f"{obstacle} {remedy}",
             "moves": [{"partition": key[1], "from": before.get(key), "to": offsets[key]} for key in sorted(offsets)],
         }
+
+    def _reset(self, cluster: ClusterConnection, offsets: _Offsets) -> None:
+        reset = partial(cluster.perform, "reset-offsets", group=self.group, topic=self.topic)
+        if self.to == "earliest":
+            reset(partition=self.partition, to="earliest")
+            return
+        for (_, number), offset in offsets.items():
+            reset(partition=number, to=offset)
 
     def _offsets(
         self, cluster: ClusterConnection, target: ResetTarget, notes: list[str]

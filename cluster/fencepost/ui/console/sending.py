@@ -5,10 +5,12 @@ from __future__ import annotations
 import shlex
 from typing import Any, Literal, NamedTuple
 
-from confluent_kafka import KafkaException, Producer
+from confluent_kafka import KafkaError, KafkaException, Producer
 from pydantic import BaseModel, Field
 
+from fencepost.base.errors import ErrorCode
 from fencepost.base.own_clients import UI_CLIENT
+from fencepost.client.errors import BEFORE_APPEND
 from fencepost.lab.client.security import require_published
 from fencepost.tools.errors import failure, reason_of, usage
 from fencepost.tools.schemas.registered_schemas import RegisteredSchema
@@ -18,7 +20,10 @@ from fencepost.ui.console.requests import ConsoleAction, Int32, TopicName
 
 _TIMEOUT_S = 15
 _NULL_MARKER = "<null>"
+_REJECTIONS = {*BEFORE_APPEND, ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.TOPIC_AUTHORIZATION_FAILED}
+"""After these errors, a record that is sent only once was not stored."""
 _REMEDIES = {
+    "NOT_ENOUGH_REPLICAS": f"acks=all needs min.insync.replicas of them. {CHECK_CLUSTER}",
     "INVALID_RECORD": "If the topic is compacted, the record needs a key.",
     "MSG_SIZE_TOO_LARGE": "Shorten it, or raise max.message.bytes under Configs.",
 }
@@ -110,11 +115,13 @@ class SendRecord(ConsoleAction):
         except KafkaException as error:
             raise usage(f"The record cannot be sent: {reason_of(error)}.", "Change it and try again.") from error
         producer.flush(2 * _TIMEOUT_S)
-        if not reports or reports[0].error():
-            error_name = reports[0].error().name() if reports else ""
-            reason = reason_of(reports[0].error()) if reports else "timed out"
-            remedy = _REMEDIES.get(error_name, f"Look for it before you send it again. {CHECK_CLUSTER}")
-            raise failure(f"The record was not acknowledged: {reason}.", remedy)
+        problem = reports[0].error() if reports else KafkaError(KafkaError._MSG_TIMED_OUT)
+        if problem and problem.code() in _REJECTIONS:
+            remedy = _REMEDIES.get(problem.name(), CHECK_CLUSTER)
+            raise failure(f"The record was not stored. {reason_of(problem)}.", remedy)
+        if problem:
+            remedy = f"Look for it before you send it again. {CHECK_CLUSTER}"
+            raise failure(f"The record was not acknowledged: {reason_of(problem)}.", remedy)
         return {"partition": reports[0].partition(), "offset": None if self.acks == "0" else reports[0].offset()}
 
     def _equivalent(

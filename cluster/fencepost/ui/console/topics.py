@@ -7,13 +7,12 @@ from typing import Any
 
 from pydantic import Field
 
-from fencepost.base.ids import TopicPartition
+from fencepost.base.ids import is_internal_topic
 from fencepost.lab.errors import LabError
-from fencepost.lab.faults.parsing import fault_request
-from fencepost.lab.supervisor.client import send_command
+from fencepost.lab.supervisor.samples import list_samples
+from fencepost.server.controller.topics import collision_key
 from fencepost.tools.admin.configs import ConfigCalls, Entity
-from fencepost.tools.admin.topic_text import INTERNAL_TOPICS
-from fencepost.tools.admin.topics import add_partitions, create_topic, delete_topics
+from fencepost.tools.admin.topics import create_topic
 from fencepost.tools.errors import failure, usage
 from fencepost.ui.console.connection import ClusterConnection
 from fencepost.ui.console.fields import DecodedField, FieldDecoder
@@ -77,6 +76,9 @@ class CreateTopic(ConsoleAction):
     def respond(self, cluster: ClusterConnection) -> dict[str, Any]:
         if self.topic in cluster.layout:
             raise usage(f"The topic {self.topic} exists.", "Choose another name.")
+        if similar := [name for name in cluster.layout if collision_key(name) == collision_key(self.topic)]:
+            cause = f"{self.topic} collides with the topic {similar[0]}, because Kafka treats '.' and '_' alike."
+            raise usage(cause, "Choose another name.")
         if self.replicas > len(cluster.names):
             raise usage("Each replica needs a broker of its own.", f"Choose at most {len(cluster.names)}.")
         if self.execute:
@@ -115,12 +117,12 @@ class ConfigureTopic(ConsoleAction):
             commands.append(cluster.command("topics", "--alter", *_only(self.topic), "--partitions", partitions))
             notes.append("Partitions cannot be removed again, and keys will map to other partitions than before.")
             if self.execute:
-                add_partitions(cluster, [self.topic], partitions, None)
+                cluster.perform("add-partitions", topic=self.topic, total=partitions)
         return {"command": "\n".join(commands), "note": " ".join(notes)}
 
 
 class EmptyTopic(ConsoleAction):
-    """Deletes all records. It is an operator step, so that checks do not report them as lost."""
+    """Deletes all records."""
 
     topic: TopicName
 
@@ -132,19 +134,18 @@ class EmptyTopic(ConsoleAction):
         if configs["cleanup.policy"] == "compact":
             cause = "Kafka does not delete records from a topic that is only compacted."
             raise usage(cause, "Set cleanup.policy to compact,delete first.")
-        ends = {key: log.stop for key, log in logs.items() if log}
+        filled = [key for key, log in logs.items() if log]
         if self.execute:
-            for done, (key, end) in enumerate(ends.items()):
+            for done, key in enumerate(filled):
                 try:
-                    _delete_records(cluster.name, key, end)
+                    cluster.perform("delete-records", partition=str(key))
                 except LabError as error:
-                    cause = f"{done} of {len(ends)} partitions were emptied. {error.cause}"
+                    cause = f"{done} of {len(filled)} partitions were emptied. {error.cause}"
                     raise failure(cause, error.remedy) from error
         commands = [
-            ["fencepost", "break", "delete-records", f"partition={key}", f"before={end}", "--name", cluster.name]
-            for key, end in ends.items()
+            ["fencepost", "break", "delete-records", f"partition={key}", "--name", cluster.name] for key in filled
         ]
-        return {"command": "\n".join(map(shlex.join, commands)), "note": "" if ends else "It is empty already."}
+        return {"command": "\n".join(map(shlex.join, commands)), "note": "" if filled else "It is empty already."}
 
 
 class DeleteTopic(ConsoleAction):
@@ -155,14 +156,16 @@ class DeleteTopic(ConsoleAction):
     def respond(self, cluster: ClusterConnection) -> dict[str, Any]:
         _reject_internal(self.topic)
         cluster.partitions(self.topic)
+        has_samples = any(sample["topic"] == self.topic for sample in list_samples(cluster.name))
+        cause, remedy = "The sample clients would create it again, without its configs.", "Stop them first."
         if self.execute:
-            delete_topics(cluster, [self.topic])
-        return {"command": cluster.command("topics", "--delete", *_only(self.topic))}
-
-
-def _delete_records(cluster: str, key: TopicPartition, end: int) -> None:
-    step = fault_request("delete-records", {"partition": str(key), "before": end}, {})
-    send_command(cluster, "break", fault=step)
+            if has_samples:
+                raise usage(cause, remedy)
+            cluster.perform("delete-topic", topic=self.topic)
+        return {
+            "command": cluster.command("topics", "--delete", *_only(self.topic)),
+            "obstacle": f"{cause} {remedy}" if has_samples else "",
+        }
 
 
 def _only(topic: str) -> tuple[str, str]:
@@ -171,5 +174,5 @@ def _only(topic: str) -> tuple[str, str]:
 
 
 def _reject_internal(topic: str) -> None:
-    if topic in INTERNAL_TOPICS:
+    if is_internal_topic(topic):
         raise usage(f"The cluster keeps its own state in {topic}.", "Select another topic.")

@@ -2,7 +2,7 @@
 
 import { h } from "../draw/dom.js";
 import { crossPath, Drawing, diamondPath, textWidth } from "../draw/drawing.js";
-import { SECOND, seconds, shorten } from "../format.js";
+import { SECOND, seconds, shorten, shortenStart } from "../format.js";
 import { faultsOf } from "../model/state.js";
 import { overtimeOf, timeAxis } from "../model/time-axis.js";
 
@@ -156,7 +156,8 @@ function drawTracks(scenes, width, x, range, marksName) {
   d.text(0, 13, marksName, "small soft");
   let y = 20;
   for (const { name, segments } of marksName ? session.view.lanes(scenes[0]) : lanesOf(scenes)) {
-    d.text(0, y + 11, shorten(name, x(-Infinity) / 6.7), "small soft");
+    const isNumbered = /\d$/.test(name);
+    d.text(0, y + 11, (isNumbered ? shortenStart : shorten)(name, x(-Infinity) / 6.7), "small soft");
     let drawn = 0;
     for (const { from, to, text, tone = "" } of segments) {
       const size = x(to) - x(from);

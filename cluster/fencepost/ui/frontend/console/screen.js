@@ -21,12 +21,15 @@ export const isConsoleView = (view) => view === messagesView || view === offsets
 
 const shownIn = perSession(() => ({ page: /** @type {TopicPage | null} */ (null) }));
 
+/** A long name wraps after its separators. @param {string} name */
+const breakable = (name) => name.split(/(?<=[._-])/).map((part) => [part, h("wbr", {})]);
+
 /** @param {Session} session @param {string} name @param {Child} figure @param {Child} remark */
 const listItem = (session, name, figure, remark = null) =>
   h(
     "li",
     {},
-    button([h("span.grow", {}, name, remark), figure], () => session.show(session.view.name, name), "", {
+    button([h("span.grow", {}, breakable(name), remark), figure], () => session.show(session.view.name, name), "", {
       "aria-current": name === session.focus() && "true",
     }),
   );

@@ -682,6 +682,7 @@ public abstract class FaultMethods {
     public static final class DeleteRecordsOptions extends Options<DeleteRecordsOptions> {
         public DeleteRecordsOptions partition(String value) { return put(own, "partition", value); }
         public DeleteRecordsOptions before(long value) { return put(own, "before", value); }
+        public DeleteRecordsOptions keep(long value) { return put(own, "keep", value); }
     }
 
     /** Set the committed offsets of a consumer group. */
@@ -695,6 +696,7 @@ public abstract class FaultMethods {
         public ResetOffsetsOptions to(String value) { return put(own, "to", value); }
         public ResetOffsetsOptions to(long value) { return put(own, "to", value); }
         public ResetOffsetsOptions partition(long value) { return put(own, "partition", value); }
+        public ResetOffsetsOptions lag(long value) { return put(own, "lag", value); }
     }
 
     /** Abort the oldest open transaction in a partition, as kafka-transactions abort does. */
