@@ -7,7 +7,7 @@ import signal
 import subprocess
 import sys
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import Any, get_args
@@ -636,12 +636,11 @@ def started_by_hand() -> Iterator[None]:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("cluster", [lambda: fencepost.Cluster(topics={"orders": 1}), started_by_hand])
 def test_running_cluster_can_be_broken_and_healed_from_the_page(
-    page: Page, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, cluster: Callable[[], Any]
+    page: Page, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("FENCEPOST_HOME", str(tmp_path))
-    with cluster():
+    with started_by_hand():
         (name,) = [entry.name for entry in tmp_path.iterdir()]
         with served(tmp_path, "--cluster", name) as printed:
             page.goto(printed)

@@ -229,17 +229,14 @@ export function openSession(name, parameters, receive) {
   };
 }
 
-/** Downloads a changed run, or a cluster's faults, as a scenario file. Returns a cluster's opening comments: both outcomes, and the notes. @param {Source} source @param {string} name */
+/** Downloads a changed run, or a cluster's faults, as a scenario file. Returns its opening comments. @param {Source} source @param {string} name */
 export async function downloadScenario(source, name) {
-  if (!engine) {
-    /** @type {string} */ const saved = await get(`api/scenario?${toQuery(source)}`, "text");
-    saveFile(new Blob([saved]), name);
-    const [comments] = saved.split("\n\n");
-    return source.cluster ? comments.split("\n").map((line) => line.slice("# ".length)) : [];
-  }
-  const text = await jobResult("save", { query: String(toQuery(source)) });
+  const query = String(toQuery(source));
+  /** @type {string} */ const text = await (engine
+    ? jobResult("save", { query })
+    : get(`api/scenario?${query}`, "text"));
   saveFile(new Blob([text]), name);
-  return [];
+  return Array.from(text.matchAll(/# ?(.*)\n/gy), ([, comment]) => comment);
 }
 
 /** Whether an exported course has a recording of a source. @param {Source} source */

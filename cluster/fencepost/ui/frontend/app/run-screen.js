@@ -71,7 +71,7 @@ function saveButton(session) {
   const save = async () => {
     const file = `${session.player.head.name}.yaml`;
     const comments = await downloadScenario(session.changed ?? session.source, file);
-    const gap = comments.indexOf("");
+    const gap = [...comments, ""].indexOf(""); // only a cluster has notes after it
     if (comments.length)
       openDialog(
         `Saved ${file}`,
