@@ -535,6 +535,9 @@ def test_dropping_a_clicked_message_creates_a_what_if_run(page: Page, address: s
     expect(page.locator(".chip")).to_have_count(2)
     text = download(page, "Save as scenario", tmp_path / "saved.yaml").read_text()
     assert [step.verb for step in make_plan(read_document(text)).steps] == ["slow", "kill", "drop", "kill"]
+    assert (
+        re.findall("^# (.*)", text, re.MULTILINE) == "".join(page.locator("#outcomes").all_inner_texts()).splitlines()
+    )
 
 
 @pytest.mark.thorough
