@@ -81,6 +81,12 @@ def test_heartbeat_is_tuned_only_if_an_account_names_it():
     assert tuned.isdisjoint(change.label for change in tuned_settings(PLAN, [WAIT]))
 
 
+def test_fewer_requests_in_flight_are_a_known_cure_for_duplicates():
+    cures = {change.label: change.cures for change in tuned_settings(PLAN, [Figure("duplicates", "orders")])}
+    assert cures["with max.in.flight.requests.per.connection=1 for shop"] == ("duplicates",)
+    assert cures["with delivery.timeout.ms=50000 for shop"] == ()
+
+
 def test_longer_request_timeout_raises_the_delivery_timeout_with_it():
     longer = next(tuned_settings(PLAN, [FAILED]))
     assert longer.label == "with delivery.timeout.ms=20005 and request.timeout.ms=20000 for shop"

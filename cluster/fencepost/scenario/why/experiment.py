@@ -306,7 +306,9 @@ class Experiment:
             # An account cannot name a timer that never expired, although a shorter one might have ended the wait.
             sets_slow_timer = any(path[-1] in SLOW_TIMERS for path in paths_of(change.patch))
             may_end_wait = sets_slow_timer and self._suspects.include_client_of(change)
-            return change.origin in ("probe", "placement") and not (may_end_wait or self._is_suspected_setting(change))
+            is_known_cure = any(figure.kind in change.cures for figure in self.studied)
+            is_likely = may_end_wait or is_known_cure or self._suspects.include(change)
+            return change.origin in ("probe", "placement") and not is_likely
         clients = self._plan.stated_clients
         kept = [name for name in clients if name not in change.patch["clients"]]
         keeps_producer = any(clients[name].writes for name in kept)

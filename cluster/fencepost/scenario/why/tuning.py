@@ -23,7 +23,7 @@ _IN_FLIGHT = "max.in.flight.requests.per.connection"
 class _Tunable:
     """A config that is tried even at its default, with the trade-offs of a `lower` and a `higher` value.
 
-    `damage` has the harms to records that the config can prevent. It could avoid the others only by lucky timing.
+    `damage` has the harms to records that the config can reduce. It could avoid the others only by lucky timing.
     """
 
     lower: str = ""
@@ -40,7 +40,7 @@ _TUNABLES = {
         "a shorter pause removes a member from its group", "a crashed member is replaced later"
     ),
     "heartbeat.interval.ms": _Tunable(_MORE_REQUESTS, "a member notices a rebalance later"),
-    "auto.commit.interval.ms": _Tunable("more commits", "a crash repeats more records"),
+    "auto.commit.interval.ms": _Tunable("more commits", "a crash repeats more records", ("repeated",)),
     "max.partition.fetch.bytes": _Tunable(_MORE_REQUESTS, _MORE_MEMORY),
     "transaction.timeout.ms": _Tunable(
         "a longer transaction is aborted", "an abandoned transaction blocks readers for longer"
@@ -53,7 +53,7 @@ _TUNABLES = {
     "linger.ms": _Tunable("smaller batches", "each record can wait that long for its batch"),
     "buffer.memory": _Tunable("send() blocks sooner", _MORE_MEMORY),
     "max.block.ms": _Tunable(higher="send() can block the application for longer"),
-    _IN_FLIGHT: _Tunable("less throughput on a slow link", damage=("reordered",)),
+    _IN_FLIGHT: _Tunable("less throughput on a slow link", damage=("reordered", "duplicates")),
     "metadata.max.age.ms": _Tunable(_MORE_REQUESTS, damage=("skipped",)),
     "connections.max.idle.ms": _Tunable("more new connections", damage=("lost", "dropped")),
 }
