@@ -152,6 +152,7 @@ def test_experiments_and_results(tour, page):
     tour.open_run("small.yaml", ONE_OF_TWO)
     tour.examine_dialog("Why?", "why", "dialog :text('Save these as variants')")
     tour.open_run("poison-record")
+    expect(page.locator("main")).not_to_contain_text("Running it with the fix")
     tour.examine("result of an incident")
     tour.open_run("starter")
     user.enter("Run: duration", "3s")

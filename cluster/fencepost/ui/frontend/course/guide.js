@@ -152,6 +152,10 @@ export function showAllControls(session) {
   session.update();
 }
 
+/** A long setting may not fit the guide's column, so it can wrap after a dot or an equals sign. @returns {Child} */
+const wrappable = (text = "") =>
+  text.split(/(\S{22,})/).map((part, i) => (i % 2 ? part.split(/(?<=[.=])/).map((piece) => [piece, h("wbr")]) : part));
+
 /** @param {Record<string, string>} terms */
 const definitions = (terms = {}) =>
   Object.keys(terms).length > 0 &&
@@ -176,7 +180,7 @@ function question(session, lesson) {
   };
   return [
     sentences.length > 1 && h("p.asked", {}, sentences.slice(0, -1).join(" ")),
-    h("p.point", { id: "question" }, sentences.at(-1)),
+    h("p.point", { id: "question" }, wrappable(sentences.at(-1))),
     h(
       "div",
       { role: "group", "aria-labelledby": "question" },
@@ -202,7 +206,7 @@ function answerText(session, lesson) {
     entry &&
       resultOf(entry) === !isRight &&
       h("p.soft", {}, "Your progress keeps your first answer, from an earlier visit."),
-    lesson.answer && h("p.point", {}, h("b", {}, "Answer: "), lesson.answer),
+    lesson.answer && h("p.point", {}, h("b", {}, "Answer: "), wrappable(lesson.answer)),
     h("p", {}, lesson.explains || lesson.teaches),
   ];
 }
@@ -214,7 +218,7 @@ function finishText(session, lesson) {
     (variant) => variant && variant !== variantOf(session) && !lesson.branches?.variants[variant],
   );
   return [
-    h("p.point", {}, lesson.teaches),
+    h("p.point", {}, wrappable(lesson.teaches)),
     canSimulate &&
       lesson.assignment &&
       h("p", {}, h("a", assignmentLink(lesson.assignment), "Write this rule yourself")),
@@ -239,7 +243,7 @@ function stepText(session, lesson, { kind, moment }) {
     case "predict":
       return question(session, lesson);
     case "moment":
-      return [h("p.point", {}, moment?.text), definitions(moment?.terms)];
+      return [h("p.point", {}, wrappable(moment?.text)), definitions(moment?.terms)];
     case "watch":
       return [
         h("p", {}, "Watch the run."),
@@ -256,8 +260,8 @@ function stepText(session, lesson, { kind, moment }) {
     case "change":
       return [
         h("h2", {}, "Change one thing"),
-        h(session.other ? "p.large" : "p.point", {}, lesson.change?.text),
-        h("pre", {}, session.player.head.changes[variantOf(session) ?? ""]),
+        h(session.other ? "p.large" : "p.point", {}, wrappable(lesson.change?.text)),
+        h("pre", {}, wrappable(session.player.head.changes[variantOf(session) ?? ""])),
         figuresTable(session),
       ];
     default:

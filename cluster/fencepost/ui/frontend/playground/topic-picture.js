@@ -79,7 +79,7 @@ function drawLog(picture, partition, { x, y, width }, consumer = undefined) {
     d.text(flag + (isLeft ? -6 : 20), y - 13, `committed offset ${committed}`, `small bold ${isLeft ? "end" : ""}`);
     if (position > committed) {
       d.path(`M${flag + 3} ${y + 45}v5H${axis.x(position) - 2}v-5`, "brace loss");
-      d.text(Math.max(axis.x(position) + 6, x + 160), y + 68, "processed, not committed", "small bold loss end");
+      d.text(Math.max(at - 10, x + 160), y + 68, "processed, not committed", "small bold loss end halo");
     }
   } else if (log.end > position) {
     d.path(`M${axis.x(position) + 3} ${y - 5}v-5H${axis.x(log.end) - 2}v5`, "brace");
