@@ -68,7 +68,7 @@ def report(tmp_path_factory: pytest.TempPathFactory) -> Path:
         kept.add(plan, run)
     row = {"label": HOSTILE, "remarks": [], "figures": [], "cells": []}
     why = {"heading": "One change.", "as_written": row, "sections": [], "others": [], "remarks": []}
-    kept.add_why(Section(why, f"Why: one change. {HOSTILE}"))
+    kept.add_why(Section(why, "Why: one change."))
     kept.finish()
     return kept.report
 

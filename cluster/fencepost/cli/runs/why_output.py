@@ -66,7 +66,7 @@ class WhyRequest:
         text = f"\n{findings_text(findings, verbose=self.verbose)}\n"
         print(json.dumps({"why": findings.to_json()}) if self.as_json else text, flush=True)
         if saved is not None:
-            saved.add_why(page.Section(findings.to_json(), findings_text(findings, verbose=True)))
+            saved.add_why(page.Section(findings.to_json(), text.strip()))
         if self.variants_file is None:
             return
         if findings.changes:

@@ -71,7 +71,7 @@ def render_page(scenario: Mapping[str, Any], runs: Sequence[ReportedRun], findin
                 "source": {"run": run.folder},
                 "packed": run.packed,
                 "diagram": run.diagram,
-                "why": run.why and run.why.text,
+                "why": run.why and run.why.data,
             }
             for run in runs
         ],

@@ -25,7 +25,7 @@ function changeTable(asWritten, sections, first, end) {
 }
 
 /** As in the terminal, the harms of the run come first, and its other figures have their own table. @param {WhyFindings} findings */
-function findingsView({ heading, as_written: asWritten, sections, others, remarks }) {
+export function findingsView({ heading, as_written: asWritten, sections, others, remarks }) {
   const notes = remarks.map((remark) => h("p", {}, remark));
   if (!asWritten) return [h("p", {}, heading), notes];
   const harms = asWritten.figures.length;

@@ -2,6 +2,7 @@
 
 import { embedded, includedRun, isReport } from "../app/backend.js";
 import { header, noticeOf, runLinks } from "../app/run-screen.js";
+import { findingsView } from "../app/why.js";
 import { h } from "../draw/dom.js";
 import { withExperiment } from "../experiment/column.js";
 import { heading, headingOf, replayCommands, verdict } from "./findings.js";
@@ -35,7 +36,7 @@ const runFindings = (session, player, width) => [
 /** What --why found, in a report. @param {Session} session */
 function whySection({ source }) {
   const why = includedRun(source)?.why;
-  return why && h("section", { id: "why" }, h("h2", {}, "Why"), h("pre", {}, why));
+  return why && h("section", { id: "why" }, h("h2", {}, "Why"), findingsView(why));
 }
 
 /** @param {Session} session @param {number} width */
