@@ -546,7 +546,7 @@ def test_why_lists_the_step_that_matters_and_saves_it_as_a_variant(page: Page, a
     click(page, "Why?")
     text = download(page, "Save these as variants", tmp_path / "variants.yaml").read_text()
     expect(page.locator("dialog > table td:first-child")).to_have_text(
-        ["as written", "Faults and clients that the harm needs", "without step cut"]
+        ["as written", "Faults and clients that the harm needs", re.compile("^without step cut.*2 seeds$")]
     )
     assert list(read_document(text)["variants"]) == ["without-step-cut"]
 
