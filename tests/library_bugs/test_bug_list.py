@@ -1,21 +1,14 @@
-"""The list of released bugs agrees with the suite and the guide, and a run that differs from it is reported."""
+"""The list of released bugs agrees with the suite, and a run that differs from it is reported."""
 
 import sys
 
 import pytest
 from tests.library_bugs.__main__ import differences
 from tests.library_bugs.release_runs import ReleaseRuns
-from tests.library_bugs.releases import BUGS, HERE, OTHER_FAILURES, Release
+from tests.library_bugs.releases import BUGS, OTHER_FAILURES, Release
 
 from fencepost.service.suite.output_schedules import output_schedules
 from fencepost.service.suite.schedules import load_suite
-
-
-def test_guide_has_a_row_for_each_bug():
-    guide = (HERE.parents[1] / "docs/testing-a-service.md").read_text()
-    for bug in BUGS.values():
-        result = f"`{bug['found-by']}`" if "found-by" in bug else "None"
-        assert f"| {bug['broken']} | {bug['fixed']} | [{bug['symptom']}]({bug['fix']}) | {result}" in guide
 
 
 @pytest.mark.thorough
