@@ -14,7 +14,8 @@ from tests.doubles.manual import FIGURES, LANES, assert_shows, blocks, session
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
 ROOT = Path(__file__).resolve().parents[2]
-SETUP, TRACE, CLUSTER, SCENARIO, SERVICE, STORY, SWEEP = blocks("../README.md", "console")
+SETUP, TRACE, CLUSTER, SCENARIO, SERVICE, STORY, RANGE = blocks("../README.md", "console")
+PROJECT, CRASH = blocks("../README.md", "yaml")
 DEMO_LOSS = """4 of 300 acknowledged records were lost. Sends of p1 waited up to 1.6 s.
 ...
 1.926s  p1 receives the acknowledgement (acks=1).
@@ -69,14 +70,18 @@ def test_story_example_prints_the_documented_output(run):
     assert_shows(shown, run(command))
 
 
-def test_sweep_example_prints_the_documented_output(run):
-    ((command, shown),) = session(SWEEP)
-    assert_shows(shown, run(f"{command} --no-report; test $? = 1"))
+def test_range_example_prints_the_documented_output(run):
+    ((command, shown),) = session(RANGE)
+    assert_shows(shown, run(f"{command} --no-report"))
+
+
+def test_project_file_example_is_valid(run, tmp_path):
+    (tmp_path / "dev.yaml").write_text(PROJECT)
+    assert "dev.yaml" in run("fencepost validate dev.yaml")
 
 
 def test_scenario_example_prints_its_loss_and_the_cure(run, tmp_path):
-    (scenario,) = blocks("../README.md", "yaml")
-    (tmp_path / "crash.yaml").write_text(scenario)
+    (tmp_path / "crash.yaml").write_text(CRASH)
     ((command, shown),) = session(SCENARIO)
     assert_shows(shown, run(f"{command} --no-report; test $? = 1"))
 

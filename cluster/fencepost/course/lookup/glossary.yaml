@@ -597,7 +597,7 @@ Fencepost:
     also: [downtime]
   Overtime:
     text: >-
-      The [part of a run](results.md#how-waits-end) after its `duration` in which the load stops and the faults stay, so
+      The [part of a run](runs.md#overtime) after its `duration` in which the load stops and the faults stay, so
       that the open waits end or time out.
   Playground:
     text: A simulated cluster in the web UI that you break by hand.
