@@ -107,6 +107,19 @@ def test_help_of_break_lists_each_fault_once_and_the_common_ones_first(fencepost
     assert listed[0] == "kill" and sorted(listed) == sorted(kind.verb for kind in CATALOGUE)
 
 
+@pytest.mark.parametrize(
+    ("verb", "text"),
+    [
+        ("reassign", "Keys: partition a partition, such as orders-0 [required] to the new replicas"),
+        ("delete-records", "before first offset to keep; by default all records are deleted"),
+        ("rolling-restart", "Time that a process stays down. Default: 1s."),
+        ("partition", "a network partition defaults to both. --client"),
+    ],
+)
+def test_help_of_a_fault_has_its_keys_and_defaults(fencepost, verb, text):
+    assert text in " ".join(fencepost(f"break {verb} --help")[1].split())
+
+
 def test_client_config_given_as_a_property_names_the_right_option(capsys):
     warn_of_unknown({"acks": "0"}, ["parse.key"], "producer")
     warn_of_unknown({"group.id": "a b"}, ["print.key"], "consumer")

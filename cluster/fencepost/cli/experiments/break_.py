@@ -6,7 +6,7 @@ import inspect
 import re
 import shlex
 from collections.abc import Callable
-from typing import Annotated, Any
+from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 from typer.core import TyperCommand
@@ -21,6 +21,9 @@ from fencepost.cli.show import say, show_json
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.faults.parsing import fault_request
 from fencepost.lab.supervisor.client import send_command
+
+if TYPE_CHECKING:
+    from pydantic.fields import FieldInfo
 
 _HELP = {
     "nodes": "One or more of b1, leader(orders-0), followers(orders-0), brokers, ...",
@@ -58,7 +61,12 @@ class _Verbs(FullHelpGroup):
 
 class _FaultCommand(TyperCommand):
     def format_epilog(self, ctx: Any, formatter: Any) -> None:
-        """Write the example on one line, so that it can be copied."""
+        """Write an operator step's keys, and the example on one line, so that it can be copied."""
+        from fencepost.lab.operations.models import OPERATIONS
+
+        if operation := OPERATIONS.get(ctx.command.name):
+            with formatter.section("Keys"):
+                formatter.write_dl([_key(field) for field in operation.model_fields.values()])
         formatter.write(f"\nExample:\n  {example_command(BY_VERB[ctx.command.name])}\n")
 
 
@@ -103,10 +111,16 @@ def register(app: typer.Typer) -> None:
 
 def _help(kind: FaultKind) -> str:
     """Return a fault's help text: its effect and its limitations."""
-    text = f"{kind.text[0].upper()}{kind.text[1:]}."
-    if kind.limits:
-        text += f" {kind.limits[0].upper()}{kind.limits[1:]}."
-    return text
+    return " ".join(_sentence(text) for text in (kind.text, kind.limits) if text)
+
+
+def _sentence(text: str) -> str:
+    return f"{text[0].upper()}{text[1:]}."
+
+
+def _key(field: FieldInfo) -> tuple[str, str]:
+    """Return the name and the help text of an operator step's key."""
+    return str(field.alias), f"{field.description}  [required]" if field.is_required() else str(field.description)
 
 
 def _command(kind: FaultKind) -> Callable[..., None]:
@@ -151,7 +165,9 @@ def _targets(kind: FaultKind) -> tuple[Any, Any]:
 
 
 def _option(kind: FaultKind, option: Option) -> tuple[Any, Any]:
-    text = f"{option.text[0].upper()}{option.text[1:]}."
+    text = _sentence(option.text)
+    if option.default and kind.takes != "sides":  # a network partition has its own default direction
+        text += f" Default: {option.default}."
     if is_list(option):
         return Annotated[list[str] | None, typer.Option(flag_of(option), help=f"{text} Repeatable.")], None
     if option.kind == "flag":
