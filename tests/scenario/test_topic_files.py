@@ -93,8 +93,10 @@ def test_keys_and_values_carry_their_schema_ids(tmp_path, name, schema, payload)
         ('{"value": 1}', {"config": {"cleanup.policy": "compact"}}, "needs a key"),
         (json.dumps({"value": "x" * 200}), {"config": {"max.message.bytes": 200}}, "max.message.bytes"),
         (json.dumps({"value": 1, "timestamp": int(time.time() * 1e6)}), {}, "message.timestamp.after.max.ms"),
+        ('{"value": 1, "timestamp": 1700000000}', {}, "looks like seconds"),
+        ("[", {}, "no list around them"),
     ],
-    ids=range(10),
+    ids=range(12),
 )
 def test_bad_record_is_reported_with_its_line(tmp_path, line, topic, cause):
     with pytest.raises(LabError, match=f"orders.jsonl:3: .*{cause}"):

@@ -41,19 +41,16 @@ def read_text(path: Path, *, bytes_max: int = FILE_BYTES_MAX) -> str:
         raise LabError(f"{path} cannot be read: {error.strerror or error}.", "Name a text file.", USAGE) from error
     if len(content) > bytes_max:
         raise LabError(f"{path} is larger than {bytes_max >> 20} MiB.", "Check the file name.", USAGE)
-    text = "".join(_decoded(io.BytesIO(content), str(path)))
-    if "\0" in text:
-        raise _not_text(str(path), text.count("\n", 0, text.index("\0")) + 1)
-    return text
+    return "".join(_decoded(io.BytesIO(content), str(path)))
 
 
-def text_lines(stream: BinaryIO, name: str) -> Iterator[str]:
+def text_lines(stream: BinaryIO, name: str, *, allows_nul: bool = False) -> Iterator[str]:
     """Yield the lines of a stream as they arrive, without line endings.
 
     Raises LabError (usage) at the first undecodable line, after yielding all lines before it.
     """
     pending = ""
-    for text in _decoded(stream, name):
+    for text in _decoded(stream, name, allows_nul=allows_nul):
         *lines, rest = text.split("\n")
         for line in lines:
             yield pending + line
@@ -75,17 +72,14 @@ def file_lines(path: Path) -> Iterator[str]:
     """Yield the lines of a file of any size, as `text_lines` does. It may be gzipped. Raises LabError (usage)."""
     try:
         with gzip.open(path) if path.suffix == ".gz" else path.open("rb") as file:
-            for number, line in enumerate(text_lines(cast("BinaryIO", file), str(path)), 1):
-                if "\0" in line:
-                    raise _not_text(str(path), number)
-                yield line
+            yield from text_lines(cast("BinaryIO", file), str(path))
     except (EOFError, zlib.error, gzip.BadGzipFile) as error:
         raise LabError(f"{path} is not a valid gzip file: {error}.", "Copy or create it again.", USAGE) from error
     except OSError as error:
         raise LabError(f"{path} cannot be read: {error.strerror or error}.", "Name a text file.", USAGE) from error
 
 
-def _decoded(stream: BinaryIO, name: str) -> Iterator[str]:
+def _decoded(stream: BinaryIO, name: str, *, allows_nul: bool = False) -> Iterator[str]:
     """Yield the text of a stream, with `\\n` for every end of a line."""
     chunks = iter(lambda: stream.readline(_CHUNK_BYTES), b"")
     first = next(chunks, b"")
@@ -95,6 +89,8 @@ def _decoded(stream: BinaryIO, name: str) -> Iterator[str]:
     try:
         for index, chunk in enumerate(codecs.iterdecode(chain([first], chunks), encoding.name)):
             text = newlines.decode(chunk if index else chunk.removeprefix(_BYTE_ORDER_MARK))
+            if "\0" in text and not allows_nul:
+                raise _not_text(name, line + text.count("\n", 0, text.index("\0")))
             line += text.count("\n")
             yield text
     except UnicodeDecodeError as error:

@@ -26,7 +26,7 @@ def test_text_is_independent_of_encoding_and_line_endings(tmp_path: Path, encodi
     ("content", "cause"),
     [
         ("a\nb\nGröße\n".encode("latin-1"), "line 3, is not UTF-8"),
-        (TEXT.encode("utf-16-le"), "line 2, is not UTF-8, or UTF-16 with a byte-order mark"),
+        (TEXT.encode("utf-16-le"), "line 1, is not UTF-8, or UTF-16 with a byte-order mark"),
         ("a\nb".encode("utf-16-be"), "line 1, is not UTF-8"),
         ("a\nb".encode("utf-32"), "line 1, is not UTF-8"),
         ("a\n語".encode()[:-1], "line 2, is not UTF-8"),
@@ -54,6 +54,12 @@ def test_lines_before_undecodable_line_are_yielded_first() -> None:
     assert [next(lines), next(lines)] == ["one", "two"]
     with pytest.raises(LabError, match="Standard input, line 3, is not UTF-8"):
         next(lines)
+
+
+def test_piped_utf_16_without_a_mark_is_rejected_unless_nul_is_allowed() -> None:
+    with pytest.raises(LabError, match="Standard input, line 1, is not UTF-8"):
+        list(text_lines(io.BytesIO("a=b".encode("utf-16-le")), "Standard input"))
+    assert list(text_lines(io.BytesIO(b"key\0value"), "Standard input", allows_nul=True)) == ["key\0value"]
 
 
 def test_a_short_first_line_is_not_held_back() -> None:

@@ -198,7 +198,7 @@ def _encoded(text: str | None, encode: Encoder, number: int) -> bytes | None:
 def _lines() -> Iterator[str]:
     """Yield input lines without terminators, with a prompt in a terminal."""
     is_interactive = sys.stdin.isatty() and sys.stderr.isatty()
-    lines = text_lines(sys.stdin.buffer, "Standard input")
+    lines = text_lines(sys.stdin.buffer, "Standard input", allows_nul=True)  # a record may have any character
     while True:
         if is_interactive:
             sys.stderr.write(">")

@@ -32,6 +32,8 @@ from fencepost.scenario.language.keys.cluster import SCHEMA_FORMATS, Topic
 _NULL = Raw(b"null")
 _EXAMPLE = '{"key": "a", "value": {"id": 1}, "headers": {"source": "web"}, "partition": 0, "timestamp": 1800000000000}'
 _REASON_LENGTH_MAX = 300
+_TIMESTAMPS_IN_SECONDS = range(10**9, 10**10)
+"""From 2001 to 2286. As milliseconds they would be in early 1970, and retention would delete their records."""
 
 
 class _Line(Struct, forbid_unknown_fields=True, gc=False):
@@ -140,6 +142,8 @@ class TopicFiles:
         if record_size_upper_bound(record.key, record.value, record.headers) > self._size_bytes_max:
             raise ValueError(f"the record exceeds the max.message.bytes of {self.name}, {self._size_bytes_max}")
         if record.timestamp_ms is not None and self.configs.text("log.message.timestamp.type") == "CreateTime":
+            if record.timestamp_ms in _TIMESTAMPS_IN_SECONDS:
+                raise ValueError(f"the timestamp must be in milliseconds, but {record.timestamp_ms} looks like seconds")
             age_ms = time.time() * 1000 - record.timestamp_ms
             limit = "message.timestamp.before.max.ms" if age_ms > 0 else "message.timestamp.after.max.ms"
             if abs(age_ms) > self.configs.integer(f"log.{limit}"):
@@ -147,6 +151,8 @@ class TopicFiles:
 
 
 def _parse(text: str) -> _Line:
+    if text.lstrip().startswith("["):
+        raise ValueError("a records file has one object on each line, and no list around them")
     read_record(text)  # msgspec accepts a repeated key, and does not explain syntax errors
     try:
         return _LINES.decode(text)
