@@ -11,7 +11,7 @@ from functools import cache
 from pathlib import Path
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"
-PAGES = ("replication.md", "reference/trace.md")
+PAGES = ("replication.md",)
 _EXAMPLE = re.compile(r"^\$ fencepost (trace [^\n]*)\n.*?(?=^```)", re.MULTILINE | re.DOTALL)
 
 

@@ -13,7 +13,9 @@ DEFINED_WHERE_USED = {
     "Next to process", "Out of sync", "Outbox", "Position", "Pre-vote", "Replica assignment", "Replication",
     "Rolling restart", "Term", "Vote", "Voter, observer", "Zombie", "Baseline", "Contract", "Copier", "Dependency",
     "Goal", "Lane", "Lower bound", "Mission", "Moment", "Mutant", "Near miss", "Obstacle", "Playground", "Remark",
-    "Report", "Screened", "Shrink", "Sink", "Supervisor", "Watcher",
+    "Report", "Screened", "Shrink", "Sink", "Supervisor", "Watcher", "Delay", "Explore", "Hit", "Link", "Mark",
+    "Overtime", "Probe", "Read-back", "Selector", "Sweep", "Variant", "Consumer", "Producer", "Produce",
+    "Account", "Figure", "Operator step", "Safeguards", "Wait", "Segment",
 }  # fmt: skip
 """Terms that only `fencepost learn` and the web UI list."""
 

@@ -1,4 +1,4 @@
-"""What counts as an outage, and as degradation. docs/reference/waits.md states the same values."""
+"""What counts as an outage, and as degradation. docs/reference/waits.md summarizes these values."""
 
 from __future__ import annotations
 

@@ -645,8 +645,7 @@ Fencepost:
     text: A named set of changes to a scenario.
   Verdict:
     text: >-
-      The outcome of a check or a run: pass, fail or inconclusive. [Results](results.md#verdicts) lists each
-      command's words for them.
+      The outcome of a check or a run: pass, fail or inconclusive.
   Wait:
     text: The time from the send of one record until its producer had the outcome, or its reader finished it.
   Watcher:

@@ -36,8 +36,13 @@ class MissionHint(Strict):
 
     when: TextList = Field(default_factory=list)
     text: str
-    action: str = ""
-    """What to do, in the words of a playground link, such as `kill {leader(orders-0)}`. It is the second hint."""
+    action: str = Field(
+        default="",
+        description="What to do, shown as the second hint: kill b1, stop b1, start b1, restart w1, split b1 p1, "
+        "acks p1 0|1|all, rate p1 1|2|5|10, keys p1 0|1|2|6, route p1 PARTITION|all, speed w1 1|2|5|full, "
+        "commit w1 auto|after|before, min-isr 1|2|3, split-quorum c1, slow-quorum, expire-timer c2, "
+        "write-metadata [c1], or repair, which ends one active fault.",
+    )
 
     blocks: bool = False
     """Whether the attempt cannot succeed in this state. Such a hint is shown without being requested."""
