@@ -152,9 +152,11 @@ export function showAllControls(session) {
   session.update();
 }
 
-/** A long setting may not fit the guide's column, so it can wrap after a dot or an equals sign. @returns {Child} */
+/** A long setting, error name or JSON text may not fit the guide's column, so it can wrap after a separator. @returns {Child} */
 const wrappable = (text = "") =>
-  text.split(/(\S{22,})/).map((part, i) => (i % 2 ? part.split(/(?<=[.=])/).map((piece) => [piece, h("wbr")]) : part));
+  text
+    .split(/(\S{22,})/)
+    .map((part, i) => (i % 2 ? part.split(/(?<=[.,=_])/).map((piece) => [piece, h("wbr")]) : part));
 
 /** @param {Record<string, string>} terms */
 const definitions = (terms = {}) =>
@@ -222,7 +224,10 @@ function finishText(session, lesson) {
     canSimulate &&
       lesson.assignment &&
       h("p", {}, h("a", assignmentLink(lesson.assignment), "Write this rule yourself")),
-    lesson.commands && [h("h2", {}, "Try it on a real cluster"), h("pre", {}, [lesson.commands].flat().join("\n"))],
+    lesson.commands && [
+      h("h2", {}, "Try it on a real cluster"),
+      h("pre", {}, wrappable([lesson.commands].flat().join("\n"))),
+    ],
     metric && [h("h2", {}, "Metric to watch"), h("p", {}, metric)],
     config && [h("h2", {}, "Configuration"), h("p", {}, config)],
     others.length > 0 && [
