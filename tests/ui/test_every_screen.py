@@ -39,6 +39,10 @@ class Tour:
         self.open(f"scenario={scenario}{more}", "#headline")
         self.page.wait_for_function("() => session.player.isComplete && (session.other?.isComplete ?? true)")
 
+    def open_playground(self, query, selector):
+        self.open(query, selector)
+        self.page.wait_for_function("() => session.progress === null")  # until then, it shows an earlier moment
+
     def examine(self, screen):
         for width, height in SIZES:
             self.page.set_viewport_size({"width": width, "height": height})
@@ -117,11 +121,11 @@ def test_course(tour, page):
 
 def test_missions_and_playground(tour):
     for name in MISSION_FOR_EACH_PICTURE:
-        tour.open(f"playground=mission&scenario={name}#t=2.5", "#goals")
+        tour.open_playground(f"playground=mission&scenario={name}#t=2.5", "#goals")
         click(tour.page, "Show a hint")
         tour.examine(f"mission {name}")
     tour.examine_dialog("Help", "missions")
-    tour.open("playground=new#t=4", "#stage svg")
+    tour.open_playground("playground=new#t=4", "#stage svg")
     tour.examine("playground")
     tour.examine_dialog("Help", "playground")
     tour.examine_dialog("Start over")
