@@ -6,6 +6,9 @@ import pytest
 
 from fencepost.analysis.clients.trace_model import TraceModel
 from fencepost.analysis.cluster.state import ClusterState
+from fencepost.base.trace.event import Traced
+from fencepost.base.trace.groups import OffsetRemoved
+from fencepost.base.trace.shares import ShareStateReset
 from fencepost.lab.experiment.observer import ExperimentObserver
 from fencepost.lab.experiment.recording import ExperimentRecording
 from fencepost.lab.supervisor.experiment_recorder import ExperimentRecorder
@@ -65,6 +68,23 @@ def test_operations_are_recorded_once_and_relative_to_their_logs():
     assert [(operation.verb, operation.arguments) for operation in recording.operations[1:]] == [
         (verb, recorded or done) for verb, done, recorded in done_and_recorded
     ]
+
+
+@pytest.mark.parametrize(
+    ("event", "verbs"),
+    [
+        (ShareStateReset("g", "t", "id", 0), ["reset-share-group"]),
+        (OffsetRemoved("g", "t", 0, "deleted"), ["delete-offsets"]),
+        (OffsetRemoved("g", "t", 0, "group-deleted"), ["delete-offsets"]),
+        (OffsetRemoved("g", "t", 0, "expired"), []),
+        (OffsetRemoved("g", "t", 0, "topic-deleted"), []),
+    ],
+)
+def test_offsets_that_an_administrator_discards_are_recorded(event, verbs):
+    model, recording = TraceModel(ClusterState(), keeps_details=False, follows_reads=False), ExperimentRecording()
+    ExperimentObserver(model, [], recording, 0, 0)
+    model.apply(Traced(SECOND, "b1", event))
+    assert [operation.verb for operation in recording.operations] == verbs
 
 
 @pytest.mark.thorough

@@ -11,7 +11,8 @@ from typing import Any
 from fencepost.analysis.clients.trace_model import TraceModel
 from fencepost.base.ids import TopicPartition, is_internal_topic
 from fencepost.base.trace.events import LogStartMoved, PartitionMetadataApplied, TopicDeleted, Traced
-from fencepost.base.trace.groups import OffsetCommitted
+from fencepost.base.trace.groups import OffsetCommitted, OffsetRemoved
+from fencepost.base.trace.shares import ShareStateReset
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.experiment.recording import ExperimentRecording, ObservedOperation
 from fencepost.lab.experiment.traffic import TrafficObserver
@@ -37,6 +38,8 @@ class OperationObserver:
                 TopicDeleted.kind: self._on_topic_deleted,
                 LogStartMoved.kind: self._on_log_start,
                 OffsetCommitted.kind: self._on_committed,
+                OffsetRemoved.kind: self._on_offset_removed,
+                ShareStateReset.kind: self._on_share_reset,
             }
         )
 
@@ -79,6 +82,13 @@ class OperationObserver:
         elif event.offset < leader.high_watermark:
             arguments["lag"] = leader.high_watermark - event.offset
         self._add(traced, "reset-offsets", arguments)
+
+    def _on_offset_removed(self, traced: Traced, event: OffsetRemoved) -> None:
+        if event.reason in ("deleted", "group-deleted"):
+            self._add(traced, "delete-offsets", {"group": event.group})
+
+    def _on_share_reset(self, traced: Traced, event: ShareStateReset) -> None:
+        self._add(traced, "reset-share-group", {"group": event.group})
 
     def _add(self, traced: Traced[Any], verb: str, arguments: dict[str, Any]) -> ObservedOperation:
         at_s = self._origin_s + traced.time_us / US_PER_SECOND

@@ -88,7 +88,10 @@ class ObservedReader:
 
 @dataclass(slots=True)
 class ObservedOperation:
-    """A change of a topic, its records or a group's offsets in it, as the verb and the arguments of a step."""
+    """A change of a topic, its records or a group's offsets in it, as the verb and the arguments of a step.
+
+    No step has the verbs `delete-offsets` and `reset-share-group`.
+    """
 
     at_s: float
     topic: str

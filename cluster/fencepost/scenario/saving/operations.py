@@ -7,11 +7,16 @@ from operator import attrgetter
 from typing import Any
 
 from fencepost.analysis.cluster.wording import count, listed
-from fencepost.lab.experiment.recording import ExperimentRecording, ObservedOperation, TopicLayout
+from fencepost.lab.experiment.recording import AFTERMATH_S, ExperimentRecording, ObservedOperation, TopicLayout
 from fencepost.scenario.saving.draft import ScenarioDraft
 
 OBSERVED_VERBS = ("add-partitions", "delete-records", "delete-topic", "reset-offsets")
 """These steps are saved as they were observed, and not as they were written."""
+
+_WITHOUT_STEP = {"delete-offsets": "Deleting the offsets of group", "reset-share-group": "Resetting the share group"}
+
+_NOT_IN_LAYOUT = ("delete-records", "reset-offsets", *_WITHOUT_STEP)
+"""The cluster that a scenario starts with does not show whether these were done before."""
 
 _CLOCK_ERROR_S = 0.1
 """Between the supervisor's clock and the trace's."""
@@ -27,10 +32,17 @@ def add_operations(draft: ScenarioDraft, recording: ExperimentRecording, topics:
         for at_s, topic, changed in recording.config_changes
     ]
     # Without a step, the scenario starts with the cluster's present state.
-    observed = [*recording.operations, *configs] if period.faults else []
-    observed = [operation for operation in observed if operation.at_s >= period.begin_s - _CLOCK_ERROR_S]
+    begin_s = period.begin_s - _CLOCK_ERROR_S if period.faults else recording.now_s
+    observed = [operation for operation in (*recording.operations, *configs) if operation.at_s >= begin_s]
     during = [operation for operation in observed if operation.at_s <= period.end_s]
-    _add_steps(draft, [operation for operation in during if operation.topic in topics], topics)
+    repeatable = [operation for operation in during if operation.verb not in _WITHOUT_STEP]
+    _add_steps(draft, [operation for operation in repeatable if operation.topic in topics], topics)
+    for verb, words in _WITHOUT_STEP.items():
+        if groups := sorted({operation.arguments["group"] for operation in during if operation.verb == verb}):
+            draft.omissions.append(f"{words} {listed(groups)}. No step does that.")
+    recent = {operation.verb for operation in recording.operations if 0 < begin_s - operation.at_s < AFTERMATH_S}
+    if earlier := sorted(recent.intersection(_NOT_IN_LAYOUT)):
+        draft.omissions.append(f"What was done just before the scenario begins: {listed(earlier)}.")
     if absent := sorted({operation.topic for operation in during} - topics.keys()):
         draft.omissions.append(f"What was done to {listed(absent)}, which the scenario does not have.")
     if later := [operation.verb for operation in observed if operation.at_s > period.end_s]:
