@@ -35,6 +35,9 @@ METADATA_TOPIC = "__cluster_metadata"
 TRANSACTION_TOPIC = "__transaction_state"
 """The transaction coordinators' log."""
 
+INTERNAL_TOPICS = ("__consumer_offsets", TRANSACTION_TOPIC, "__share_group_state")
+"""The coordinators' logs, which are Kafka's only internal topics (`Topic.isInternal`)."""
+
 
 def is_legal_topic_name(name: str | None) -> bool:
     """Whether Kafka accepts a topic of that name (`Topic.validate`)."""
@@ -77,7 +80,12 @@ partition_key = lru_cache(maxsize=4096)(TopicPartition)
 
 def is_internal_topic(topic: str) -> bool:
     """Whether a topic is one of the coordinators'. As in Kafka, a user's topic may also begin with `__`."""
-    return topic in ("__consumer_offsets", "__share_group_state", "__transaction_state")
+    return topic in INTERNAL_TOPICS
+
+
+def is_internal_partition(name: str) -> bool:
+    """Whether a name such as `orders-0` is that of an internal topic's partition."""
+    return is_internal_topic(name.rpartition("-")[0])
 
 
 def check_topic_name(name: str) -> None:

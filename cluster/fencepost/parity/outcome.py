@@ -19,6 +19,7 @@ from fencepost.analysis.cluster.steps import Steps
 from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.invariants.catalogue.copied_exactly_once import original_name
 from fencepost.base.errors import ErrorCode
+from fencepost.base.ids import is_internal_partition
 from fencepost.base.trace.events import (
     REFUSED,
     PartitionMetadataApplied,
@@ -101,7 +102,7 @@ def outcome_of(plan: Plan, trace: Sequence[Traced], changes: Iterable[PartitionC
             timeline.append(entry)
     stored = _stored(trace)
     outcome: Outcome = {
-        "partitions": {name: timeline for name, timeline in partitions.items() if not name.startswith("__")},
+        "partitions": {name: timeline for name, timeline in partitions.items() if not is_internal_partition(name)},
         "producers": {name: _records(name, trace, stored) for name, client in plan.clients.items() if client.produce},
     }
     if groups := _groups(plan, trace, stored):

@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Any
 from fencepost.analysis.cluster import unnoticed
 from fencepost.analysis.cluster.fault_hits import describe_miss
 from fencepost.analysis.cluster.metrics.prometheus import prometheus_text
+from fencepost.base.ids import is_internal_topic
 from fencepost.base.trace.events import Traced
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab import LAB
@@ -260,7 +261,7 @@ class ConditionService:
         for partition in sorted(self.state.partitions):
             leader, isr = self.state.leader(partition), self.state.isr(partition)
             is_degraded = leader is None or len(isr) < len(self.state.replicas(partition))
-            if str(partition) in about or (is_degraded and not partition.topic.startswith("__")):
+            if str(partition) in about or (is_degraded and not is_internal_topic(partition.topic)):
                 lines.append(f"{partition}: leader {leader or 'none'}, ISR {','.join(isr) or 'none'}")
             else:
                 internal += is_degraded

@@ -11,6 +11,7 @@ from fencepost.analysis.cluster.event_text import NOTABLE, phrase
 from fencepost.analysis.cluster.fault_hits import describe_miss
 from fencepost.analysis.cluster.wording import count
 from fencepost.base.fault_catalogue import BY_VERB
+from fencepost.base.ids import is_internal_topic
 from fencepost.base.trace.events import (
     BatchAppended,
     FollowerProgressed,
@@ -56,7 +57,7 @@ class NotableEvents:
             if event.final and not event.hits:
                 self._faults.append(TimelineEntry(traced.time_us, describe_miss(event)))
             return
-        if isinstance(event, PartitionRoleChanged) and event.role == "leader" and event.topic.startswith("__"):
+        if isinstance(event, PartitionRoleChanged) and event.role == "leader" and is_internal_topic(event.topic):
             self._internal_elections.append(TimelineEntry(traced.time_us, event.topic))
         described = phrase(event, self._node_name)
         if described is None or described.weight < NOTABLE or isinstance(event, RaftRoleChanged | RaftVoted):

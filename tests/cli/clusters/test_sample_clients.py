@@ -89,7 +89,14 @@ def test_changing_acks_lets_the_producer_write_below_the_minimum_isr(shell: Shel
 
 @pytest.mark.parametrize(
     "settings",
-    [{"acks": "2"}, {"rate": 0}, {"rate": float("nan")}, {"consumers": 99}, {"topic": "a b"}, {"topic": "__x"}],
+    [
+        {"acks": "2"},
+        {"rate": 0},
+        {"rate": float("nan")},
+        {"consumers": 99},
+        {"topic": "a b"},
+        {"topic": "__consumer_offsets"},
+    ],
 )
 def test_invalid_setting_starts_nothing(shell: Shell, settings: dict[str, object]) -> None:
     with pytest.raises(LabError) as raised:

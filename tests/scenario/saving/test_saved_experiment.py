@@ -119,6 +119,42 @@ def test_changes_by_other_tools_are_steps_or_listed():
         assert sum(omitted in line for line in experiment.omissions) == 1
 
 
+@pytest.mark.parametrize(
+    ("faults", "at_s", "verb", "omission"),
+    [
+        ([KILL], 105, "reset-share-group", "Resetting the share group g. No step does that."),
+        ([KILL], 105, "delete-offsets", "Deleting the offsets of group g. No step does that."),
+        ([KILL], 95, "reset-offsets", "What was done just before the scenario begins: reset-offsets."),
+        ([], 119, "reset-share-group", "What was done just before the scenario begins: reset-share-group."),
+        ([KILL], 30, "reset-offsets", None),
+        ([KILL], 95, "add-partitions", None),
+    ],
+)
+def test_change_that_is_not_repeated_is_listed_once(faults, at_s, verb, omission):
+    experiment, plan = save(*faults, operations=[operation(at_s, verb, group="g")] * 2)
+    assert len(plan.steps) == len(faults)
+    usual = save(*faults)[0].omissions
+    assert [line for line in experiment.omissions if line not in usual] == ([omission] if omission else [])
+
+
+def test_users_topic_may_begin_like_an_internal_one():
+    topics = dict.fromkeys(("__mine", "__transaction_state"), LAYOUT.topics["orders"])
+    emptied = operation(101, "delete-records", "__mine", partition="__mine-0")
+    _, plan = save(KILL, layout=replace(LAYOUT, topics=topics), operations=[emptied])
+    assert [topic.name for topic in plan.cluster.topics] == ["__mine"]
+    assert [step.verb for step in plan.steps] == ["kill", "delete-records"]
+
+
+def test_only_a_topic_whose_old_records_a_step_reaches_starts_with_records():
+    topics = dict.fromkeys(("orders", "refunds", "audit"), TopicLayout({}, [["b1", "b2"]], ["b2"], 50))
+    done = [
+        operation(101, "delete-records", partition="orders-0"),
+        operation(102, "reset-offsets", "refunds", group="g", to="earliest"),
+    ]
+    experiment, _ = save(KILL, layout=replace(LAYOUT, topics=topics), operations=done)
+    assert [topic.get("records") for topic in experiment.document["cluster"]["topics"].values()] == [50, 50, None]
+
+
 def test_kill_names_only_the_sample_consumer_that_was_running():
     rows = [[{"name": "billing", "topic": "orders", "group": "billing"}], []]
     samples = [(at_s, rows[number % 2]) for number, at_s in enumerate((50, 101, 102, 110, 111))]

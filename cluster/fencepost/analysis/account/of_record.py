@@ -18,7 +18,7 @@ from fencepost.analysis.account.wording import with_configs
 from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.base.fault_catalogue import kind_of
-from fencepost.base.ids import NO_NODE, TopicPartition
+from fencepost.base.ids import NO_NODE, TopicPartition, is_internal_topic
 from fencepost.base.own_clients import is_probe
 from fencepost.base.plain_text import shown
 from fencepost.base.trace import events
@@ -156,7 +156,7 @@ def _changes(run: Run) -> Iterator[Reason]:
     leaders: dict[tuple[str, int], int] = {}
     for state in run.all(events.PartitionMetadataApplied):
         key = TopicPartition(state.event.topic, state.event.partition)
-        if leaders.setdefault(key, state.event.leader) != state.event.leader and not key.topic.startswith("__"):
+        if leaders.setdefault(key, state.event.leader) != state.event.leader and not is_internal_topic(key.topic):
             leaders[key] = state.event.leader
             is_running = state.event.leader != NO_NODE and not faults.absence(
                 run, Now(state.time_us, 0), run.name(state.event.leader)

@@ -4,10 +4,7 @@ from __future__ import annotations
 
 from msgspec import Struct
 
-from fencepost.base.ids import TopicPartition
-
-_INTERNAL = "__"
-"""The name prefix of internal topics. Their outages reach clients as coordinator errors, so they are not counted."""
+from fencepost.base.ids import TopicPartition, is_internal_topic
 
 
 class LeaderGap(Struct):
@@ -44,7 +41,7 @@ class LeaderGaps:
         """Return the microseconds in which any non-internal partition had no leader. Overlapping periods count once."""
         total, counted_us = 0, self._counted_from_us
         for gap in self.gaps:
-            if not gap.partition.topic.startswith(_INTERNAL):
+            if not is_internal_topic(gap.partition.topic):  # those reach clients as coordinator errors
                 end_us = until_us if gap.end_us < 0 else min(gap.end_us, until_us)
                 total += max(0, end_us - max(gap.begin_us, counted_us))
                 counted_us = max(counted_us, end_us)

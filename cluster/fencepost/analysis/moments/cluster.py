@@ -10,7 +10,7 @@ from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.moments.change import MOMENT_S, Change, Role, Wording, partitions_text, stated
 from fencepost.analysis.outages.outage import OFFSETS_TOPIC
 from fencepost.base.fault_catalogue import kind_of
-from fencepost.base.ids import NO_NODE, TRANSACTION_TOPIC, TopicPartition
+from fencepost.base.ids import NO_NODE, TRANSACTION_TOPIC, TopicPartition, is_internal_topic
 from fencepost.base.key_hash import key_hash
 from fencepost.base.trace import events
 from fencepost.base.trace.faults import ClientFaulted
@@ -149,7 +149,7 @@ class ClusterChanges:
         cluster = self.cluster
         led = [key for key in cluster.partitions if cluster.leader(key) == node]
         titles = ["the active controller"] if cluster.active_controller() == node else []
-        if of_users := [str(key) for key in led if not _is_internal(key)]:
+        if of_users := [str(key) for key in led if not is_internal_topic(key.topic)]:
             titles.append(f"the leader of {partitions_text(of_users)}")
         elif coordinated := [name for key in led for name in self._coordinated(key)]:
             titles.append(f"the coordinator of {coordinated[0]}")
@@ -176,7 +176,7 @@ class ClusterChanges:
     ) -> Iterator[Change]:
         named = self.cluster.named
         has_new_leader = after.leader not in (before.leader, NO_NODE)
-        if _is_internal(key):
+        if is_internal_topic(key.topic):
             if has_new_leader and (coordinated := self._coordinated(key)):
                 yield Change(self._at_s, _COORDINATES, tuple(coordinated))
         elif has_new_leader:
@@ -255,7 +255,3 @@ def settled(changes: Iterable[Change]) -> list[Change]:
         if change.is_election:
             elections[change.partition] = index
     return list(kept.values())
-
-
-def _is_internal(key: TopicPartition) -> bool:
-    return key.topic.startswith("__")

@@ -8,6 +8,7 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.outages.outage import duration_text
 from fencepost.analysis.sequence.rows import SequenceRow, outcome_text
+from fencepost.base.ids import is_internal_partition, is_internal_topic
 from fencepost.base.plain_text import shown
 from fencepost.base.trace.clients import LoginFailed
 from fencepost.base.trace.events import BatchAppended, HighWatermarkAdvanced, RaftRoleChanged
@@ -101,12 +102,12 @@ def _is_steady(row: SequenceRow, previous: dict[Hashable, SequenceRow]) -> bool:
 def _is_background(row: SequenceRow) -> bool:
     """Whether a row belongs to an offset commit or a fetch without records, which recur at any interval."""
     if (message := row.message) is not None:
-        is_internal = any(name.startswith("__") for name, _ in partitions_in(message.fields))
+        is_internal = any(is_internal_partition(name) for name, _ in partitions_in(message.fields))
         is_empty_fetch = message.api == "Fetch" and message.is_response and _is_empty(message)
         return not errors_in(message.fields) and (is_internal or is_empty_fetch or message.api == "OffsetCommit")
     event = row.event.event if row.event else None
     is_on_follower = isinstance(event, HighWatermarkAdvanced) and event.role != "leader"
-    return is_on_follower or (isinstance(event, _TRAFFIC_EVENTS) and event.topic.startswith("__"))
+    return is_on_follower or (isinstance(event, _TRAFFIC_EVENTS) and is_internal_topic(event.topic))
 
 
 def _exchange(message: CapturedMessage) -> Hashable:

@@ -12,6 +12,7 @@ from fencepost.analysis.sequence.episodes.failover import failovers
 from fencepost.analysis.sequence.episodes.group import rebalances
 from fencepost.analysis.sequence.episodes.transaction import transactions
 from fencepost.analysis.sequence.query import Query
+from fencepost.base.ids import is_internal_partition
 from fencepost.base.own_clients import OWN_CLIENTS
 from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted
 from fencepost.base.trace.events import PartitionRoleChanged, RaftRoleChanged
@@ -23,7 +24,9 @@ def suggestions(conversation: Conversation) -> list[Query]:
     voters = {traced.node for traced in select(conversation.trace, RaftRoleChanged)}
     episodes: dict[str, dict[str, list[Events]]] = {
         "election": {"": elections(conversation) if len(voters) > 1 else []},
-        "failover": {name: episodes for name, episodes in failovers(conversation).items() if not name.startswith("__")},
+        "failover": {
+            name: episodes for name, episodes in failovers(conversation).items() if not is_internal_partition(name)
+        },
         "transaction": transactions(conversation),
         "group": rebalances(conversation),
     }

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from fencepost.analysis.cluster.wording import count, listed
+from fencepost.base.ids import is_internal_partition
 from fencepost.cli.options import name_flag
 from fencepost.lab.security.credentials import ADMIN, CLIENT
 
@@ -44,7 +45,7 @@ def offline_warning(offline: Sequence[OfflinePartition], ready: dict[str, Any]) 
 
 
 def _headline(offline: Sequence[OfflinePartition]) -> str:
-    names = sorted((partition.name for partition in offline), key=lambda name: name.startswith("__"))
+    names = sorted((partition.name for partition in offline), key=is_internal_partition)
     if len(names) > _NAMES_MAX:
         names[_NAMES_MAX:] = [count(len(names) - _NAMES_MAX, "more partition")]
     verb = "is" if len(names) == 1 else "are"

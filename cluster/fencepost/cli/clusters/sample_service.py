@@ -6,6 +6,7 @@ import asyncio
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
+from fencepost.base.ids import is_internal_topic
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.supervisor.samples import sample_topic
 
@@ -44,7 +45,7 @@ class SampleService:
             return self._recorded(self._clients.rows())
 
     async def _create_if_missing(self, name: str) -> None:
-        if name.startswith("__"):
+        if is_internal_topic(name):
             raise LabError(f"{name} is an internal topic.", "Choose another topic for the sample clients.", USAGE)
         target = self._supervisor.target
         if name not in (await target.observe()).topics():

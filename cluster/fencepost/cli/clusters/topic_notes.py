@@ -12,6 +12,7 @@ from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.views.headline.partition_text import partition_headline, with_subject
 from fencepost.analysis.views.headline.status import Condition, PartitionStatus
 from fencepost.analysis.views.headline.topic_text import earlier_loss
+from fencepost.base.ids import is_internal_partition
 from fencepost.base.plain_text import shown
 from fencepost.lab.supervisor.client import send_command
 from fencepost.ui.live.clock import time_of_day
@@ -25,7 +26,7 @@ def topic_notes(cluster: str, rows: list[dict[str, Any]]) -> Iterator[str]:
     traced, origin_s = _traced_statuses(cluster)
     statuses = [traced.get(status.partition, status) for status in map(_reported_status, rows)]
     troubled = [status for status in statuses if status.condition != Condition.HEALTHY]
-    troubled.sort(key=lambda status: (status.partition.startswith("__"), status.condition))
+    troubled.sort(key=lambda status: (is_internal_partition(status.partition), status.condition))
     for status in troubled[:_NOTES_MAX]:
         yield shown(with_subject(partition_headline(status).text, status.partition), _NOTE_LENGTH_MAX)
     if len(troubled) > _NOTES_MAX:

@@ -15,6 +15,7 @@ from collections.abc import Collection, Mapping
 from typing import Any
 
 from fencepost.analysis.cluster.wording import count, span
+from fencepost.base.ids import is_internal_partition
 from fencepost.cli.top.lines import Line, Span, Tone, name_spans
 
 State = Mapping[str, Any]
@@ -38,7 +39,8 @@ def partitions_in_order(state: State, topic: str) -> list[str]:
     names = [
         name
         for name in state.get("partitions") or ()
-        if (topic_of(name) == topic if topic else not name.startswith("__")) and state.get(f"partition/{name}/health")
+        if (topic_of(name) == topic if topic else not is_internal_partition(name))
+        and state.get(f"partition/{name}/health")
     ]
     return sorted(names, key=lambda name: (topic_of(name), len(name), name))
 

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from fencepost.base.ids import TopicPartition
+from fencepost.base.ids import TopicPartition, is_internal_partition
 from fencepost.base.units import US_PER_SECOND
 from fencepost.cli.fault_text import targets_text
 from fencepost.lab.errors import LabError
@@ -165,7 +165,7 @@ def _sentences(frame: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
         yield frame["text"], frame["tone"]
     subjects: defaultdict[tuple[str, str], list[str]] = defaultdict(list)
     for kind, text, subject, *_ in frame.get("marks", ()):
-        if kind in _MARKS_SHOWN and not subject.startswith("__"):
+        if kind in _MARKS_SHOWN and not is_internal_partition(subject):
             subjects[kind, text].append(subject)
     for (kind, text), (first, *others) in subjects.items():
         where = f"{first} and {len(others):,} more" if others else first

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 from fencepost.analysis.cluster.wording import count, listed
 from fencepost.base.errors import ErrorCode
-from fencepost.base.ids import TopicPartition
+from fencepost.base.ids import TopicPartition, is_internal_topic
 from fencepost.lab.client.router import Rejected, Router
 from fencepost.lab.errors import COULD_NOT_START, USAGE, LabError
 from fencepost.protocol.wire import ApiKey, Fields
@@ -111,7 +111,7 @@ async def _placement(router: Router) -> _Placement:
         for partition in topic.partitions
     }
     # Users' topics come first, so that an error names one of them.
-    names = sorted(partitions, key=lambda name: (name.topic.startswith("__"), name))
+    names = sorted(partitions, key=lambda name: (is_internal_topic(name.topic), name))
     replicas = {name: partitions[name].replica_nodes for name in names}
     moving = {
         TopicPartition(topic.name, move.partition_index): [

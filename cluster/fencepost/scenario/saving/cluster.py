@@ -12,6 +12,7 @@ from fencepost.base.config.quorum import FIRST_CONTROLLER
 from fencepost.base.config.types import Basis
 from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.base.features import DEFAULT_VERSION, VERSION_CONFIG
+from fencepost.base.ids import TopicPartition, is_internal_topic
 from fencepost.base.key_hash import key_hash
 from fencepost.base.security.acls import PROTECTS_CLUSTER
 from fencepost.lab.experiment.recording import ClusterLayout, ExperimentRecording, TopicLayout
@@ -46,8 +47,8 @@ def first_layout(recording: ExperimentRecording, period: SavedPeriod) -> Cluster
 
 
 def users_topics(layout: ClusterLayout) -> dict[str, TopicLayout]:
-    """Return the topics that a scenario's checks cover, which are those whose names do not look internal."""
-    return {name: topic for name, topic in layout.topics.items() if not name.startswith("__")}
+    """Return all but the internal topics."""
+    return {name: topic for name, topic in layout.topics.items() if not is_internal_topic(name)}
 
 
 def cluster_section(draft: ScenarioDraft, layout: ClusterLayout, status: Mapping[str, Any]) -> dict[str, Any]:
@@ -102,7 +103,7 @@ def _topic(draft: ScenarioDraft, name: str, topic: TopicLayout) -> dict[str, Any
     can_lose_old_records = any(
         BY_VERB[fault["verb"]].group == "disk" or fault["verb"] == "power-off" for fault in faults
     )
-    reaches_old_records = any("delete-records" in step or "reset-offsets" in step for step in draft.steps)
+    reaches_old_records = any(_topic_with_moved_offsets(step) == name for step in draft.steps)
     if topic.records and (can_lose_old_records or reaches_old_records):
         keys["records"] = min(topic.records, _EXISTING_RECORDS_MAX)
         draft.assumptions.append(f"{name} starts with {keys['records']} records that were written just now.")
@@ -111,6 +112,13 @@ def _topic(draft: ScenarioDraft, name: str, topic: TopicLayout) -> dict[str, Any
             if replicas != keys["replicas"][number]:
                 draft.add_step("prefer", 1, {"reassign": {"partition": f"{name}-{number}", "to": replicas}})
     return keys
+
+
+def _topic_with_moved_offsets(step: Mapping[str, Any]) -> str | None:
+    """Return the topic in which a step deletes records or resets a group."""
+    if "delete-records" in step:
+        return TopicPartition.parse(step["delete-records"]["partition"]).topic
+    return step["reset-offsets"]["topic"] if "reset-offsets" in step else None
 
 
 def _leader_first(topic: TopicLayout, partition: int) -> list[str]:

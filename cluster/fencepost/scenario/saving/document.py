@@ -10,7 +10,6 @@ import msgspec
 
 from fencepost.analysis.cluster.wording import count, listed
 from fencepost.base.fault_catalogue import BY_VERB
-from fencepost.base.ids import is_internal_topic
 from fencepost.lab.experiment.recording import PAUSE_MAX_S, ClusterLayout, ExperimentRecording, TopicLayout
 from fencepost.lab.supervisor.client import send_command
 from fencepost.scenario.errors import ScenarioError
@@ -170,8 +169,6 @@ def _note_differences(draft: ScenarioDraft, first: ClusterLayout, last: ClusterL
     if "power-off" in verbs:
         draft.assumptions.append("The seed decides how much unsynced data survives a power loss.")
     topics = users_topics(first)
-    if reserved := [name for name in first.topics if name not in topics and not is_internal_topic(name)]:
-        draft.omissions.append(f"{listed(reserved)}. A scenario treats a name that begins with __ as internal.")
     deleted = [step["delete-topic"]["topic"] for step in draft.steps if "delete-topic" in step]
     moved = [
         name

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from itertools import groupby, islice
 from uuid import UUID
 
-from fencepost.base.ids import NO_NODE, TopicId
+from fencepost.base.ids import NO_NODE, TopicId, is_internal_topic
 from fencepost.rpc import metadata_pb2 as pb
 from fencepost.server.metadata.image import TOPIC_RESOURCE
 
@@ -51,7 +51,7 @@ def _changes(records: Iterable[pb.MetadataRecord], topic_names: Mapping[TopicId,
                 continue
             case "partition":
                 yield f"add partitions to {topic(record.partition.topic_id)}"
-            case "partition_change" if topic(record.partition_change.topic_id).startswith("__"):
+            case "partition_change" if is_internal_topic(topic(record.partition_change.topic_id)):
                 changes_internal_topics = True  # their many partitions would hide those of the user's topics
             case "partition_change":
                 change = record.partition_change

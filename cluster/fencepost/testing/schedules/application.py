@@ -9,7 +9,7 @@ from contextlib import suppress
 from typing import Any
 
 from fencepost.analysis.cluster.handlers import Handlers, dispatch
-from fencepost.base.ids import TopicPartition
+from fencepost.base.ids import TopicPartition, is_internal_topic
 from fencepost.base.own_clients import FEED, OPERATOR
 from fencepost.base.trace.clients import ProduceAppended, RequestFailed, RequestsServed
 from fencepost.base.trace.events import Traced
@@ -109,7 +109,7 @@ class Application:
 
     @property
     def _topics(self) -> list[str]:
-        return sorted({key.topic for key in self.lab.state.partitions if not key.topic.startswith("__")})
+        return sorted({key.topic for key in self.lab.state.partitions if not is_internal_topic(key.topic)})
 
     def options(self, role: str) -> list[Mapping[str, Any]]:
         """Return the constructor's arguments of each producer or consumer."""
@@ -153,7 +153,7 @@ class Application:
     def has_spare_broker(self) -> bool:
         """Whether the internal topics, and those that the test is known to use, stay writable without one broker."""
         fragile = self._topics_without_spare()
-        return not any(topic.startswith("__") for topic in fragile) and fragile.isdisjoint(self._used_topics())
+        return not any(is_internal_topic(topic) for topic in fragile) and fragile.isdisjoint(self._used_topics())
 
     def _topics_without_spare(self) -> set[str]:
         """Return the topics with a partition that needs all of its replicas for a write."""

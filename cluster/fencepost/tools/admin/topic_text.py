@@ -7,12 +7,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
 
-from fencepost.base.ids import check_topic_name
+from fencepost.base.ids import check_topic_name, is_internal_topic
 from fencepost.base.limits import TOPIC_NAME_LENGTH_MAX
 from fencepost.base.plain_text import shown
 from fencepost.tools.errors import usage
-
-INTERNAL_TOPICS = ("__consumer_offsets", "__share_group_state", "__transaction_state")
 
 
 @lru_cache(maxsize=1024)
@@ -125,7 +123,7 @@ def matching(topics: Sequence[str], pattern: str | None, *, exclude_internal: bo
 
     The pattern is a comma-separated list of regular expressions, one of which must match the whole name.
     """
-    chosen = sorted(topic for topic in topics if not (exclude_internal and topic in INTERNAL_TOPICS))
+    chosen = sorted(topic for topic in topics if not (exclude_internal and is_internal_topic(topic)))
     if pattern is None:
         return chosen
     text = pattern.strip().replace(",", "|").replace(" ", "").strip("\"'")

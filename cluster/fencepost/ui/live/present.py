@@ -25,14 +25,13 @@ from fencepost.analysis.views.folds.producers import WritingConnection
 from fencepost.analysis.views.folds.transactions import LoggedBatch
 from fencepost.analysis.views.frames import Frames
 from fencepost.analysis.views.headline.monitor import MonitorMemory
-from fencepost.base.ids import TopicPartition
+from fencepost.base.ids import TopicPartition, is_internal_topic
 from fencepost.base.own_clients import OWN_CLIENTS
 from fencepost.base.trace.clients import ProduceAppended
 from fencepost.base.trace.events import BatchAppended, LogCompacted, PartitionRoleChanged, SegmentRolled, Traced
 from fencepost.lab.errors import LabError
 from fencepost.lab.supervisor.client import send_command
 from fencepost.rpc.inspect_pb2 import Activity
-from fencepost.tools.admin.topic_text import INTERNAL_TOPICS
 from fencepost.tools.records.partition_reader import FetchedBatch, PartitionReader
 from fencepost.ui.console.connection import ClusterConnection
 from fencepost.ui.live.clock import time_of_day
@@ -203,7 +202,7 @@ def _at_time_zero(traced: Traced) -> Traced:
 def _read_logs(
     brokers: ClusterConnection, cluster: ClusterState, keys: Sequence[TopicPartition], broker_state: _BrokerState
 ) -> None:
-    leaders = {key: cluster.acting_leader(key) for key in keys if key.topic not in INTERNAL_TOPICS}
+    leaders = {key: cluster.acting_leader(key) for key in keys if not is_internal_topic(key.topic)}
     logs = {
         key: range(leader.log_start_offset, leader.log.end) for key, leader in leaders.items() if leader is not None
     }

@@ -12,7 +12,7 @@ from fencepost.analysis.cluster.metrics.catalogue import METRICS
 from fencepost.analysis.cluster.metrics.definition import Counter, Gauge, LatencyMetric, Metric
 from fencepost.analysis.cluster.metrics.gauges import Hosted, internal_replicas
 from fencepost.analysis.cluster.state import ClusterState
-from fencepost.base.ids import NO_NODE, TopicPartition
+from fencepost.base.ids import NO_NODE, TopicPartition, is_internal_topic
 from fencepost.base.trace.event import TraceEvent
 from fencepost.base.trace.events import Traced
 
@@ -92,7 +92,7 @@ class MetricSampler:
         if (active := state.active_controller()) is not None:
             beliefs = state.node(active).beliefs.values()
             self.internal[_OFFLINE] = sum(
-                metadata.leader == NO_NODE and metadata.topic.startswith("__") for metadata in beliefs
+                metadata.leader == NO_NODE and is_internal_topic(metadata.topic) for metadata in beliefs
             )
 
 

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 
 from fencepost.analysis.outages.queries.saturation import saturations
+from fencepost.base.ids import is_internal_topic
 from fencepost.base.own_clients import OWN_CLIENTS
 from fencepost.base.plain_text import shown
 from fencepost.base.trace.clients import HandshakeFailed, LoginFailed, RequestFailed
@@ -69,7 +70,7 @@ def _without_coordinator(trace: Sequence[Traced], since_us: int) -> list[str]:
         if (event := traced.event).api == "FindCoordinator" and not event.injected
         if traced.time_us >= since_us and event.client not in OWN_CLIENTS
     )
-    if not failures or any(traced.event.topic.startswith("__") for traced in select(trace, PartitionMetadataApplied)):
+    if not failures or any(is_internal_topic(traced.event.topic) for traced in select(trace, PartitionMetadataApplied)):
         return []
     return [
         f"{shown(client)} got {error} from FindCoordinator ({times:,} times), and no coordinator's topic was created"

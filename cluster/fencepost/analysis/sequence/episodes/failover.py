@@ -27,7 +27,7 @@ from fencepost.analysis.sequence.episodes.episode import (
 )
 from fencepost.analysis.sequence.faults import faults_in_the_way
 from fencepost.analysis.sequence.query import Query, QueryError
-from fencepost.base.ids import TopicPartition
+from fencepost.base.ids import TopicPartition, is_internal_partition
 from fencepost.base.trace.events import (
     BatchAppended,
     BrokerStateChanged,
@@ -63,7 +63,7 @@ def failover_episode(conversation: Conversation, query: Query) -> Episode:
     """Return a change of a partition's leader. Raises QueryError."""
     partition, by_partition = query.subject, failovers(conversation)
     if partition not in by_partition:
-        others = some(sorted(by_partition, key=lambda name: name.startswith("__")))
+        others = some(sorted(by_partition, key=is_internal_partition))
         raise QueryError(f"No failover of {partition} was observed. Partitions that had one: {others}.")
     predecessors = {new: old for old, new in by_partition[partition]}
     (new,) = choose(conversation, query, [[successor] for successor in predecessors], "failover")

@@ -39,6 +39,7 @@ from fencepost.analysis.sequence.faults import faults_in_the_way
 from fencepost.analysis.sequence.followed_record import FollowedRecord, records_at
 from fencepost.analysis.sequence.query import Query, QueryError, parse_record
 from fencepost.analysis.sequence.sends import value_of
+from fencepost.base.ids import is_internal_topic
 from fencepost.base.trace.events import (
     BatchAppended,
     LogTruncated,
@@ -250,7 +251,7 @@ def _written(conversation: Conversation, wanted_topic: str) -> str:
     ranges: dict[str, tuple[int, int]] = {}
     for traced in select(conversation.trace, BatchAppended):
         batch = traced.event
-        if batch.role == "leader" and (batch.topic == wanted_topic or not batch.topic.startswith("__")):
+        if batch.role == "leader" and (batch.topic == wanted_topic or not is_internal_topic(batch.topic)):
             first, end = ranges.get(partition_of(batch), (batch.base_offset, 0))
             ranges[partition_of(batch)] = min(first, batch.base_offset), max(end, batch.last_offset + 1)
     return some(f"{name}@{span(*offsets)}" for name, offsets in sorted(ranges.items()))

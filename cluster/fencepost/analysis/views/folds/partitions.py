@@ -41,7 +41,7 @@ from fencepost.analysis.views.folds.headlines import HeadlineFold
 from fencepost.analysis.views.headline.monitor import QUORUM_EVENTS, PartitionMonitor
 from fencepost.analysis.views.headline.status import PartitionStatus
 from fencepost.analysis.views.page_cache import PageCache
-from fencepost.base.ids import NO_NODE, TopicPartition, is_internal_topic
+from fencepost.base.ids import NO_NODE, TopicPartition, is_internal_partition
 from fencepost.base.trace import events, log_dirs
 from fencepost.base.trace.events import Traced
 
@@ -519,7 +519,7 @@ class PartitionFold:
             return
         self._put(f"partition/{tracked.name}/health", health)
         self._out.topology_changed()
-        key = "internal-health" if is_internal_topic(tracked.name.rpartition("-")[0]) else "health"
+        key = "internal-health" if is_internal_partition(tracked.name) else "health"
         counts = dict(self._out.state.get(key) or {})
         if health:
             counts[health] = counts.get(health, 0) + 1

@@ -11,6 +11,7 @@ from typing import Any, Protocol
 from fencepost.analysis.cluster.wording import count
 from fencepost.base.config.configs import DEFINITIONS, TOPIC_DEFINITIONS
 from fencepost.base.config.ignored import ignored_configs
+from fencepost.base.ids import is_internal_topic
 from fencepost.cli.clusters.applying.execution import Execution
 from fencepost.cli.clusters.applying.plan import Changes, ClusterState, plan_changes
 from fencepost.cli.clusters.settings import STORED_OPTIONS, ClusterSettings, save_settings
@@ -150,7 +151,7 @@ def _report(state: ClusterState, chosen: ChosenCluster, changes: Changes) -> dic
             )
         elif broker.name in {*changes.brokers} - {*state.broker_states} and (broker.disk_bytes or has_own_version):
             notes.append(f"{broker.name} needs a restart of the cluster to get its own capacity and version.")
-    unstated = [name for name in state.image.topics if name not in topics and not name.startswith("__")]
+    unstated = [name for name in state.image.topics if name not in topics and not is_internal_topic(name)]
     return {
         "brokers": [f"{name} added" for name in changes.brokers] + changes.configs.descriptions,
         "topics": {name: descriptions for name, descriptions in topics.items() if descriptions},

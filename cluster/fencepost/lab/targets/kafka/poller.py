@@ -13,7 +13,7 @@ from dataclasses import asdict, dataclass, replace
 from typing import Any
 
 from fencepost.base.errors import ErrorCode
-from fencepost.base.ids import NodeId, TopicPartition, id_text
+from fencepost.base.ids import INTERNAL_TOPICS, NodeId, TopicPartition, id_text, is_internal_topic
 from fencepost.base.trace.events import (
     BatchAppended,
     BrokerStateChanged,
@@ -45,7 +45,6 @@ _CLIENT, _DEBUGGER = -1, -2
 QUORUM_REQUEST = {"topics": [{"topic_name": "__cluster_metadata", "partitions": [{"partition_index": 0}]}]}
 
 
-_INTERNAL_TOPICS = ("__consumer_offsets", "__transaction_state", "__share_group_state")
 _VERSIONS = {
     ApiKey.DESCRIBE_GROUPS: 5,
     ApiKey.DESCRIBE_QUORUM: 2,
@@ -246,7 +245,7 @@ class KafkaPoller:
                 self._emit(controller, BrokerStateChanged(int(self._trace_ids[name]), -1, state, self._changes))
 
     async def _poll_partitions(self, source: str) -> None:
-        topics = [] if self._scope is None else [{"name": name} for name in (*self._scope.topics, *_INTERNAL_TOPICS)]
+        topics = [] if self._scope is None else [{"name": name} for name in (*self._scope.topics, *INTERNAL_TOPICS)]
         request: dict[str, Any] = {"topics": topics, "response_partition_limit": _PARTITIONS_MAX, "cursor": None}
         listed: dict[str, object] = {}
         while (
@@ -374,7 +373,7 @@ class KafkaPoller:
         replica, metadata = self._replicas.get((name, key)), self.partitions[key]
         return (
             replica is None
-            or not key.topic.startswith("__")
+            or not is_internal_topic(key.topic)
             or (replica.role == "offline" or replica.leader_epoch < metadata.leader_epoch)
         )
 

@@ -25,6 +25,7 @@ from fencepost.analysis.outages.queries.limits import Longest, latency_ms, longe
 from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.analysis.outages.tracking.tracker import OutageTracker
 from fencepost.analysis.outages.wait_times import WHOLE_RUN, Window
+from fencepost.base.ids import is_internal_topic
 from fencepost.base.log_dirs import LogDirs
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.faults.api_names import kafka_names
@@ -776,7 +777,7 @@ class _Parser:
         if kinds:
             return kinds[0], argument
         topic, _, number = argument.rpartition("-")
-        if argument.startswith("__"):  # internal topics are created on demand
+        if is_internal_topic(topic if number.isdigit() else argument):  # they are created on demand
             return "partition" if number.isdigit() else "topic", argument
         if number.isdigit() and topic in words.topics:
             return "partition", str(check_partition(argument, words.topics))

@@ -106,9 +106,7 @@ class ReadBack:
         view = self._observer.view
         planned = (topic for topic in self._target.spec.topics if topic.name not in view.incarnations.deleted)
         keys = [TopicPartition(topic.name, number) for topic in planned for number in range(topic.partitions)]
-        keys += [
-            key for key, partition in view.partitions.items() if partition.metadata and not key.topic.startswith("__")
-        ]
+        keys += [key for key, partition in view.partitions.items() if partition.metadata]
         return [key for key in dict.fromkeys(keys) if key.topic not in INTERNAL_TOPICS]
 
     def _own(self) -> list[TopicPartition]:
