@@ -14,9 +14,10 @@ from fencepost.tools.admin.group_text import GroupListing
 from fencepost.tools.admin.groups import GroupCalls, LogBound
 from fencepost.tools.admin.reassignments import ReassignmentCalls
 from fencepost.tools.admin.scram_users import alter_passwords
+from fencepost.tools.admin.share_groups import SHARE, ShareGroupCalls
 from fencepost.tools.admin.topics import add_partitions, create_topic, delete_topics
 from fencepost.tools.client.protocol_client import ProtocolClient
-from fencepost.ui.console.groups import describe_groups
+from fencepost.ui.console.groups import describe_groups, list_groups
 from scripted_broker import DISCONNECT, SILENCE, ScriptedBroker
 
 TIMEOUT_MS = 60_000
@@ -152,7 +153,7 @@ def test_leaderless_partition_does_not_hide_other_offsets(broker, client):
         for_partitions({"partition_index": 1, "offset": 7}),
     ]
     calls, partitions = GroupCalls(client), [("t", 0), ("t", 1)]
-    assert calls.log_ends(partitions) == {("t", 1): 7}
+    assert calls.log_ends_of_each({"g": partitions}) == {"g": {("t", 1): 7}}
     with pytest.raises(LabError, match="without a leader: t-0"):
         calls.ends(partitions, LogBound.LATEST)
     with pytest.raises(LabError, match="there is no partition u-0"):
@@ -373,3 +374,43 @@ def test_share_groups_are_described_together_and_a_missing_one_hides_no_other(br
     assert "first" in output.out and "second" in output.out
     assert "there is no share group 'a'" in output.err
     assert len(broker.requests(ApiKey.SHARE_GROUP_DESCRIBE)) == 1
+
+
+def share_starts(**offsets):
+    def topics(offset):
+        return [{"topic_name": "t", "partitions": [{"partition_index": 0, "start_offset": offset, "lag": 7 - offset}]}]
+
+    return {"groups": [{"group_id": name, "topics": topics(offset)} for name, offset in offsets.items()]}
+
+
+def test_web_listing_asks_for_share_groups_together(broker, client):
+    denied = {"group_id": "a", "error_code": ErrorCode.GROUP_AUTHORIZATION_FAILED}
+    script = {
+        ApiKey.SHARE_GROUP_DESCRIBE: [{"groups": [denied, {"group_id": "b"}, {"group_id": "c"}]}],
+        ApiKey.DESCRIBE_SHARE_GROUP_OFFSETS: [share_starts(b=3, c=5)],
+        ApiKey.LIST_OFFSETS: [for_partitions({"partition_index": 0, "offset": 7})],
+    }
+    broker.script |= {ApiKey.METADATA: [broker.metadata(t=[1])], **script}
+    groups = describe_groups(client, [GroupListing(name, SHARE, "Empty") for name in "abc"])
+    assert isinstance(groups["a"], LabError)
+    assert [(groups[name]["lag"], groups[name]["offsets"][0]["end"]) for name in "bc"] == [(4, 7), (2, 7)]
+    assert [len(broker.requests(api)) for api in script] == [1, 1, 1]
+
+
+def test_share_group_whose_offsets_time_out_hides_no_other(broker, client):
+    broker.script[ApiKey.DESCRIBE_SHARE_GROUP_OFFSETS] = [DISCONNECT, DISCONNECT, share_starts(b=3)]
+    client._router._retry_for_s = 0
+    starts = ShareGroupCalls(client).starts_of_each(["a", "b"])
+    assert isinstance(starts["a"], LabError)
+    assert [start.offset for start in starts["b"]] == [3]
+
+
+def test_web_listing_keeps_the_groups_of_other_brokers_while_one_is_loading(broker, other, client):
+    broker.script[ApiKey.METADATA] = [broker.metadata(other)]
+    broker.script[ApiKey.LIST_GROUPS] = [{"error_code": ErrorCode.COORDINATOR_LOAD_IN_PROGRESS}]
+    other.script[ApiKey.LIST_GROUPS] = [{"groups": [{"group_id": "g", "protocol_type": "consumer"}]}]
+    client._router._retry_for_s, errors = 0, []
+    assert [listing.name for listing in list_groups(client, errors)] == ["g"]
+    assert ["COORDINATOR_LOAD_IN_PROGRESS" in error.cause for error in errors] == [True]
+    with pytest.raises(LabError):
+        list_groups(client)

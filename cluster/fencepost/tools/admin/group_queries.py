@@ -7,8 +7,9 @@ from typing import Any, TypeVar
 
 from fencepost.base.addresses import host_and_port
 from fencepost.lab.errors import LabError
+from fencepost.protocol.wire import ApiKey
 from fencepost.tools.client.bootstrap_router import GroupQuery
-from fencepost.tools.client.protocol_client import ProtocolClient
+from fencepost.tools.client.protocol_client import ProtocolClient, check_result
 
 T = TypeVar("T")
 
@@ -20,6 +21,19 @@ class GroupQueries:
         self._client = client
         self._error_prefix = error_prefix
         self._coordinators: dict[str, Any] = {}
+
+    def listed(self, types: Sequence[str], errors: list[LabError] | None) -> list[Any]:
+        """Return the groups that all brokers list. A broker's error is added to `errors`, or raised without that."""
+        groups: list[Any] = []
+        for response in self._client.send_to_all(ApiKey.LIST_GROUPS, {"states_filter": (), "types_filter": types}):
+            try:
+                check_result(response, self._error_prefix)
+            except LabError as error:
+                if errors is None:
+                    raise
+                errors.append(error)
+            groups += response.groups
+        return groups
 
     def read(self, query: GroupQuery, names: Sequence[str], read: Callable[[Any], T]) -> dict[str, T | LabError]:
         """Return what `read` makes of each group's result, or the error of the request or of `read`."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from enum import Enum
 from functools import partial
@@ -86,15 +86,13 @@ class GroupCalls:
         self._client = client
         self._queries = GroupQueries(client, ERROR_PREFIX)
 
-    def listings(self) -> list[GroupListing]:
-        """Return all consumer groups, by name."""
+    def listings(self, errors: list[LabError] | None = None) -> list[GroupListing]:
+        """Return all consumer groups, by name. `errors` collects those of single brokers."""
         by_name = {}
-        for response in self._client.send_to_all(ApiKey.LIST_GROUPS, {"states_filter": (), "types_filter": ()}):
-            check_result(response, ERROR_PREFIX)
-            for group in response.groups:
-                if group.protocol_type in _CONSUMER_PROTOCOL_TYPES:
-                    kind, state = getattr(group, "group_type", "").title(), getattr(group, "group_state", "")
-                    by_name[group.group_id] = GroupListing(group.group_id, kind or _UNKNOWN, state or _UNKNOWN)
+        for group in self._queries.listed((), errors):
+            if group.protocol_type in _CONSUMER_PROTOCOL_TYPES:
+                kind, state = getattr(group, "group_type", "").title(), getattr(group, "group_state", "")
+                by_name[group.group_id] = GroupListing(group.group_id, kind or _UNKNOWN, state or _UNKNOWN)
         return [by_name[name] for name in sorted(by_name)]
 
     def describe(self, names: Sequence[str]) -> list[GroupDescription]:
@@ -117,12 +115,10 @@ class GroupCalls:
         used = {group.name: {key for member in group.members for key in member.assignment} for group in groups}
         for name, own in commits.items():
             used[name] = set() if isinstance(own, LabError) else used[name] | own.keys()
-        ends = self._log_ends_or_errors(sorted(set().union(*used.values())), is_shared=len(groups) > 1)
         positions: dict[str, Positions | LabError] = {}
-        for name, keys in used.items():
+        for name, ends in self.log_ends_of_each(used).items():
             try:
-                own_ends = {key: or_raise(ends[key]) for key in sorted(keys) if key in ends}
-                positions[name] = Positions(or_raise(commits[name]), own_ends)
+                positions[name] = Positions(or_raise(commits[name]), or_raise(ends))
             except LabError as error:
                 positions[name] = error
         return positions
@@ -144,9 +140,18 @@ class GroupCalls:
         """Return the earliest or latest offset of each partition."""
         return self._offsets(partitions, TIMES[end.value])
 
-    def log_ends(self, partitions: Sequence[TopicAndPartition]) -> dict[TopicAndPartition, int]:
-        """Return the next offset of those partitions that have a leader."""
-        return self._list_offsets(partitions, TIMES[LogBound.LATEST.value])
+    def log_ends_of_each(
+        self, used: Mapping[str, Collection[TopicAndPartition]]
+    ) -> dict[str, dict[TopicAndPartition, int] | LabError]:
+        """Return the next offset of those of each group's partitions that have a leader, or why that failed."""
+        ends = self._log_ends_or_errors(sorted(set().union(*used.values())), is_shared=len(used) > 1)
+        by_group: dict[str, dict[TopicAndPartition, int] | LabError] = {}
+        for name, keys in used.items():
+            try:
+                by_group[name] = {key: or_raise(ends[key]) for key in sorted(keys) if key in ends}
+            except LabError as error:
+                by_group[name] = error
+        return by_group
 
     def at_time(
         self, partitions: Sequence[TopicAndPartition], time_ms: int, warn: Callable[[str], None]

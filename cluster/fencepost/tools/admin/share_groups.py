@@ -46,12 +46,10 @@ class ShareGroupCalls:
         self._client = client
         self._queries = GroupQueries(client, ERROR_PREFIX)
 
-    def listings(self) -> list[GroupListing]:
-        """Return all share groups, by name."""
-        groups = []
-        for response in self._client.send_to_all(ApiKey.LIST_GROUPS, {"states_filter": (), "types_filter": (SHARE,)}):
-            check(response.error_code, None, ERROR_PREFIX)
-            groups += [GroupListing(group.group_id, SHARE, group.group_state) for group in response.groups]
+    def listings(self, errors: list[LabError] | None = None) -> list[GroupListing]:
+        """Return all share groups, by name. `errors` collects those of single brokers."""
+        listed = self._queries.listed((SHARE,), errors)
+        groups = [GroupListing(group.group_id, SHARE, group.group_state) for group in listed]
         return sorted(groups, key=lambda listing: listing.name)
 
     def describe(self, name: str) -> DescribedShareGroup:
@@ -92,8 +90,17 @@ class ShareGroupCalls:
         return or_raise(self.starts_of_each([name])[name])
 
     def starts_of_each(self, names: Sequence[str]) -> dict[str, list[ShareStart] | LabError]:
-        """Return each group's start offsets, or why it has none."""
-        return self._queries.read(_DESCRIBE_OFFSETS, names, self._starts_in)
+        """Return each group's start offsets, or why it has none.
+
+        The coordinator asks the partitions' leaders, so one group's paused leader can time out the request of all.
+        Groups that fail together are therefore asked for again, one by one.
+        """
+        starts = self._queries.read(_DESCRIBE_OFFSETS, names, self._starts_in)
+        failed = [name for name, own in starts.items() if isinstance(own, LabError)]
+        if len(failed) > 1:
+            for name in failed:
+                starts |= self._queries.read(_DESCRIBE_OFFSETS, [name], self._starts_in)
+        return starts
 
     def _starts_in(self, group: Any) -> list[ShareStart]:
         name = group.group_id

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime
 from functools import partial
-from typing import Any, Literal
+from typing import Any, Literal, TypeVar
 
 from fencepost.base.ids import TopicPartition
 from fencepost.lab.errors import LabError
@@ -13,11 +13,15 @@ from fencepost.protocol.wire import ApiKey
 from fencepost.tools.admin.group_offsets import ResetTarget, new_offsets
 from fencepost.tools.admin.group_text import GroupDescription, GroupListing, TopicAndPartition
 from fencepost.tools.admin.groups import GroupCalls, LogBound, Positions
+from fencepost.tools.admin.share_group_text import ShareMember
 from fencepost.tools.admin.share_groups import SHARE, ShareGroupCalls
 from fencepost.tools.errors import usage
 from fencepost.ui.console.connection import ClusterConnection
 from fencepost.ui.console.requests import ConsoleAction, ConsoleRequest, GroupName, Int32, Int64, TopicName
 
+_T = TypeVar("_T")
+_Outcomes = dict[str, dict[str, Any] | LabError]
+"""By name: a group as the page gets it, or why it failed."""
 _Offsets = Mapping[TopicAndPartition, int]
 _Member = tuple[str, str, str, list[TopicAndPartition]]
 """A member's ID, client ID, host and partitions."""
@@ -38,47 +42,51 @@ class ClusterListing(ConsoleRequest):
             if partitions
         ]
         groups, problems = [], []
+        errors: list[LabError] = []
         try:
-            for name, group in describe_groups(cluster, list_groups(cluster)).items():
+            for name, group in describe_groups(cluster, list_groups(cluster, errors)).items():
                 if isinstance(group, LabError):
                     problems.append(f"The group {name} is missing. {group.cause}")
                 else:
                     groups.append(group)
         except LabError as error:
-            problems.append(f"Groups may be missing. {error.cause}")
+            errors.append(error)
+        if errors:
+            problems.append(f"Groups may be missing. {errors[-1].cause}")
         coordinators = {partition.leader_id for partition in cluster.layout.get("__consumer_offsets", {}).values()}
         if coordinators - {node.node_id for node in cluster.nodes()}:
             problems.append("A coordinator is down, so groups may be missing.")
         return {"topics": topics, "groups": groups, "brokers": len(cluster.names), "problems": problems}
 
 
-def list_groups(cluster: ClusterConnection) -> list[GroupListing]:
-    """Return the consumer groups and share groups whose coordinators are available. Raises LabError."""
-    shared = ShareGroupCalls(cluster).listings() if cluster.serves(ApiKey.SHARE_GROUP_DESCRIBE) else []
-    return sorted([*GroupCalls(cluster).listings(), *shared], key=lambda listing: listing.name)
+def list_groups(cluster: ClusterConnection, errors: list[LabError] | None = None) -> list[GroupListing]:
+    """Return the consumer groups and share groups whose coordinators are available.
+
+    Raises LabError. With `errors`, that of a single broker is added to it instead.
+    """
+    shared = ShareGroupCalls(cluster).listings(errors) if cluster.serves(ApiKey.SHARE_GROUP_DESCRIBE) else []
+    return sorted([*GroupCalls(cluster).listings(errors), *shared], key=lambda listing: listing.name)
 
 
-def describe_groups(
-    cluster: ClusterConnection, listings: Sequence[GroupListing]
-) -> dict[str, dict[str, Any] | LabError]:
+def describe_groups(cluster: ClusterConnection, listings: Sequence[GroupListing]) -> _Outcomes:
     """Return each group's members and offsets, or why it failed. Raises LabError if no broker responds."""
+    groups = _consumer_groups(cluster, {listing.name: listing for listing in listings if listing.type != SHARE})
+    groups |= _share_groups(cluster, {listing.name: listing for listing in listings if listing.type == SHARE})
+    return {listing.name: groups[listing.name] for listing in listings}
+
+
+def _successful(outcomes: Mapping[str, _T | LabError], groups: _Outcomes) -> dict[str, _T]:
+    """Return the outcomes that are no errors, and add the errors to `groups`."""
+    groups |= {name: error for name, error in outcomes.items() if isinstance(error, LabError)}
+    return {name: outcome for name, outcome in outcomes.items() if not isinstance(outcome, LabError)}
+
+
+def _consumer_groups(cluster: ClusterConnection, listings: Mapping[str, GroupListing]) -> _Outcomes:
     calls = GroupCalls(cluster)
-    described = calls.describe_each([listing.name for listing in listings if listing.type != SHARE])
-    positions = calls.positions([group for group in described.values() if not isinstance(group, LabError)])
-    groups: dict[str, dict[str, Any] | LabError] = {}
-    for listing in listings:
-        name = listing.name
-        if listing.type == SHARE:
-            try:
-                groups[name] = _share_group(cluster, listing)
-            except LabError as error:
-                groups[name] = error
-        elif isinstance(group := described[name], LabError):
-            groups[name] = group
-        elif isinstance(own := positions[name], LabError):
-            groups[name] = own
-        else:
-            groups[name] = _consumer_group(listing, group, own)
+    groups: _Outcomes = {}
+    described = _successful(calls.describe_each(list(listings)), groups)
+    for name, positions in _successful(calls.positions(list(described.values())), groups).items():
+        groups[name] = _consumer_group(listings[name], described[name], positions)
     return groups
 
 
@@ -90,22 +98,27 @@ def _consumer_group(listing: GroupListing, group: GroupDescription, positions: P
     return _group_json(listing, group.state, members, committed=committed, ends=ends, lags=lags)
 
 
-def _share_group(cluster: ClusterConnection, listing: GroupListing) -> dict[str, Any]:
-    shares = ShareGroupCalls(cluster)
-    group, starts = shares.describe(listing.name), shares.starts(listing.name)
-    members = [
-        (
-            member.consumer_id,
-            member.client_id,
-            member.host,
-            [(topic, n) for topic, own in member.assignment.items() for n in own],
+def _share_groups(cluster: ClusterConnection, listings: Mapping[str, GroupListing]) -> _Outcomes:
+    calls = ShareGroupCalls(cluster)
+    groups: _Outcomes = {}
+    described = _successful(calls.describe_each(list(listings)), groups)
+    starts = _successful(calls.starts_of_each(list(described)), groups)
+    members = {name: [_share_member(member) for member in described[name].members] for name in starts}
+    committed = {
+        name: {start.partition: start.offset for start in starts[name] if start.offset >= 0} for name in starts
+    }
+    used = {name: _used_partitions(members[name], committed[name]) for name in starts}
+    for name, ends in _successful(GroupCalls(cluster).log_ends_of_each(used), groups).items():
+        lags = {start.partition: start.lag for start in starts[name] if start.lag >= 0}
+        groups[name] = _group_json(
+            listings[name], described[name].state, members[name], committed=committed[name], ends=ends, lags=lags
         )
-        for member in group.members
-    ]
-    committed = {start.partition: start.offset for start in starts if start.offset >= 0}
-    lags = {start.partition: start.lag for start in starts if start.lag >= 0}
-    ends = GroupCalls(cluster).log_ends(_used_partitions(members, committed))
-    return _group_json(listing, group.state, members, committed=committed, ends=ends, lags=lags)
+    return groups
+
+
+def _share_member(member: ShareMember) -> _Member:
+    partitions = [(topic, number) for topic, numbers in member.assignment.items() for number in numbers]
+    return member.consumer_id, member.client_id, member.host, partitions
 
 
 def _used_partitions(members: Sequence[_Member], committed: _Offsets) -> list[TopicAndPartition]:
