@@ -151,3 +151,20 @@ def test_finding_is_named_once(explain, result, capsys):
     assert [row.label for row in explain([CURED] * 5, [CURED] * 5).changes] == [REMEDY]
     WhyRequest(None, None, 1, "", None, as_json=False, verbose=True).explain(PLAN, result, None)
     assert capsys.readouterr().err.count(REMEDY) == 1
+
+
+def test_earlier_finding_is_kept_if_an_unlikely_change_adds_seeds(monkeypatch, result):
+    original = harm_of(PLAN, result)
+
+    def observe(document, _seed):
+        config = document["clients"]["shop"].get("config", {})
+        if config.get("batch.size") == 1638:  # only its screening has a loss, so it runs in full on every seed
+            is_full = document["duration"] == DOCUMENT["duration"]
+            return Observed(CURED if is_full else Figures({WAIT: 0.25, LOST: 3}, frozenset({LOST})))
+        return Observed(original if "cut" in str(document) else CURED)
+
+    monkeypatch.setattr("fencepost.scenario.why.experiment.observe", observe)
+    experiment = Experiment(PLAN, replace(result, accounts=()))
+    experiment.run(1)
+    rows = [(row.label, row.seeds) for row in findings_of(experiment).changes]
+    assert sorted(rows) == [("with batch.size=1638 for shop", 5), ("without step cut", 5)]

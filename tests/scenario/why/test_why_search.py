@@ -39,16 +39,17 @@ FAILOVER = Link(
 def search(monkeypatch):
     """Run an experiment on a wait of 9 s. `effects` multiplies it if a scenario's text has a key's words."""
 
-    def figures(wait_s):
-        return Figures({LOST: 0, WAIT: wait_s}, frozenset({WAIT} if wait_s > 1 else ()))
+    def figures(wait_s, lost=0):
+        harms = {WAIT: wait_s > 1, LOST: lost > 0}
+        return Figures({LOST: lost, WAIT: wait_s}, frozenset(filter(harms.get, harms)))
 
-    def findings(effects, part=FAILOVER, **options):
+    def findings(effects, part=FAILOVER, losing=(), **options):
         def observe(document, _seed):
             text = str(document).replace("'", "").replace("}", ",")
             wait_s = 9 if "crash" in text else 0.1
             for words, factor in effects.items():
                 wait_s *= factor if words in text else 1
-            return Observed(figures(wait_s))
+            return Observed(figures(wait_s, lost=sum(words in text for words in losing)))
 
         monkeypatch.setattr(process_pool, "_IS_IN_PROCESS", True)
         monkeypatch.setattr("fencepost.scenario.why.experiment.observe", observe)
@@ -97,6 +98,10 @@ def test_unlikely_setting_is_tried_only_if_nothing_has_helped(search):
     assert settings(search(both)) == [SESSION]
     assert settings(search(both, is_exhaustive=True)) == [FETCH, SESSION]
     assert settings(search(both, Link("backlog", 1, "", 9, "worker"))) == [FETCH, SESSION]
+
+
+def test_setting_that_loses_records_does_not_end_the_search(search):
+    assert settings(search(SMALLER_FETCH | SHORTER_SESSION, losing=SHORTER_SESSION)) == [FETCH, SESSION]
 
 
 def test_timer_that_never_expired_is_tried_for_a_suspected_client(search):

@@ -19,7 +19,7 @@ from itertools import islice
 
 from fencepost.analysis.report import RunResult
 from fencepost.analysis.report.figures.definitions import Figure
-from fencepost.analysis.report.figures.measurement import Figures, has_lower_bound
+from fencepost.analysis.report.figures.measurement import Figures, has_lower_bound, values_of
 from fencepost.analysis.report.remarks import NOT_IN_WHY, Remark, merged_sentences
 from fencepost.base.trace.faults import TimeSkipped
 from fencepost.base.trace.selection import select
@@ -39,7 +39,7 @@ from fencepost.scenario.why import omissions
 from fencepost.scenario.why.changes import Change, can_combine, combined, paths_of, runnable
 from fencepost.scenario.why.comparison import Baseline
 from fencepost.scenario.why.guarantees import Weakening, delays_discovery, weakened
-from fencepost.scenario.why.harm import DAMAGE, harm_of, studied
+from fencepost.scenario.why.harm import DAMAGE, OVERLAPPING, SEND_ERRORS, harm_of, harm_rank, studied
 from fencepost.scenario.why.remedies import remedies
 from fencepost.scenario.why.screening import Screening, screenings
 from fencepost.scenario.why.suspects import Suspects
@@ -142,6 +142,12 @@ def _harms_in(runs: Sequence[Figures]) -> set[Figure]:
     return {figure for run in runs for figure in run.harmful if figure.kind != "check"}
 
 
+def _is_as_bad(added: Figure, original: Figure) -> bool:
+    """A longer wait does not count, because it is the usual price of a cure."""
+    is_other_send_error = added.kind in SEND_ERRORS and original.kind in SEND_ERRORS
+    return is_other_send_error or (added.kind in (*DAMAGE, *SEND_ERRORS) and harm_rank(added) <= harm_rank(original))
+
+
 class Experiment:
     """The state of one experiment. It is consistent after every run, so it can be reported after an interrupt."""
 
@@ -210,6 +216,21 @@ class Experiment:
         """Whether a change leaves the cluster or a client stuck. A client that never sends also loses nothing."""
         checks = [check for check in _RECOVERY_CHECKS if check not in self._violated]
         return any(run.outcomes.get(check) == "violated" for run in tested.runs for check in checks)
+
+    def added_harms(self, tested: Tested) -> list[Figure]:
+        """Return the harms that a change causes or increases, the worst first."""
+        runs = tested.harms
+        harmful = {figure for run in runs for figure in run.harmful if figure.kind not in ("check", *OVERLAPPING)}
+        return sorted(
+            (figure for figure in harmful if self.baseline.is_increased(figure, runs)),
+            key=lambda figure: (harm_rank(figure), -max(values_of(figure, runs)), figure),
+        )
+
+    def is_trade(self, tested: Tested) -> bool:
+        """Whether a change gives up a guarantee, or causes a harm as bad as the worst one."""
+        gives_up_guarantee = any(weakening.is_given_up for weakening in tested.weakened)
+        causes_as_bad = any(_is_as_bad(added, self.repeatable[0]) for added in self.added_harms(tested))
+        return gives_up_guarantee or causes_as_bad or self.prevents_recovery(tested)
 
     def new_remarks(self, tested: Tested) -> list[str]:
         """Return the remarks that the run as written lacks. A check that seems repaired may only be inconclusive."""
@@ -281,7 +302,7 @@ class Experiment:
             self.tested, self.skipped = likely, [tested.change for tested in unlikely]
         else:
             self._rule_out_together(pool, unlikely, self.screening)
-            self._test(pool, unlikely)
+            self._test(pool, self.tested)  # an unlikely change can add seeds, which the others then need too
         if self.screening is not None and not any(map(self._is_remedy, self.tested)):
             for tested in standard:
                 tested.is_screened_out = tested.is_ruled_out_with_others = False
@@ -298,7 +319,7 @@ class Experiment:
         """Whether the unlikely changes can be skipped. No account shows what a check without a figure depends on."""
         kind = self._compared[0].kind
         is_explained = kind in DAMAGE or (self._suspects.is_complete and kind != "check")
-        return is_explained and not self._is_exhaustive and any(map(self._reduces_worst_harm, self.tested))
+        return is_explained and not self._is_exhaustive and any(map(self._is_remedy, self.tested))
 
     def _is_unlikely(self, change: Change) -> bool:
         """Whether no account points to a probe or a placement, or a change omits the clients that measure the harm."""
@@ -315,14 +336,10 @@ class Experiment:
         keeps_harmed_client = any(harms_of(self._plan, name, self.repeatable[:1]) for name in kept)
         return not (keeps_producer and keeps_harmed_client)
 
-    def _reduces_worst_harm(self, tested: Tested) -> bool:
-        """Whether a setting that a user could adopt does so."""
-        is_reduced = any(self.baseline.is_reduced(worst, tested.harms) for worst in self.repeatable[:1])
-        return tested.change.can_be_cure and is_reduced
-
     def _is_remedy(self, tested: Tested) -> bool:
-        """Whether a setting reduces the worst harm, and keeps every guarantee."""
-        return self._reduces_worst_harm(tested) and not any(weakening.is_given_up for weakening in tested.weakened)
+        """Whether a setting that a user could adopt reduces the worst harm, and does not trade or postpone it."""
+        is_reduced = any(self.baseline.is_reduced(worst, tested.harms) for worst in self.repeatable[:1])
+        return tested.change.can_be_cure and is_reduced and not (self.is_trade(tested) or tested.delays_discovery)
 
     def _rule_out_together(self, pool: Pool, changes: Sequence[Tested], screening: Screening | None) -> None:
         """Try several settings in one run. More harm rules nothing out, because one may hide another's effect."""

@@ -15,7 +15,7 @@ from fencepost.base.plain_text import shown
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.why.changes import names_text
 from fencepost.scenario.why.experiment import Experiment, Tested
-from fencepost.scenario.why.ranking import Advice, added_harms, by_advice, helpful
+from fencepost.scenario.why.ranking import Advice, by_advice, helpful
 
 _NEW_HARMS_MAX = 3
 
@@ -224,7 +224,7 @@ def _row(experiment: Experiment, tested: Tested, columns: Sequence[Figure]) -> R
         for figure in columns
     )
     figures = cells[: len(experiment.studied)]
-    added = added_harms(experiment, tested)
+    added = experiment.added_harms(tested)
     new_harms = tuple(_cell(figure, runs) for figure in added)
     remarks = [f"weakens a guarantee: {weakening.consequence}" for weakening in tested.weakened]
     remarks += [

@@ -7,7 +7,7 @@ from enum import Enum
 from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.analysis.report.figures.measurement import has_lower_bound, values_of
 from fencepost.scenario.why.experiment import Experiment, Tested
-from fencepost.scenario.why.harm import DAMAGE, OVERLAPPING, SEND_ERRORS, harm_rank
+from fencepost.scenario.why.harm import DAMAGE, SEND_ERRORS
 
 _KINDS = ("setting", "remedy", "step", "client")
 """The order of changes with the same effect. Undoing the scenario's own setting precedes adding one."""
@@ -55,18 +55,8 @@ def by_advice(experiment: Experiment) -> dict[Advice, list[Tested]]:
     for tested in helpful(experiment):
         sections[_advice(experiment, tested)].append(tested)
     sections[Advice.CURE].sort(key=lambda tested: _rank_of_cure(experiment, tested))
-    sections[Advice.LESSER_RELIEF].sort(key=lambda tested: _is_trade(experiment, tested))
+    sections[Advice.LESSER_RELIEF].sort(key=experiment.is_trade)
     return {advice: changes for advice, changes in sections.items() if changes}
-
-
-def added_harms(experiment: Experiment, tested: Tested) -> list[Figure]:
-    """Return the harms that a change causes or increases, the worst first."""
-    runs = tested.harms
-    harmful = {figure for run in runs for figure in run.harmful if figure.kind not in ("check", *OVERLAPPING)}
-    return sorted(
-        (figure for figure in harmful if experiment.baseline.is_increased(figure, runs)),
-        key=lambda figure: (harm_rank(figure), -max(values_of(figure, runs)), figure),
-    )
 
 
 def _effect(experiment: Experiment, tested: Tested) -> list[float]:
@@ -85,28 +75,16 @@ def _advice(experiment: Experiment, tested: Tested) -> Advice:
         return Advice.POSTPONEMENT
     if not experiment.baseline.is_reduced(worst, tested.harms):
         return Advice.LESSER_RELIEF
-    if _is_trade(experiment, tested):
+    if experiment.is_trade(tested):
         return Advice.TRADE
     if worst.kind in SEND_ERRORS and has_lower_bound(Figure("wait", worst.subject, "producer"), tested.harms):
         return Advice.POSTPONEMENT  # the sends that still waited could fail too
     return Advice.CURE if removes_harm else Advice.RELIEF
 
 
-def _is_trade(experiment: Experiment, tested: Tested) -> bool:
-    gives_up_guarantee = any(weakening.is_given_up for weakening in tested.weakened)
-    causes_as_bad = any(_is_as_bad(added, experiment.repeatable[0]) for added in added_harms(experiment, tested))
-    return gives_up_guarantee or causes_as_bad or experiment.prevents_recovery(tested)
-
-
-def _is_as_bad(added: Figure, original: Figure) -> bool:
-    """A longer wait does not count, because it is the usual price of a cure."""
-    is_other_send_error = added.kind in SEND_ERRORS and original.kind in SEND_ERRORS
-    return is_other_send_error or (added.kind in (*DAMAGE, *SEND_ERRORS) and harm_rank(added) <= harm_rank(original))
-
-
 def _rank_of_cure(experiment: Experiment, tested: Tested) -> tuple[bool, ...]:
     """A remedy for damaged records rules the damage out. Another setting may only outlast this run's fault."""
-    added, origin = added_harms(experiment, tested), tested.change.origin
+    added, origin = experiment.added_harms(tested), tested.change.origin
     harms_records = any(figure.kind in (*DAMAGE, "repeated") for figure in added)
     rules_out_damage = origin == "standard" and experiment.repeatable[0].kind in DAMAGE
     has_cost = bool(added or tested.weakened) and not rules_out_damage
