@@ -364,15 +364,18 @@ class ProducerWaits:
         thirds = (Period(began_us, began_us + third_us) for began_us in starts_us)
         return all(any(third.count_of(writes.acked_calls_us) for writes in tables) for third in thirds)
 
-    def unserved_calls_us(self, outage: Period, *, committed_only: bool) -> list[int]:
-        """Return since when the sends had waited that an outage kept from a reader, in order."""
+    def unserved_calls_us(self, outage: Period, pending_us: Sequence[int], *, committed_only: bool) -> list[int]:
+        """Return since when the sends had waited that an outage kept from a reader, in order.
+
+        `pending_us` has the `pending_calls_us` of the outage's partition.
+        """
         assert outage.partition is not None
         writes = self.partitions[outage.partition]
         calls_us = [failure.called_us for failure in writes.failures_in(outage)]
         if committed_only or not self.transactional_id:  # other readers do not wait for a transaction's end
             first, end = (bisect_left(writes.acked_calls_us, edge_us) for edge_us in (outage.began_us, outage.ended_us))
             calls_us += writes.acked_calls_us[first:end]
-        return sorted(calls_us + self._pending_calls_us(outage))
+        return sorted([*calls_us, *outage.those_of(pending_us)])
 
     def sends_during(self, outages: Sequence[Period], due_until_us: int) -> tuple[int, int]:
         """Return how many sends waited in some outages, and how many of those failed. Later ones are probes."""
@@ -380,20 +383,23 @@ class ProducerWaits:
         if not self.reports_its_sends or self.transactional_id:
             return 0, 0
         waited = failed = 0
+        pending_us = self.pending_calls_us()
         for outage in outages:
             assert outage.partition is not None
             writes = self.partitions[outage.partition]
             failed += sum(not failure.send.is_probe for failure in writes.failures_in(outage))
             counted = Period(outage.began_us, min(outage.ended_us, due_until_us))
             if counted.length_us > 0:
-                waited += counted.count_of(writes.acked_calls_us) + counted.count_of(self._pending_calls_us(outage))
+                waited += counted.count_of(writes.acked_calls_us) + counted.count_of(pending_us[outage.partition])
         return waited + failed, failed
 
-    def _pending_calls_us(self, outage: Period) -> list[int]:
-        """Return since when each send has waited that began during an outage, and is still pending in its partition."""
-        sends = (send for send in self.client.pending.values() if send.partition == outage.partition)
-        calls_us = (send.waiting_us for send in sends if send.waiting_us is not None)
-        return sorted(called_us for called_us in calls_us if outage.began_us <= called_us < outage.ended_us)
+    def pending_calls_us(self) -> defaultdict[TopicPartition, list[int]]:
+        """Return since when the pending sends to each partition have waited, in order."""
+        calls_us: defaultdict[TopicPartition, list[int]] = defaultdict(list)
+        for send in self.client.pending.values():
+            if send.waiting_us is not None:
+                insort(calls_us[send.partition], send.waiting_us)
+        return calls_us
 
     def _add_failure(self, key: TopicPartition, failure: UnsuccessfulSend) -> None:
         self._extend_failure_run(key, failure.called_us, failure.ended_us)
