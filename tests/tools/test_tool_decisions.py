@@ -100,8 +100,8 @@ def test_verbose_group_description_has_the_committed_leader_epoch(broker, tool, 
 def test_share_group_is_described_although_a_partition_has_no_leader(broker, tool):
     partitions = [{"start_offset": 10, "lag": 20}, {"partition_index": 1, "error_code": ErrorCode.LEADER_NOT_AVAILABLE}]
     topics = [{"topic_name": "t", "partitions": partitions}]
-    broker.script[ApiKey.SHARE_GROUP_DESCRIBE] = [{"groups": [{"group_state": "Empty"}]}]
-    broker.script[ApiKey.DESCRIBE_SHARE_GROUP_OFFSETS] = [{"groups": [{"topics": topics}]}]
+    broker.script[ApiKey.SHARE_GROUP_DESCRIBE] = [{"groups": [{"group_id": "g", "group_state": "Empty"}]}]
+    broker.script[ApiKey.DESCRIBE_SHARE_GROUP_OFFSETS] = [{"groups": [{"group_id": "g", "topics": topics}]}]
     assert tool("share-groups --describe --group g")[1:] == [["g", "t", "0", "10", "20"], ["g", "t", "1", "-", "-"]]
 
 
