@@ -117,4 +117,5 @@ def field_paths(value, path=""):
         for name, item in value.items():
             field = f"{path}.{name}" if path else name
             yield field
-            yield from field_paths(item, field)
+            if name != "patch":  # its keys are a scenario's settings
+                yield from field_paths(item, field)

@@ -175,3 +175,15 @@ def test_processed_rejects_an_unknown_partition_and_accepts_a_new_one(fencepost_
     with pytest.raises(LabError, match=f"no partition '{fencepost_topic}-7'"):
         fencepost_cluster.aio.processed(fencepost_topic, 7, 0)
     assert fencepost_cluster.processed(fencepost_topic, 0, 0, group="billing") is None
+
+
+def test_missed_fault_at_the_end_of_a_block_fails_a_test_but_only_warns_a_script(monkeypatch) -> None:
+    def miss(_cluster):
+        raise FaultMissed("slow f1 hit nothing")
+
+    monkeypatch.setattr(Cluster, "raise_if_missed", miss)
+    with pytest.raises(FaultMissed):
+        Cluster().__exit__(None)
+    monkeypatch.setattr("fencepost.testing.cluster._TEST_RUNNERS", ())
+    with pytest.warns(FaultMissed, match="hit nothing"):
+        Cluster().__exit__(None)

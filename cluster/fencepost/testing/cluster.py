@@ -15,6 +15,7 @@ import itertools
 import json
 import os
 import subprocess
+import sys
 import time
 import warnings
 from collections.abc import Mapping, Sequence
@@ -58,6 +59,7 @@ if TYPE_CHECKING:
     from fencepost.scenario import Plan
 
 _SENDS_WAIT_S, _SENDS_POLL_S = 5.0, 0.2
+_TEST_RUNNERS = ("pytest", "unittest")
 _END_S = 30.0
 _BROKERS = 3
 _PROFILE = "fast"
@@ -206,7 +208,7 @@ class Cluster(FaultVerbs[Fault]):
     def __exit__(self, failure: object, *_: object) -> None:
         try:
             if failure is None:
-                self.raise_if_missed()
+                self._report_misses()
                 self.warn_of_short_faults()
                 self.await_undecided_counts()
                 self.warn_of_failovers()
@@ -390,6 +392,16 @@ class Cluster(FaultVerbs[Fault]):
         ids, self._unchecked = self._unchecked, []
         if ids and self.bootstrap and (misses := send_command(self.name, "misses", ids=ids)):
             raise FaultMissed(f"{'; '.join(misses)}. Pass optional=True if that is intended.")
+
+    def _report_misses(self) -> None:
+        """Fail a test whose fault had no effect. A plain script has no verdict that could be wrong, so it is warned."""
+        __tracebackhide__ = True
+        try:
+            self.raise_if_missed()
+        except FaultMissed as missed:
+            if any(runner in sys.modules for runner in _TEST_RUNNERS):
+                raise
+            warnings.warn(missed, stacklevel=3)
 
     def warn_of_short_faults(self) -> None:
         """Warn about faults that have not lasted for their `for_`. Called at the end of a test or `with` block."""
