@@ -345,6 +345,9 @@ def unexpected(query: str) -> list[str]:
         ("&set=p1/linger.ms=1", ["durable"]),
         ("&set=acks=all&set=rate=2/s", ["busy"]),
         ("&set=acks=all&set=what-if=false", ["durable"]),
+        ("&set=seed=2", []),
+        ("&set=seed=2&set=acks=all", []),
+        ("&set=rate=2/s&set=acks=all&set=expect/durable/verdict=holds&set=expect/busy/verdict=violated", []),
     ],
 )
 def test_changed_run_drops_only_the_expected_failure(options: str, failed: list[str]) -> None:
@@ -366,6 +369,20 @@ def test_sweep_drops_the_expected_failure_as_its_command_and_rows_do() -> None:
     assert [row["verdict"] for row in report["comparison"]["rows"]] == ["1 failed", "1 passed"]
     assert all("what-if=true" in row["runs"][0]["source"]["set"] for row in report["comparison"]["rows"])
     assert form_after(query)["command"] == "fencepost run losing.yaml --set what-if=true --vary acks=1,all"
+
+
+@pytest.mark.parametrize(
+    ("options", "command"),
+    [("seeds=2", "--seeds 2"), ("vary=linger.ms=1,2", "--set what-if=false --sweep")],
+)
+def test_other_seeds_and_a_stated_sweep_keep_the_expected_failure(options: str, command: str) -> None:
+    Path("losing.yaml").write_text(f"{LOSING}sweep: {{vary: {{linger.ms: [1, 2]}}, seeds: 1}}\n")
+    query = f"scenario=losing.yaml&{options}"
+    assert form_after(query)["command"] == f"fencepost run losing.yaml {command}"
+    comparison = job("sweep", query)[-2]["comparison"]
+    assert comparison["closing"].startswith("PASS")
+    changes = comparison["rows"][0]["runs"][0]["source"]["set"]
+    assert unexpected(Source(scenario="losing.yaml", changes=tuple(changes)).query) == []
 
 
 def test_real_clients_and_clusters_are_out_of_reach() -> None:

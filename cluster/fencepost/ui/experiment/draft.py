@@ -28,10 +28,12 @@ from fencepost.ui.experiment.scenario_text import dumped, is_scenario, rewritten
 from fencepost.ui.runs.plans import (
     as_what_if,
     changed_document,
+    changes_scenario,
     needs_what_if,
     require_contained,
     scenario_path,
     source_to_run,
+    states_violation,
 )
 from fencepost.ui.runs.saved_results import sweep_scenario
 from fencepost.ui.runs.sources import Source
@@ -135,21 +137,26 @@ class ExperimentDraft:
 
     @property
     def is_changed(self) -> bool:
-        """Whether its options make other runs than the scenario's own."""
-        return bool(self.source.changes or self.source.vary) or (self.source.seeds or 1) > 1
+        """Whether its options change the scenario. Other seeds and its own sweep do not."""
+        has_other_sweep = bool(self.source.vary) and not self.is_stated_sweep
+        return has_other_sweep or changes_scenario(self.source.changes)
 
     @property
     def needs_what_if(self) -> bool:
         """Whether a change would drop an expected failure of a variant that runs."""
-        if self.plan.scenario.lesson and any(variation.has_range for variation in self.variations):
-            return False  # the lesson would have no condition left for the search
+        if states_violation(self.source.changes):
+            return False
         return any(needs_what_if(make_plan(self.written, name, self.source.changes)) for name in self.variants)
 
     def to_run(self) -> ExperimentDraft:
         """Return the experiment as it runs: a changed one has no expected failures."""
-        if self.is_changed and self.needs_what_if:
-            return ExperimentDraft(as_what_if(self.source), self.text)
-        return self
+        if not (self.is_changed or self.source.vary) or not self.needs_what_if:
+            return self
+        has_range = any(variation.has_range for variation in self.variations)
+        is_lesson_search = has_range and self.plan.scenario.lesson is not None  # it would have no condition left
+        # A row opens with its values as changes, so a sweep that keeps the failures must say so.
+        value = "true" if self.is_changed and not is_lesson_search else "false"
+        return ExperimentDraft(as_what_if(self.source, value), self.text)
 
     def sweep(self) -> tuple[SweepPlan, int]:
         """Return the runs, all of which stay inside the simulator, and their total duration in microseconds."""

@@ -46,10 +46,20 @@ def planned(source: Source) -> Plan:
 
 def source_to_run(source: Source) -> Source:
     """Return the source without its expected failures, if the user changed it. Raises ScenarioError and LabError."""
-    is_changed = bool(source.steps) or (bool(source.changes) and not _is_run_of_saved_sweep(source))
-    if is_changed and needs_what_if(_stated_plan(structs.replace(source, steps=()))):
-        return as_what_if(source)
-    return source
+    is_changed = bool(source.steps) or (changes_scenario(source.changes) and not _is_run_of_saved_sweep(source))
+    if not is_changed or states_violation(source.changes):
+        return source
+    return as_what_if(source) if needs_what_if(_stated_plan(structs.replace(source, steps=()))) else source
+
+
+def changes_scenario(changes: Sequence[str]) -> bool:
+    """Whether some `--set` options change more than the seed."""
+    return any(not change.startswith("seed=") for change in changes)
+
+
+def states_violation(changes: Sequence[str]) -> bool:
+    """Whether the user expects a failure of the changed run, which `what-if` would drop like the author's."""
+    return any(change.endswith("verdict=violated") for change in changes)
 
 
 def needs_what_if(plan: Plan) -> bool:
@@ -57,9 +67,9 @@ def needs_what_if(plan: Plan) -> bool:
     return plan.scenario.what_if is None and describes_failure(plan)
 
 
-def as_what_if(source: Source) -> Source:
-    """Return the source with the option that drops its expected failures."""
-    return structs.replace(source, changes=(*source.changes, f"{WHAT_IF}=true"))
+def as_what_if(source: Source, value: str = "true") -> Source:
+    """Return the source with the option that drops its expected failures, or with `false` keeps them."""
+    return structs.replace(source, changes=(*source.changes, f"{WHAT_IF}={value}"))
 
 
 def _is_run_of_saved_sweep(source: Source) -> bool:
