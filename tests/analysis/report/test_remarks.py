@@ -90,6 +90,13 @@ def test_output_omits_only_untried_settings(run, output):
     assert omitted(OUTPUTS[output](run)) == {"untried"}
 
 
+def test_comparison_states_each_warning_once_with_its_rows(run):
+    stored = run_summary(run.result)["compared"]
+    warned = {"a": ["Common.", "Rare."], "b": ["Common."], "c": ["Rare.", "Common."]}
+    runs = [stored | {"name": name, "warnings": texts} for name, texts in warned.items()]
+    assert comparison_summary(runs, [{}] * 3)["warnings"] == ["Common. (all runs)", "Rare. (a; c)"]
+
+
 def test_json_has_every_kind_and_marks_those_for_junit(run):
     remarks = json.loads(json.dumps(run.result.to_json()))["remarks"]
     assert not omitted(remarks)

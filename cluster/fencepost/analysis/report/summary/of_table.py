@@ -67,20 +67,24 @@ def comparison_summary(stored: Sequence[Mapping[str, Any]], sources: Sequence[Ma
     """Compare runs as the terminal does. Each is a result of `stored_run`."""
     runs = list(map(_restored_run, stored))
     comparison, verdicts = compare_runs(runs), [BY_NAME[run.verdict] for run in runs]
-    warnings = [
-        f"{warning} ({row.labels[0]})"
-        for run, row in zip(runs, comparison.table.rows, strict=True)
-        for warning in run.warnings
-    ]
     return table_summary(comparison.table, [[{"source": source}] for source in sources]) | {
         "name": runs[0].scenario,
         "detail": f"{len(runs)} runs",
         "sentences": comparison.headline,
         "closing": closing_line_of_several(verdicts, sum(run.has_unchecked_loss for run in runs)),
         "tone": TONES.get(worst(verdicts), ""),
-        "warnings": warnings,
+        "warnings": _warnings(runs, comparison.table),
         "worst_row": max(range(len(runs)), key=lambda row: (verdicts[row] is FAIL, harm_amounts(runs[row].figures))),
     }
+
+
+def _warnings(runs: Sequence[ComparedRun], table: Table) -> list[str]:
+    """Return each distinct warning, followed by its rows."""
+    labels: dict[str, list[str]] = {}
+    for run, row in zip(runs, table.rows, strict=True):
+        for warning in dict.fromkeys(run.warnings):
+            labels.setdefault(warning, []).append(row.labels[0])
+    return [f"{text} ({'all runs' if len(own) == len(runs) else '; '.join(own)})" for text, own in labels.items()]
 
 
 def led_by_incident(comparison: dict[str, Any]) -> dict[str, Any]:
