@@ -253,6 +253,16 @@ def test_summary_names_the_weak_topics_worst_first_and_the_plan_fixes_them(saved
 
 
 @pytest.mark.thorough
+def test_saved_files_fail_as_the_command_does(saved):
+    folder, out = saved
+    closing = out.splitlines()[-1]
+    assert closing.startswith("FAIL: ")
+    assert f"{closing}</pre>" in (folder / "report.html").read_text()
+    assert json.loads((folder / "summary.json").read_text())["comparison"]["closing"] == closing
+    assert f'<failure message="{closing.removeprefix("FAIL: ")}"' in (folder / "junit.xml").read_text()
+
+
+@pytest.mark.thorough
 def test_script_gets_the_verdict_counts_and_replay_command_of_every_run(saved):
     folder, out = saved
     runs = re.findall(r"^\S.*s\n  acked \d+ .* duplicates 0\n  replay: fencepost run .*\n  PASS", out, re.MULTILINE)
@@ -266,6 +276,7 @@ def test_matrix_is_filtered_by_topic_failure_and_effect(saved):
         page = playwright.chromium.launch(executable_path=CHROMIUM, args=["--no-sandbox"]).new_page()
         page.goto((saved[0] / "report.html").as_uri())
         assert page.locator("main h1").first.inner_text().startswith("3 of 6 topics do not survive")
+        assert page.locator(".verdict").first.inner_text() == saved[1].splitlines()[-1]
         assert page.locator("#results tbody tr").count() == len(list(saved[0].glob("*/result.json")))
         names = page.locator("#matrix tbody th")
         assert sorted(names.all_text_contents()) == sorted([*TOPICS, "__transaction_state"])

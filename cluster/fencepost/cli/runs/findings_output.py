@@ -73,7 +73,7 @@ class FindingsOutput(ResultOutput):
         place = "is written only with a saved run."
         if saved is not None:
             documents = {"findings.json": findings_json(self.survival, findings), _PLAN_FILE: plan}
-            if saved.add_findings(findings_section(self.survival, described), documents):
+            if saved.add_findings(findings_section(self.survival, described, self._failure()), documents):
                 place = f"(not applied): {saved.place / _PLAN_FILE}"
         if not self.as_json:
             print(f"\n{shown(described.text())}", flush=True)
