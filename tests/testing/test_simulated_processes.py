@@ -388,3 +388,114 @@ def test_time_based_uuids_do_not_depend_on_earlier_runs():
     run(test)
     run(test)
     assert seen[:2] == seen[2:]
+
+
+STATEFUL = """
+    from collections import Counter
+    from functools import cache
+    from aiokafka import AIOKafkaConsumer
+
+    class Database:
+        def __init__(self):
+            self.pending, self.rows = [], {}
+
+    SEEN, BUFFER, TABLE, METRICS, PRICES, DATABASE = set(), [], {}, Counter(), {}, Database()
+    LAST, HANDLED = None, 0
+
+    async def main(rows, design, seen=None):
+        global LAST, HANDLED
+        options = {"group_id": "audit" if design == "audits" else "billing", "enable_auto_commit": False}
+        options |= {"auto_offset_reset": "earliest", "session_timeout_ms": 6000}
+        async with AIOKafkaConsumer("orders", **options) as orders:
+            while True:
+                if design == "buffers":
+                    rows += BUFFER
+                    BUFFER.clear()
+                if design == "holds one" and LAST:
+                    rows.append(LAST)
+                    LAST = None
+                key = (await orders.getone()).key
+                HANDLED += 1
+                METRICS[design] += 1
+                PRICES[key] = 1
+                if design == "buffers":
+                    BUFFER.append(key)
+                elif design == "holds one":
+                    LAST = key
+                elif design == "remembers" and key not in SEEN:
+                    SEEN.add(key)
+                    rows.append(key)
+                elif design == "is given the set" and key not in seen:
+                    seen.add(key)
+                    rows.append(key)
+                elif design == "upserts":
+                    TABLE[key] = 1
+                elif design == "looks up" and key not in rows:
+                    rows.append(key)
+                elif design == "has transactions":
+                    DATABASE.pending.append(key)
+                    await asyncio.sleep(0.1)
+                    DATABASE.rows |= dict.fromkeys(DATABASE.pending)
+                    DATABASE.pending = []
+                await orders.commit()
+"""
+
+
+def run_stateful(design, moment, other="", rows=None):
+    """Kill a worker that is a function. `other` is the design of another consumer."""
+    module, keys = import_module("store.worker"), [b"1", b"2", b"3", b"4"]
+
+    @simulated(1, {"orders": 2}, seeds=1, profile="fast", faults=[{"kill": "worker", **moment}], **SMALL)
+    async def test(sim, fixture):
+        rows = [] if fixture is None else fixture
+        assert not rows
+        args = [rows, design, module.SEEN] if design == "is given the set" else [rows, design]
+        start(sim, main=module.main, args=args, restart=True)
+        if other:
+            start(sim, "other", module.main, args=[rows, other, *args[2:]], restart=True)
+        await asyncio.sleep(8)
+        async with AIOKafkaProducer() as shop:
+            for number, key in enumerate(keys):
+                await shop.send_and_wait("orders", b"tea", key, number % 2)
+        await asyncio.sleep(25)
+        assert sorted([*rows, *module.TABLE, *module.DATABASE.rows]) == keys
+        module.TABLE.clear()
+        await asyncio.sleep(1)
+
+    test(fixture=rows)
+
+
+AFTER_COMMIT = {"for": "1s", "on": "commit 1 of worker"}
+BEFORE_COMMIT = {"for": "1s", "on": "before-commit 1 of worker"}
+FOR_GOOD = {"on": "before-commit 1 of worker"}
+
+
+@pytest.mark.thorough
+@pytest.mark.filterwarnings("ignore::fencepost.PartialPass")
+@pytest.mark.parametrize(
+    ("design", "moment", "other", "variable"),
+    [
+        ("buffers", AFTER_COMMIT, "", "BUFFER"),
+        ("holds one", AFTER_COMMIT, "", "LAST"),
+        ("remembers", BEFORE_COMMIT, "audits", "SEEN"),
+        ("remembers", FOR_GOOD, "remembers", "SEEN"),
+        ("upserts", AFTER_COMMIT, "", ""),
+        ("upserts", FOR_GOOD, "upserts", ""),
+        ("looks up", BEFORE_COMMIT, "audits", ""),
+        ("is given the set", BEFORE_COMMIT, "", ""),
+        ("has transactions", {"for": "1s", "on": "poll 2 of worker"}, "has transactions", ""),
+    ],
+)
+def test_pass_is_inconclusive_only_if_it_needs_what_a_killed_process_left(write, design, moment, other, variable):
+    write(store__worker=STATEFUL)
+    with pytest.raises(Inconclusive, match=rf"added to store\.worker\.{variable}") if variable else nullcontext():
+        run_stateful(design, moment, other)
+
+
+@pytest.mark.thorough
+@pytest.mark.filterwarnings("ignore::fencepost.PartialPass")
+def test_metrics_in_a_global_pass_beside_a_database_in_a_fixture(write):
+    write(store__worker=STATEFUL)
+    rows = []
+    run_stateful("looks up", BEFORE_COMMIT, rows=rows)
+    assert len(rows) == 4

@@ -238,7 +238,7 @@ class Sim(FaultVerbs[PendingFault[Broken]]):
         a crash, and `"always"` after any exit.
 
         The schedule `second-instance` runs the program twice. A failure there fails the test if `scale_out` is True,
-        and is a warning by default. False omits the schedule.
+        and is inconclusive by default. False omits the schedule.
 
         `main` can also be an async function, which shares its modules and its environment with the test.
         """
@@ -258,7 +258,7 @@ class Sim(FaultVerbs[PendingFault[Broken]]):
             call = partial(main, *args, **kwargs or {})
             service = Service(name, call, restart, getattr(call.func, "__module__", None) or "", scale_out)
         supervisor, caller = self._supervisor, current_process()
-        caller.before_step = caller.before_step or supervisor.namespaces.switch
+        caller.before_step = caller.before_step or supervisor.before_step
         try:
             await self._in_lab(lambda: self._lab.client(name, partial(supervisor.run, service)))
         except BaseException as error:

@@ -8,7 +8,8 @@ from __future__ import annotations
 
 import asyncio
 import re
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Iterator
+from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -37,6 +38,7 @@ from fencepost.testing.expectations import (
 from fencepost.testing.feeding.feeds import Feeds
 from fencepost.testing.goals.in_simulation import commit_order_warnings
 from fencepost.testing.html_report import with_failure, write_report
+from fencepost.testing.processes.forgetting import Suspect
 from fencepost.testing.processes.held_records import HeldRecords
 from fencepost.testing.processes.localhost import route_localhost
 from fencepost.testing.processes.module_state import SavedVariables
@@ -59,9 +61,16 @@ class SimulatedRun:
     """One seed of one test. Once it has run, `headline` has the seed and the faults, and `summary` adds events."""
 
     def __init__(
-        self, test: Test, document: Document, seed: int, faults: FaultChoice | None = None, *, rolled_back: str = ""
+        self,
+        test: Test,
+        document: Document,
+        seed: int,
+        faults: FaultChoice | None = None,
+        *,
+        forgotten: Suspect | None = None,
     ) -> None:
-        self._rolled_back = rolled_back
+        self._forgotten = forgotten
+        self._initial_fixtures = self._saved_fixtures(test)
         self._histories = SimulatedHistories(self._emit)
         self._work = WorkTracker(self._histories.options)
         self._winding_down = asyncio.Lock()
@@ -99,7 +108,7 @@ class SimulatedRun:
             self._end_test(self._timeout(error) if isinstance(error, SimTimeExhausted) else error)
         finally:
             if self._supervisor is not None:
-                self._supervisor.namespaces.switch()
+                self._supervisor.before_step()
         return self._failure()
 
     @property
@@ -117,11 +126,28 @@ class SimulatedRun:
         ]
 
     @property
-    def surviving_variables(self) -> tuple[list[str], SavedVariables | None]:
-        """The module variables that may have remembered a redelivered record, and all variables at the first record."""
-        if self._supervisor is None:
-            return [], None
-        return list(self._supervisor.variables_at_redelivery), self._supervisor.initial_variables
+    def suspects(self) -> list[Suspect]:
+        """The module state of ended processes on which the result may depend."""
+        return list(self._supervisor.forgetting.suspects.values()) if self._supervisor else []
+
+    @contextmanager
+    def initial_state(self) -> Iterator[None]:
+        """Return the application's modules and the test's fixtures to their state before the run, for a block."""
+        assert self._supervisor is not None
+        modules = self._supervisor.initial_variables
+        assert modules is not None
+        final = SavedVariables(modules.entry_modules), self._saved_fixtures(self._test)
+        modules.restore()
+        self._initial_fixtures.restore()
+        try:
+            yield
+        finally:
+            for saved in final:
+                saved.restore()
+
+    @staticmethod
+    def _saved_fixtures(test: Test) -> SavedVariables:
+        return SavedVariables([test.__module__], only=test)
 
     @property
     def has_checks(self) -> bool:
@@ -199,7 +225,7 @@ class SimulatedRun:
         lab.target.subscribe(timeline.on_event)
         self._lab, self._began_us = lab, lab.target.now_us()
         feeds = Feeds(lab, self._work, self._seed, has_faults=self.faults is not None)
-        self._supervisor = ClientSupervisor(lab, self._held, self._test.__module__, self._rolled_back)
+        self._supervisor = ClientSupervisor(lab, self._held, self._test.__module__, self._forgotten)
         if self.faults is not None:
             self.faults.start(lab, feeds, self._supervisor)
         self._work.start(lab)  # after the faults, which number a commit before a kill is aimed at it

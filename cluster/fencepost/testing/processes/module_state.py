@@ -4,7 +4,7 @@ Such a process shares its modules with the test, so a kill does not clear them. 
 modules are compared between the process's first record and its end. One that changed may have carried records to the
 next process. It may also be a fake database, so a goal is undecided only if its result depends on that.
 
-`SavedVariables` lets another run of the test show whether its result depends on a variable.
+`SavedVariables` and `Places` let another run of the test show whether its result depends on a variable.
 """
 
 from __future__ import annotations
@@ -15,66 +15,45 @@ import io
 import queue
 import sys
 from collections import deque
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import is_dataclass
 from enum import Enum
 from itertools import chain, islice
 from numbers import Number
 from types import CellType, CodeType, FunctionType, MemberDescriptorType, ModuleType, SimpleNamespace
-from typing import Any
+from typing import Any, NamedTuple
 
 from fencepost.testing.processes.own_code import is_own_module, module_variables, package_of
 
 _DEPTH_MAX = 6
+_CLOSURE_DEPTH = 3
+"""From a test to its fixtures: the function, a cell and a dictionary."""
 _ITEMS_MAX = 200
 """Of a larger collection, only the size and the first items are compared."""
 
+ABSENT = object()
 
-class ModuleState:
-    """The variables of the application's modules now. `entry_modules` are those of the test and of the function."""
+
+class _Modules:
+    """The application's modules. `entry_modules` are those of the test and of the function."""
 
     def __init__(self, entry_modules: Collection[str]) -> None:
         self.entry_modules = entry_modules
-        self._modules: set[str] = set()
+        self._modules = self._find()
         self._visited: set[int] = set()
-        self._summaries = self._read()
 
-    def changed_variables(self) -> list[str]:
-        """Return the names of the variables that have changed since. One that is new counts if it holds any data."""
-        now = self._read()
-        return [name for name, summary in now.items() if summary != self._summaries.get(name)]
-
-    def _read(self) -> dict[str, object]:
+    def _find(self) -> set[str]:
         names = list(sys.modules)
         packages = {name for name in names if "." not in name and is_own_module(name)}
         packages |= set(map(package_of, self.entry_modules)) - {"fencepost", *sys.stdlib_module_names}
-        self._modules = {name for name in names if package_of(name) in packages and not self._is_other_test(name)}
-        self._visited = set()
-        summaries = {}
-        for module in sorted(self._modules):
-            for name, value in _without_special(module_variables(module)).items():
-                if summary := self._summary(value, _DEPTH_MAX):
-                    summaries[f"{module}.{name}"] = summary
-        return summaries
+        return {name for name in names if package_of(name) in packages and not self._is_other_test(name)}
 
     def _is_other_test(self, name: str) -> bool:
         return name.rpartition(".")[2].startswith("test_") and name not in self.entry_modules
 
-    def _summary(self, value: Any, depth: int) -> object:
-        """Return a comparable copy of the data in a value, which is false if it has none. A flag holds no record."""
-        kind = type(value)  # isinstance() would make a lazy proxy load its target
-        if value is None or kind is bool or kind is ModuleType:
-            return None
-        if issubclass(kind, str | bytes):
-            return value
-        if issubclass(kind, Number):
-            return value if value == value else "NaN"  # noqa: PLR0124
-        if not depth or id(value) in self._visited:
-            return None
-        self._visited.add(id(value))
-        size, parts = self._contents(value)
-        summaries = [self._summary(part, depth - 1) for part in list(islice(parts, _ITEMS_MAX))]
-        return (size, summaries) if size or any(summaries) else None
+    def _has_own_attributes(self, value: object) -> bool:
+        kind = type(value)
+        return kind is SimpleNamespace or (kind.__module__ in self._modules and not issubclass(kind, type | Enum))
 
     def _contents(self, value: Any) -> tuple[int, Iterable[object]]:
         """Return a collection's size, or else 0, and the objects in a value. Those of libraries are mostly opaque."""
@@ -100,20 +79,61 @@ class ModuleState:
         return 0, ()
 
 
-class SavedVariables(ModuleState):
+class ModuleState(_Modules):
+    """The variables of the application's modules now."""
+
+    def __init__(self, entry_modules: Collection[str]) -> None:
+        super().__init__(entry_modules)
+        self._summaries = self._read()
+
+    def changed_variables(self) -> list[str]:
+        """Return the names of the variables that have changed since. One that is new counts if it holds any data."""
+        self._modules = self._find()
+        now = self._read()
+        return [name for name, summary in now.items() if summary != self._summaries.get(name)]
+
+    def _read(self) -> dict[str, object]:
+        self._visited = set()
+        summaries = {}
+        for module in sorted(self._modules):
+            for name, value in _without_special(module_variables(module)).items():
+                if summary := self._summary(value, _DEPTH_MAX):
+                    summaries[f"{module}.{name}"] = summary
+        return summaries
+
+    def _summary(self, value: Any, depth: int) -> object:
+        """Return a comparable copy of the data in a value, which is false if it has none. A flag holds no record."""
+        kind = type(value)  # isinstance() would make a lazy proxy load its target
+        if value is None or kind is bool or kind is ModuleType:
+            return None
+        if issubclass(kind, str | bytes):
+            return value
+        if issubclass(kind, Number):
+            return value if value == value else "NaN"  # noqa: PLR0124
+        if not depth or id(value) in self._visited:
+            return None
+        self._visited.add(id(value))
+        size, parts = self._contents(value)
+        summaries = [self._summary(part, depth - 1) for part in list(islice(parts, _ITEMS_MAX))]
+        return (size, summaries) if size or any(summaries) else None
+
+
+class SavedVariables(_Modules):
     """Can return the variables that hold data to their present state. Objects keep their identity."""
 
-    def __init__(self, entry_modules: Collection[str], only: str = "") -> None:
+    def __init__(self, entry_modules: Collection[str], only: object = None) -> None:
+        """With `only`, it saves the data in that object instead."""
         super().__init__(entry_modules)
-        self._visited = set()
         self._values: list[tuple[dict[str, Any], str, object]] = []
         self._items: list[tuple[Any, list[Any]]] = []
+        if only is not None:
+            self._save(only, _DEPTH_MAX + _CLOSURE_DEPTH)
+            return
         for module in sorted(self._modules):
             variables = module_variables(module)
             for name, value in _without_special(variables).items():
-                if only in ("", f"{module}.{name}"):
-                    self._values.append((variables, name, value))
-                    self._save(value, _DEPTH_MAX)
+                self._values.append((variables, name, value))
+                self._save(value, _DEPTH_MAX)
 
     def _save(self, value: Any, depth: int) -> None:
         if not depth or id(value) in self._visited:
@@ -124,7 +144,7 @@ class SavedVariables(ModuleState):
             self._items.append((value, list(value.items())))
         elif issubclass(kind, list | set | deque | bytearray):
             self._items.append((value, list(value)))
-        elif kind is SimpleNamespace or (kind.__module__ in self._modules and not issubclass(kind, type | Enum)):
+        elif self._has_own_attributes(value):
             self._save(getattr(value, "__dict__", None), depth)
         for part in list(islice(self._contents(value)[1], _ITEMS_MAX)):
             self._save(part, depth - 1)
@@ -142,6 +162,90 @@ class SavedVariables(ModuleState):
                 collection.update(items)
             else:
                 collection.extend(items)
+
+
+class Place(NamedTuple):
+    """A variable, an attribute or an item of a dictionary."""
+
+    owner: dict[Any, Any]
+    key: object
+
+    @property
+    def value(self) -> Any:
+        """What it holds now, or ABSENT."""
+        return self.owner.get(self.key, ABSENT)
+
+    @property
+    def is_collection(self) -> bool:
+        """Whether it holds a collection that can change."""
+        return collection_in(self.value) is not None
+
+    @property
+    def is_empty(self) -> bool:
+        """Whether it exists and holds no data."""
+        value = self.value
+        if (collection := collection_in(value)) is not None:
+            return not collection
+        return value is None or (type(value) in (str, bytes, tuple, int, float) and not value)
+
+    def items(self) -> list[Any]:
+        """Return a copy of its collection's items."""
+        collection = collection_in(self.value) or ()
+        return list(collection.items() if isinstance(collection, dict) else collection)
+
+
+class Places(_Modules):
+    """The places in the application's modules, without those in the `arguments` that are meant to survive a kill."""
+
+    def __init__(self, entry_modules: Collection[str], arguments: Iterable[object]) -> None:
+        super().__init__(entry_modules)
+        mutable = (value for value in arguments if self._has_own_attributes(value) or collection_in(value) is not None)
+        self._arguments = set(map(id, mutable))
+        self._variables = {
+            f"{module}.{name}": Place(module_variables(module), name)
+            for module in sorted(self._modules)
+            for name in _without_special(module_variables(module))
+        }
+        self._starts: dict[str, list[tuple[str, Place]]] = {"": list(self._variables.items())}
+
+    def walk(self, path: str = "") -> Iterator[tuple[str, Place]]:
+        """Yield each place with its path, or only the place with this path and those in it."""
+        if path not in self._starts:
+            self._starts[path] = [(name, place) for name, place in self._variables.items() if _is_within(path, name)]
+        self._visited = set()
+        for name, place in self._starts[path]:
+            places = self._walk(name, place, _DEPTH_MAX)
+            yield from (found for found in places if not path or _is_within(found[0], path))
+
+    def _walk(self, path: str, place: Place, depth: int) -> Iterator[tuple[str, Place]]:
+        value = place.value
+        if id(value) in self._arguments:
+            return
+        yield path, place
+        if not depth or id(value) in self._visited:
+            return
+        self._visited.add(id(value))
+        if issubclass(type(value), dict):
+            members = value
+        elif self._has_own_attributes(value) and hasattr(value, "__dict__"):
+            members = vars(value)
+        else:
+            members = dict(enumerate(islice(self._contents(value)[1], _ITEMS_MAX)))
+        for key in list(islice(members, _ITEMS_MAX)):
+            yield from self._walk(f"{path}[{key!r}]", Place(members, key), depth - 1)
+
+
+def _is_within(path: str, outer: str) -> bool:
+    return path == outer or path.startswith(f"{outer}[")
+
+
+def collection_in(value: Any) -> Collection[Any] | None:
+    """Return a value that is a mutable collection, or the one that a queue uses."""
+    kind = type(value)
+    if issubclass(kind, asyncio.Queue | queue.Queue):
+        value = value._queue if issubclass(kind, asyncio.Queue) else value.queue
+    is_mutable = issubclass(type(value), dict | list | set | deque | bytearray)
+    return value if is_mutable else None
 
 
 def names_used_by(function: Callable[..., object]) -> set[str]:

@@ -7,25 +7,24 @@ import signal
 from collections import Counter
 from collections.abc import Awaitable, Callable
 from contextvars import copy_context
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from functools import partial
 from traceback import format_exception, walk_tb
 from typing import Literal, NoReturn
 
 from fencepost.analysis.cluster.wording import count
 from fencepost.base.own_clients import LAB
-from fencepost.base.trace.event import TraceEvent
 from fencepost.base.trace.events import CLIENT_EXITS, Traced
 from fencepost.base.trace.faults import ClientFaulted
-from fencepost.base.trace.groups import OffsetCommitted, TxnOffsetResolved
 from fencepost.base.trace.histories import RecordsPolled, SendCalled
 from fencepost.base.trace.programs import ProgramExited
 from fencepost.lab.errors import LabError
 from fencepost.runtime.sim.loop import SimLoop, current_process
-from fencepost.runtime.sim.machines import Process
+from fencepost.runtime.sim.machines import PROCESS, Process
 from fencepost.scenario import Lab
+from fencepost.testing.processes.forgetting import Forgetting, Suspect
 from fencepost.testing.processes.held_records import HeldRecords
-from fencepost.testing.processes.module_state import ModuleState, SavedVariables, names_used_by
+from fencepost.testing.processes.module_state import ModuleState, Places, SavedVariables, names_used_by
 from fencepost.testing.processes.namespace import Namespaces
 from fencepost.testing.processes.own_code import package_of
 from fencepost.testing.processes.program import InvalidProgram, Program
@@ -48,17 +47,14 @@ class Service:
     process: Process | None = None
     is_restarting: bool = False
     state_at_first_record: ModuleState | None = None
-    polled_ends: dict[tuple[str, int], int] = field(default_factory=dict)
-    """By topic and partition: the offset after the last record that one of its processes polled."""
-    left_variables: list[str] = field(default_factory=list)
-    """The module variables that its last process had changed, unless another consumer was running."""
 
 
 class ClientSupervisor:
     """The processes of one run. Create it on the lab's machine. Without a `test_module`, module state is ignored."""
 
-    def __init__(self, lab: Lab, held: HeldRecords | None = None, test_module: str = "", rolled_back: str = "") -> None:
-        """`rolled_back` names a module variable that a restart returns to its state at the last commit."""
+    def __init__(
+        self, lab: Lab, held: HeldRecords | None = None, test_module: str = "", forgotten: Suspect | None = None
+    ) -> None:
         loop = asyncio.get_running_loop()
         assert isinstance(loop, SimLoop)
         self._lab, self._loop, self._context = lab, loop, copy_context()
@@ -71,10 +67,8 @@ class ClientSupervisor:
         self.exits_with_state: dict[int, str] = {}
         """By the time of each exit that left variables in modules: their names, and the remedy."""
         self.initial_variables: SavedVariables | None = None
-        self.variables_at_redelivery: dict[str, None] = {}
-        """The variables that an ended process had changed, if its successor got one of its records again."""
-        self._rolled_back = rolled_back
-        self._at_last_commit: SavedVariables | None = None
+        self.forgetting = Forgetting(forgotten)
+        self._loop.looks_up_processes |= forgotten is not None
         self.namespaces = Namespaces()
         self.fatal_errors: list[BaseException] = []
         self.unhandled_crashes: list[tuple[str, BaseException]] = []
@@ -88,7 +82,7 @@ class ClientSupervisor:
         """Be the main task of one process of a service."""
         process = service.process = current_process()
         self._services[service.name] = service
-        process.before_step = self.namespaces.switch
+        process.before_step = partial(self.before_step, service.name)
         self.namespaces.switch()
         if service.is_restarting:  # the new process waits, so that faults always find their target
             service.is_restarting = False
@@ -98,7 +92,7 @@ class ClientSupervisor:
                 await self._run_program(service, service.main)
             else:
                 self._warn_of_module_state(service.name)
-                self._roll_back(service)
+                self.forgetting.on_start(service.name, self._lab.target.now_us())
                 await service.main()
         except (asyncio.CancelledError, GeneratorExit):
             raise
@@ -111,6 +105,11 @@ class ClientSupervisor:
             self._on_exit(service, process, status)
         else:
             self._on_exit(service, process, 0)
+
+    def before_step(self, machine: str = "") -> None:
+        """Prepare a step of the test, or of a machine that shares its modules."""
+        self.namespaces.switch()
+        self.forgetting.before_step(machine)
 
     def scales_out(self, name: str) -> bool | None:
         """Whether a machine's program may run twice, or None if the test does not say."""
@@ -181,14 +180,14 @@ class ClientSupervisor:
 
     def _on_event(self, traced: Traced) -> None:
         event = traced.event
+        process = PROCESS.get(None)
+        self.forgetting.on_event(traced, process.name if process else "")
         if type(event) in (RecordsPolled, SendCalled):
-            self._on_record(current_process().name, event)
-        elif type(event) in (OffsetCommitted, TxnOffsetResolved):
-            self._save_rolled_back()
+            self._on_record(current_process().name)
         elif type(event) is ClientFaulted and event.state in CLIENT_EXITS and event.client in self._services:
             self._examine(self._services[event.client])
 
-    def _on_record(self, machine: str, event: TraceEvent) -> None:
+    def _on_record(self, machine: str) -> None:
         service = self._services.get(machine)
         if service is None or isinstance(service.main, Program):
             return
@@ -198,29 +197,15 @@ class ClientSupervisor:
             service.state_at_first_record = ModuleState([self._test_module, service.module])
             if self.initial_variables is None:
                 self.initial_variables = SavedVariables(service.state_at_first_record.entry_modules)
-                self._save_rolled_back()
-        if isinstance(event, RecordsPolled) and event.offsets:
-            partition = event.topic, event.partition
-            if event.offsets[0] < service.polled_ends.get(partition, 0):
-                self.variables_at_redelivery |= dict.fromkeys(service.left_variables)
-            service.polled_ends[partition] = event.offsets[-1] + 1
+            self.forgetting.on_first_record(self._places(service))
 
-    def _save_rolled_back(self) -> None:
-        if self._rolled_back and self.initial_variables is not None:
-            self.namespaces.switch()
-            modules = [*self.initial_variables.entry_modules, self._rolled_back.rpartition(".")[0]]
-            self._at_last_commit = SavedVariables(modules, only=self._rolled_back)
-
-    def _roll_back(self, service: Service) -> None:
-        """Do so once for each commit, because the variable may count attempts so that the program crashes only once."""
-        if self._at_last_commit is not None and self._rolled_back in service.left_variables:
-            self._at_last_commit.restore()
-            self._at_last_commit = None
+    def _places(self, service: Service) -> Places:
+        main = service.main
+        arguments = [*main.args, *main.keywords.values()] if isinstance(main, partial) else []
+        return Places([self._test_module, service.module], arguments)
 
     def _own_variables(self, service: Service, changed: list[str]) -> list[str]:
-        """Return those of the changed variables that neither the test nor another consumer may have changed."""
-        if any(other.process and other.polled_ends for other in self._services.values()):
-            return []
+        """Omit the variables of the test's module that a service's function does not name."""
         used = names_used_by(service.main.func) if isinstance(service.main, partial) else set()
         prefix = f"{self._test_module}."
         return [name for name in changed if not name.startswith(prefix) or name.removeprefix(prefix) in used]
@@ -235,13 +220,16 @@ class ClientSupervisor:
         state, service.state_at_first_record = service.state_at_first_record, None
         if state is not None:
             self.namespaces.switch()
-            if changed := state.changed_variables():
-                service.left_variables = self._own_variables(service, changed)
+            changed = state.changed_variables()
+            own = self._own_variables(service, changed)
+            self.forgetting.on_exit(service.name, self._places(service), own, self._lab.target.now_us())
+            if changed:
+                self._loop.looks_up_processes = True
                 variables = ", ".join(changed[:_VARIABLES_SHOWN_MAX])
                 text = (
-                    f"Module state outlived a process of {service.name}: {variables}. A real process loses it. Start "
-                    f'it by name, as in sim.client("{service.name}", "shop.worker:main"), and pass state that should '
-                    "survive with args=[...]"
+                    f"Module state outlived a process of {service.name}: {variables}. A restart without any of "
+                    f'it was not tried. Start it by name, as in sim.client("{service.name}", "shop.worker:main"), and '
+                    "pass state that should survive with args=[...]"
                 )
                 self._left_in_modules[service.name] = self.exits_with_state[self._lab.target.now_us()] = text
 

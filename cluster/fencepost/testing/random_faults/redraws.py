@@ -33,7 +33,7 @@ from typing import NamedTuple, Protocol
 from aiokafka.errors import KafkaConnectionError, KafkaError
 
 from fencepost.testing.expectations import CheckFailed, Inconclusive
-from fencepost.testing.processes.module_state import SavedVariables
+from fencepost.testing.processes.forgetting import Suspect
 from fencepost.testing.random_faults.argument import FaultChoice
 from fencepost.testing.random_faults.shrinking import failure_signature
 from fencepost.testing.schedules.selection import IDLE_KILL, INPUT_GAPS, LONG_SCHEDULES, LONG_WAIT_S
@@ -66,10 +66,14 @@ _TIMED_OUT = (
     "The test timed out while the schedule {0} kept a broker down. Either the application did not finish without "
     'that broker, or the timeout is too short for a failover. To see that failure, pass faults=[{{"schedule": "{0}"}}].'
 )
-_MODULE_STATE = (
-    "The test fails ({}) if a restart forgets what a process added to {} after its last commit. A real process would "
-    'forget that. Start it by name, as in sim.client("worker", "shop.worker:main"), and pass state that should survive '
-    "with args=[...]."
+_START_BY_NAME = (
+    'Start it by name, as in sim.client("worker", "shop.worker:main"), and pass state that should survive with '
+    "args=[...]."
+)
+_MODULE_STATE = "The test fails ({}) without what an ended process added to {}. A real process would lose that. "
+_NOT_REPEATABLE = (
+    "The result may depend on what an ended process left in {1}. Another run would show that, but the test fails when "
+    "it is repeated with the same fixtures ({0}). Create the application's database in the test. Otherwise: "
 )
 _STALE_METADATA = (
     "The test timed out while aiokafka retried ListOffsets on a former leader, so the seed was repeated with other "
@@ -87,8 +91,8 @@ _BROKEN_PRODUCER = (
 class NewRun(Protocol):
     """Creates a run of one test."""
 
-    def __call__(self, seed: int, faults: FaultChoice | None, /, *, rolled_back: str = "") -> SimulatedRun:
-        """`rolled_back` names a module variable that a restart returns to its state at the last commit."""
+    def __call__(self, seed: int, faults: FaultChoice | None, /, *, forgotten: Suspect | None = None) -> SimulatedRun:
+        """`forgotten` is the module state that a process loses when it ends."""
 
 
 class SeedOutcome(NamedTuple):
@@ -159,21 +163,16 @@ def execute_seed(new_run: NewRun, seed: int, choice: FaultChoice | None) -> Seed
 def _reliance_on_module_state(
     run: SimulatedRun, new_run: NewRun, seed: int, choice: FaultChoice | None
 ) -> Inconclusive | None:
-    """Return a doubt if a test passed only because a module variable remembered the records that were delivered again.
+    """Return a doubt if a test passed only because of what an ended process left in a module variable."""
 
-    A fake database that forgets them is filled again. A variable that suppresses duplicates lets them through.
-    """
-    suspects, initial = run.surviving_variables
-    if not suspects or initial is None:
-        return None
-    final = SavedVariables(initial.entry_modules)
-    try:
-        for variable in suspects:
-            initial.restore()
-            if error := new_run(seed, choice, rolled_back=variable).execute():
-                return Inconclusive(_MODULE_STATE.format(_headline(error), variable))
-    finally:
-        final.restore()
+    def failure(forgotten: Suspect | None) -> BaseException | None:
+        with run.initial_state():
+            return new_run(seed, choice, forgotten=forgotten).execute()
+
+    for suspect in run.suspects:
+        if error := failure(suspect):
+            text = _MODULE_STATE if failure(None) is None else _NOT_REPEATABLE
+            return Inconclusive(text.format(_headline(error), suspect.path) + _START_BY_NAME)
     return None
 
 
