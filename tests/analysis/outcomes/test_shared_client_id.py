@@ -114,3 +114,28 @@ def test_fetches_that_only_another_group_commits_are_no_evidence(also_commits):
     by_cache = "b1", groups.OffsetCommitted("cache", -1, "orders", 0, 8, 0, "app")
     steps = [*RESUMED, connect(2), *reads(0, 8, 2), by_cache, *([committed(8)] if also_commits else [])]
     assert passes(steps) == (also_commits, also_commits)
+
+
+def assigned(group, member, offset):
+    return [
+        ("b1", groups.OffsetCommitted(group, 1, "orders", 0, offset, 0, "app")),
+        ("b1", groups.GroupStateChanged(group, "Stable", 1, (member,), member)),
+        ("b1", groups.GroupAssigned(group, 1, member, ("orders-0",), "app", connection=COORDINATOR)),
+        ("b1", groups.OffsetFetched(group, "orders", 0, offset, 0, "app")),
+    ]
+
+
+def side_by_side(first, end, connections):
+    return [
+        step
+        for at in range(first, end)
+        for step in (*stored(at, at + 1), *(fetch(at, at + 1, connection) for connection in connections))
+    ]
+
+
+@pytest.mark.parametrize("group", ["billing", "audit"])
+@pytest.mark.parametrize("later_readers", [(1, 3), (3, 1), (2, 3), (3, 2), (3,)])
+def test_handover_in_either_of_two_groups_excuses_one_silent_connection(group, later_readers):
+    steps = [connect(COORDINATOR), *assigned("billing", "m1", 0), *assigned("audit", "m2", 0), connect(1), connect(2)]
+    steps += [*side_by_side(0, 3, (1, 2)), *assigned(group, "m3", 3), connect(3), *side_by_side(3, 14, later_readers)]
+    assert passes(steps)[1] == (len(later_readers) == 2)

@@ -447,7 +447,9 @@ class ConsumerOutages:
             if (client, key) not in streams:
                 earlier = self._fetch_streams.get((client, key), {}).values()
                 streams[client, key] = FetchStreams(earlier, self._state.now_us)
-            streams[client, key].assign(member, self._state.now_us, library)
+            if streams[client, key].assign(member, self._state.now_us, library):
+                for other in self._groups_by_assignment[client, key]:
+                    self._readers_of_group(other)["fetched"].fetch_streams[client, key].note_handover()
 
     def _start_at(self, group: str, key: TopicPartition, offset: int) -> None:
         """Replace the assumed first offset of a user's group with the one that ListOffsets or a fetch has shown.

@@ -63,6 +63,8 @@ class FetchStreams:
         """Each may have one more fetch in flight."""
         self._replaced: dict[ObservedConnection, FetchStream] = {}
         """The streams that another connection seemed to continue. One that fetches again is a rival after all."""
+        self._successors: dict[ObservedConnection, tuple[ObservedConnection, int]] = {}
+        """By replaced connection: the one that seemed to continue it, and from which offset."""
         self._owners: list[str] = []
         self._before_new_owner: set[ObservedConnection] = set()
         """The connections that were reading when the partition changed hands. They may stay open without fetching."""
@@ -71,8 +73,9 @@ class FetchStreams:
         self.readers = 0
         """The most readers that were seen at one time, including outsiders."""
 
-    def assign(self, member: str, now_us: int, library: str = "") -> None:
-        """Give the partition to a member. If that is another one, the only reader so far has lost it."""
+    def assign(self, member: str, now_us: int, library: str = "") -> bool:
+        """Give the partition to a member, and return whether another had it. The only reader so far then loses it."""
+        has_changed_hands = self._owners[-1:] not in ([], [member])
         self._libraries.add(library)
         self.owned_since_us = now_us
         if self._owners[-1:] != [member]:
@@ -80,6 +83,12 @@ class FetchStreams:
             self._before_new_owner.update(self._streams)
             if len(self._streams) == 1:
                 self._former_owners.add(self._streams.popitem()[0])
+        return has_changed_hands
+
+    def note_handover(self) -> None:
+        """The partition has changed hands in some group, so one of several readers may be the former owner."""
+        if len(self._streams) > 1:
+            self._before_new_owner.update(self._streams)
 
     def add_idle_rival(self, connection: ObservedConnection, offset: int) -> None:
         """Add a connection that has looked up the group's first offset, and has not fetched from it."""
@@ -105,6 +114,8 @@ class FetchStreams:
             self._former_owners.remove(connection)
             return True
         has_changed_hands = len(self._owners) > 1  # a new owner begins elsewhere too, while a former one may read on
+        if connection in self._successors:
+            self._replace_another(*self._successors.pop(connection))
         stream = self._streams.get(connection) or self._replaced.get(connection)
         if stream is None:
             may_be_first_fetch = committed in (None, first) and not has_changed_hands
@@ -149,7 +160,19 @@ class FetchStreams:
         if may_be_first_fetch and offset < stream.first:  # a reader that reconnects does not go back that far
             self.readers = max(self.readers, 2)
         self._replaced[stream.connection] = self._streams.pop(stream.connection)
+        self._successors[stream.connection] = connection, offset
         return replace(stream, connection=connection)
+
+    def _replace_another(self, successor: ObservedConnection, offset: int) -> None:
+        """The reader that a new owner seemed to continue reads on, so the former owner is another at that offset."""
+        for connection, stream in self._streams.items():
+            may_be_former_owner = connection in self._before_new_owner and connection is not successor
+            if may_be_former_owner and successor in self._streams and stream.is_continued_by(successor, offset):
+                continued = self._streams[successor]
+                continued.longest_wait_us = max(continued.longest_wait_us, stream.longest_wait_us)
+                self._replaced[connection] = self._streams.pop(connection)
+                self._successors[connection] = successor, offset
+                return
 
     def _continues(self, stream: FetchStream, connection: ObservedConnection, offset: int) -> bool:
         is_still_there = stream.connection.is_open_beside(connection)
