@@ -11,6 +11,7 @@ from aiokafka import AIOKafkaProducer
 from confluent_kafka import Consumer, Producer, TopicPartition
 
 from fencepost import CheckFailed, Cluster, FaultMissed, Inconclusive, LabError, Sim, simulated
+from fencepost.testing import expectations
 
 ACKS = pytest.mark.parametrize("acks", [1, "all"])
 
@@ -187,3 +188,12 @@ def test_missed_fault_at_the_end_of_a_block_fails_a_test_but_only_warns_a_script
     monkeypatch.setattr("fencepost.testing.cluster._TEST_RUNNERS", ())
     with pytest.warns(FaultMissed, match="hit nothing"):
         Cluster().__exit__(None)
+
+
+@pytest.mark.parametrize(("evidence_count", "printed"), [(10, ["Group g fetched every record"]), (None, [])])
+def test_extent_of_a_passing_invariant_is_kept_for_the_summary(monkeypatch, evidence_count, printed) -> None:
+    monkeypatch.setattr(expectations, "extents", {})
+    check = {"outcome": "holds", "evidence_count": evidence_count, "detail": "Group g fetched every record"}
+    expectations.note_extents({"checks": [check]})
+    assert list(expectations.extents) == printed
+    expectations.extents.clear()

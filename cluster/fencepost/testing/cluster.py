@@ -46,6 +46,7 @@ from fencepost.testing.expectations import (
     PartialPass,
     UnplannedFailover,
     expectations,
+    note_extents,
     require_pass,
     warn,
 )
@@ -334,6 +335,7 @@ class Cluster(FaultVerbs[Fault]):
         self._unchecked = []
         self.warn_of_failovers()
         self._warn_of_remarks(result)
+        note_extents(result)
         return require_pass(result, result["text"])
 
     def verify(self, *, timeout: str = "30s", **goal: Unpack[GoalKeys]) -> Mapping[str, Any]:

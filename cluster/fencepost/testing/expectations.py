@@ -11,6 +11,9 @@ from fencepost.lab.faults.verbs import scenario_keys
 
 DEFAULT_CHECK = "no-lost-acks"
 
+extents: dict[str, None] = {}
+"""What passing invariants stated about their extent, such as fetches only. The pytest plugin takes and prints them."""
+
 
 class CheckKeys(TypedDict, total=False):
     """The keywords of `check`: the keys of an entry of a scenario's `expect:`."""
@@ -81,7 +84,7 @@ class FaultMissed(Inconclusive, UserWarning):  # also a warning category, becaus
 
 
 class PartialPass(UserWarning):
-    """A check passed, but shows less than its name suggests, such as delivery instead of processing."""
+    """A check passed, but shows less than its name suggests, as when a config is ignored."""
 
     __module__ = "fencepost"
 
@@ -108,6 +111,12 @@ def require_pass(result: Mapping[str, Any], text: str) -> Mapping[str, Any]:
         if remark["kind"] == "finding":
             warn(remark["text"], PartialPass, stacklevel=3)
     return result
+
+
+def note_extents(result: Mapping[str, Any]) -> None:
+    """Keep what the invariants that hold were checked on. A passing test would otherwise not show it."""
+    invariants = (check for check in result["checks"] if check["evidence_count"] is not None)
+    extents.update((check["detail"], None) for check in invariants if check["outcome"] == "holds" and check["detail"])
 
 
 def verdict_error(result: Mapping[str, Any], text: str) -> AssertionError | None:

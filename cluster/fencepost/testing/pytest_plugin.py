@@ -180,6 +180,9 @@ def pytest_runtest_makereport(item: pytest.Item, call: Any) -> Generator[None, A
         return
     if setup is not None and setup.case in setup.tallies:  # an attribute also reaches the controller of pytest-xdist
         report.fencepost_faults = [setup.case, setup.tallies[setup.case].take_last()]
+    if expectations := sys.modules.get("fencepost.testing.expectations"):
+        report.fencepost_extents = list(expectations.extents) if report.passed else []
+        expectations.extents.clear()
     for shared in _open_clusters:
         shared.unawaited.take_error()  # a failed test's unawaited calls must not fail the next test
     if setup is not None and setup.failed_run is not None:
@@ -203,9 +206,14 @@ def pytest_runtest_makereport(item: pytest.Item, call: Any) -> Generator[None, A
 
 
 def pytest_terminal_summary(terminalreporter: Any) -> None:
-    """Say which of the faults of `faults=` hit something, and what they exercised, over all seeds of each test."""
+    """Say what the passing checks covered, and what the faults of `faults=` exercised over all seeds of each test."""
     seeds: dict[str, list[Any]] = {}
-    for report in itertools.chain.from_iterable(terminalreporter.stats.values()):
+    reports = list(itertools.chain.from_iterable(terminalreporter.stats.values()))
+    if extents := [extent for report in reports for extent in getattr(report, "fencepost_extents", ())]:
+        terminalreporter.section("Fencepost checks")
+        for extent in dict.fromkeys(extents):
+            terminalreporter.write_line(extent)
+    for report in reports:
         case, seed = getattr(report, "fencepost_faults", ("", None))
         if seed is not None:
             seeds.setdefault(case, []).append(seed)

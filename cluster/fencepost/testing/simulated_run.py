@@ -33,6 +33,7 @@ from fencepost.testing.expectations import (
     CheckFailed,
     GoalKeys,
     Inconclusive,
+    note_extents,
     verdict_error,
 )
 from fencepost.testing.feeding.feeds import Feeds
@@ -296,7 +297,9 @@ class SimulatedRun:
         error = self._exception()
         if error is None:
             assert result is not None
-            return verdict_error(result.to_json(), f"{self.summary}\n\n{terminal_text(result)}")
+            fields = result.to_json()
+            note_extents(fields)
+            return verdict_error(fields, f"{self.summary}\n\n{terminal_text(result)}")
         error.add_note(self.summary)
         for what, crash in self._crashes[:_CRASHES_SHOWN_MAX]:
             details = "" if crash is error else "".join(["\n", *format_exception(crash)]).rstrip()
