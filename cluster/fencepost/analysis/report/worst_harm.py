@@ -7,11 +7,13 @@ These are the harms in order, with what the diagram shows:
 - Aborted records that a group processed: the first one.
 - Records out of order: the first two that changed places.
 - Failed sends, then those with an unknown outcome: the first send with the most frequent error.
-- Duplicates in the log, then records that a group processed again: the first one, with its repetition.
 - An unusual wait: the record that waited longest. A consumer's wait is chosen if it is a second longer than any
   producer's.
 - An outage of a partition or of the controllers: its failover or election, or else its changes of state.
-- A group's stall or a rise in latency: the record concerned.
+- A group's stall: the record concerned.
+- Duplicates in the log, then records that a group processed again: the first one, with its repetition. Among the harms
+  that failed a check, these precede the waits.
+- A rise in latency: the record concerned.
 """
 
 from __future__ import annotations
@@ -43,22 +45,17 @@ _ABORTED_READS = ("aborted-read", "share-aborted-read")
 REORDERINGS = ("nonmonotonic-send", "int-nonmonotonic-send")
 
 
-def worst_harm(result: RunResult) -> Harm | None:
-    """Return a record that was lost, skipped, failed, repeated, delayed or reordered, or else an outage."""
-    return next(_candidates(result, waits_first=False), None)
-
-
 def ranked_harms(result: RunResult) -> list[Harm]:
     """Return the worst harm of each kind and subject. As in the headline, waits and outages precede repeats."""
     harms: dict[object, Harm] = {}
-    worst = islice(_candidates(result, waits_first=True), 1)
-    for harm in chain(worst, _harms(result, figures_of(result), waits_first=True)):
+    worst = islice(_candidates(result), 1)
+    for harm in chain(worst, _harms(result, figures_of(result))):
         subject = harm.offset if harm.offset >= 0 else (harm.client, harm.group)
         harms.setdefault((harm.kind, harm.partition, subject), harm)
     return list(harms.values())
 
 
-def _candidates(result: RunResult, *, waits_first: bool) -> Iterator[Harm]:
+def _candidates(result: RunResult) -> Iterator[Harm]:
     figures, failed = figures_of(result), result.failed_checks
     # Even a usual wait is harm if it fails a check, but it does not explain an outage.
     waits = {figure for figure in figures.values if figure.kind == "wait" and figures.amount(figure)}
@@ -68,11 +65,11 @@ def _candidates(result: RunResult, *, waits_first: bool) -> Iterator[Harm]:
         *(_final_state(check, result) for check in failed),
         # A figure's record may be outside a check's scope or window.
         *(_harms_of_check(check, result) for check in failed if check.scope or check.window_s),
-        _harms(result, replace(figures, harmful=frozenset(checked))),
+        _harms(result, replace(figures, harmful=frozenset(checked)), repeats_first=True),
         *(_harms_of_check(check, result) for check in failed),
         *(_replica_changes(check) for check in failed if check.partition and not check.is_as_expected),
         *(_rebalance(check) for check in failed if not check.is_as_expected or check is leading_check(result)),
-        (_instead_of(failed, harm) for harm in _harms(result, figures, waits_first=waits_first)),
+        (_instead_of(failed, harm) for harm in _harms(result, figures)),
     )
 
 
@@ -148,7 +145,7 @@ def _of_cluster(outage: Outage) -> Iterator[Harm]:
         yield Harm("partition-outage", outage.sentence, partition=outage.name, start_s=start_s, end_s=end_s)
 
 
-def _harms(result: RunResult, figures: Figures, *, waits_first: bool = False) -> Iterator[Harm]:
+def _harms(result: RunResult, figures: Figures, *, repeats_first: bool = False) -> Iterator[Harm]:
     def records(figure: Figure, noun: str = "record") -> str:
         return count(int(figures.amount(figure)), noun)
 
@@ -171,7 +168,7 @@ def _harms(result: RunResult, figures: Figures, *, waits_first: bool = False) ->
         for figure in figures.harms(kind):
             yield Harm("failed-send", f"{records(figure, 'send')} of {figure.subject} {predicate}.", figure.subject)
     interruptions = chain(_waits(result, figures, is_unusual=True), _outages(result, figures))
-    if waits_first:
+    if not repeats_first:
         yield from interruptions
     if (figure := Figure("duplicates")) in figures.harmful:
         yield from of_anomaly("write", ("duplicate",), f"The log has {records(figure, 'duplicate')}.")
