@@ -281,3 +281,15 @@ def test_polled_group_waits_for_the_session_of_the_last_reader():
     account = account_of_wait(Run(polled, zero_us, is_traced=False), run.result.accounts[0].harm)
     assert main_parts(account) == ["member-session", "rebalance"]
     assert account.steps == ("root",)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("other_leader", "is_held_up"), [("b2", True), ("b4", False)])
+def test_send_to_a_new_leader_waits_behind_a_blocked_write_only_on_the_same_connection(other_leader, is_held_up):
+    topic = f"{{replicas: [[b1, b2, b3], [{other_leader}, b3, b1]]}}"
+    steps = "{id: frozen, at: 3s, pause: b3, for: 5s}, {id: handover, at: 5s, stop: b1}"
+    account = simulated(SHOP, steps, topic, "brokers: 4").result.accounts[0]
+    assert account.harm.partition == "orders-0"
+    assert ("behind-write broker.session.timeout.ms=9000" in main_parts(account)) == is_held_up
+    assert account.unexplained_s < 0.1
+    assert "handover" in account.steps or not is_held_up

@@ -61,6 +61,15 @@ def _handover(run: Run, change: Traced[Any], name: str) -> Events:
     return [state for state in since_start if run.name(state.event.broker) == name][:1]
 
 
+def shutdown(run: Run, now: Now, name: str) -> list[Reason]:
+    """Return the stop of a broker that is in its controlled shutdown. It hands its partitions over before it exits."""
+    change = now.next(processes(run, name))
+    if change is None or change.event.state != "stopped":
+        return []
+    stop = process_event(run, change)
+    return [] if now.is_before(stop.time_us) else [stop]
+
+
 def ending(run: Run, cause: Reason, time_us: int) -> list[Reason]:
     """Return the end of a fault, or the return of a process, if that came at about a time."""
     period = time_us - _PROMPT_US, time_us + 1000

@@ -196,9 +196,18 @@ class Requests:
         reason = Reason(
             "find-leader", self._client, leader, partition.names, self._backoff_configs(), evidence=(election,)
         )
+        return reason.because(self.leader_change(now))
+
+    def leader_change(self, now: Now) -> list[Reason]:
+        """Return what took the former leader away, and the election, if that was in the wait or just before it."""
+        run, partition, since_us = self._run, self._partition, self._since_us - self._backoff_us()
+        election = partition.last_election(now)
+        if election is None or election.time_us < since_us:
+            return []
         former = partition.leader(Now(election.time_us - 1, 0))
-        steps = faults.last_absence(self._run, now, former, self._since_us - self._backoff_us())
-        return reason.because(steps[:1], [partition.election_event(election)])
+        departure = faults.shutdown(run, Now(election.time_us, 0), former)
+        departure = departure or faults.last_absence(run, now, former, since_us)
+        return [*departure[:1], partition.election_event(election)]
 
     def _retry_wait(self, now: Now) -> Reason | None:
         error = now.last(self._errors)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import cache, partial
 from typing import Any, NamedTuple
 
 from fencepost.analysis.account import faults
@@ -9,12 +10,14 @@ from fencepost.analysis.account.backlog import Backlog
 from fencepost.analysis.account.of_partition import Partition
 from fencepost.analysis.account.of_request import Requests, coordinator_wait
 from fencepost.analysis.account.reason import Now, Reason, between, time_of
-from fencepost.base.ids import TRANSACTION_TOPIC
+from fencepost.base.ids import TRANSACTION_TOPIC, TopicPartition
 from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted
 from fencepost.base.trace.events import RecordAcknowledged, Traced
 from fencepost.base.trace.transactions import TransactionDecided
 
 _ALL_REPLICAS = -1
+_HELD_US = 250_000
+"""A request that a broker holds for less time is not worth naming as the obstacle of another."""
 
 
 class _Attempt(NamedTuple):
@@ -36,6 +39,14 @@ class SendWait:
         self._attempts = sorted(self._find_attempts(end_us), key=time_of)
         batches = self._run.of(ProduceCompleted, client=producer)
         self._awaits_commit = any(batch.event.acks == _ALL_REPLICAS for batch in batches[:1] + batches[-1:])
+        self._held_elsewhere = [
+            batch
+            for batch in batches
+            if batch.time_us > start_us and batch.event.latency_us >= _HELD_US
+            if batch.event.acks == _ALL_REPLICAS and batch.event.base_offset >= 0
+            if (batch.event.topic, batch.event.partition) != partition.key
+        ]
+        self._partitions = cache(partial(Partition, self._run))
 
     def _find_attempts(self, end_us: int) -> list[_Attempt]:
         run, key = self._run, self._partition.key
@@ -71,6 +82,7 @@ class SendWait:
             or (self._partition.min_isr_wait(now) if self._awaits_commit else None)
             or self._transaction_wait(now)
             or self._linger_wait(now)
+            or self._behind_other_partition(now)
             or requests.delay(now)
         )
 
@@ -95,6 +107,26 @@ class SendWait:
             return commit
         # A follower that came back during the wait also has to catch up over its slow link.
         return commit.because(*(faults.last_absence(self._run, now, name, self._start_us) for name in commit.parties))
+
+    def _behind_other_partition(self, now: Now) -> Reason | None:
+        """A broker handles one request of a connection at a time, so a blocked commit holds up its other partitions."""
+        leader = self._partition.leader(now)
+        first = now.next(self._held_elsewhere, lambda batch: batch.node == leader)
+        if first is None:
+            return None
+        arrived_us = first.time_us - first.event.latency_us
+        if now.is_before(arrived_us) or self._requests.has_failed(now, leader, arrived_us):
+            return None
+        for held in between(self._held_elsewhere, first.time_us, first.time_us):  # the batches of one request
+            batch = held.event
+            other = self._partitions(TopicPartition(batch.topic, batch.partition))
+            commit = other.commit_wait(now, batch.base_offset + batch.count - 1, arrived_us)
+            if held.node == leader and commit and commit.causes:
+                reason = Reason(
+                    "behind-write", self._producer, (leader,), other.names, commit.configs, evidence=(held,)
+                )
+                return reason.because(commit.causes, self._requests.leader_change(now))
+        return None
 
     def _transaction_wait(self, now: Now) -> Reason | None:
         """A record of a transaction has its outcome only when the transaction ends."""

@@ -87,6 +87,7 @@ _PARTS = {
     "connect-timeout": "{subject} tries to connect to {parties} until that times out",
     "request-timeout": "{subject} waits until its {detail} request to {parties} times out",
     "former-leader": "{subject} still waits for a response from {parties}, which no longer leads {partitions}",
+    "behind-write": "{subject} waits behind its write to {partitions}, which {parties} cannot commit yet",
     "find-leader": "{subject} has yet to find the new leader",
     "retry": "{subject} backs off after a broker has rejected {detail}",
     "rejected": "{parties} has rejected {detail}",
