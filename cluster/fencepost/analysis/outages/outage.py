@@ -29,7 +29,10 @@ CLUSTER_HARMS: dict[Problem, str] = {
 
 @dataclass(frozen=True, slots=True)
 class OutageEvent:
-    """A fact of an outage's time. `kind` is fault (a step), cluster, recovery, or client (from its account)."""
+    """A fact of an outage's time.
+
+    `kind` is fault (a step), cluster, recovery, client (an error that it got), or wait (a part of its account).
+    """
 
     at_s: float
     kind: str

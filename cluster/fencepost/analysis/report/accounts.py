@@ -46,7 +46,7 @@ def with_parts(outage: Outage, accounts: Iterable[Account]) -> Outage:
         return outage
     parts = next((account.parts for account in accounts if _is_during(account.harm, outage)), ())
     explained = (part for part in parts if part.kind != UNEXPLAINED)
-    added = (OutageEvent(part.at_s, "client", part.text, lasted_s=part.wait_s or 0) for part in explained)
+    added = (OutageEvent(part.at_s, "wait", part.text, lasted_s=part.wait_s or 0) for part in explained)
     return replace(outage, events=tuple(sorted((*outage.events, *added), key=attrgetter("at_s"))))
 
 

@@ -1,4 +1,4 @@
-"""When a node or client was away, and when a client could not use its coordinator."""
+"""When a node or client was away."""
 
 from __future__ import annotations
 
@@ -8,17 +8,13 @@ from collections.abc import Collection, Sequence
 from operator import attrgetter
 from typing import NamedTuple
 
-from fencepost.analysis.cluster.event_text import is_routine_error
 from fencepost.analysis.outages.queries.active_steps import StepPeriod
 from fencepost.base.trace import restarts
-from fencepost.base.trace.clients import RequestFailed
 from fencepost.base.trace.events import DiskFailed, NodeFaulted, NodeReady, Traced
 from fencepost.base.trace.faults import ClientFaulted
 from fencepost.base.trace.log_dirs import LogDirectoryChanged
 from fencepost.base.trace.selection import select
-from fencepost.base.trace.waits import METADATA, WorkloadBlocked
 
-_COORDINATOR_ERRORS = ("COORDINATOR_NOT_AVAILABLE", "NOT_COORDINATOR", "COORDINATOR_LOAD_IN_PROGRESS")
 _time_of = attrgetter("time_us")
 
 
@@ -30,7 +26,7 @@ class ProcessChange(NamedTuple):
 
 
 class Absences:
-    """The changes of each process in one trace, and the errors of coordinators."""
+    """The changes of each process in one trace."""
 
     def __init__(self, trace: Sequence[Traced], brokers: Collection[str], steps: Sequence[StepPeriod]) -> None:
         self._brokers, self._steps = brokers, steps
@@ -38,17 +34,10 @@ class Absences:
         self._started_us: dict[str, int] = {}
         self._healthy_us: defaultdict[str, list[int]] = defaultdict(list)
         """Each time at which a process started, resumed or, for a broker, became ready."""
-        self._coordinator_errors_us: defaultdict[str, list[int]] = defaultdict(list)
         of_restarts = restarts.BrokerPhaseBegan, restarts.RegistrationRejected, restarts.GracePeriodExpired
         of_disks = DiskFailed, LogDirectoryChanged
         for traced in select(trace, NodeFaulted, ClientFaulted, NodeReady, *of_restarts, *of_disks):
             self._add(traced)
-        for traced in select(trace, RequestFailed, WorkloadBlocked):
-            match event := traced.event:
-                case RequestFailed() if _is_about_coordinator(event):
-                    self._coordinator_errors_us[event.client].append(traced.time_us)
-                case WorkloadBlocked() if event.what != METADATA:
-                    self._coordinator_errors_us[traced.node].append(traced.time_us)
 
     def of_process(self, name: str, missing_us: int, until_us: int) -> list[ProcessChange]:
         """Return what happened to a node or client that was missing at a time, since it last became healthy."""
@@ -56,11 +45,6 @@ class Absences:
         index = bisect_left(healthy_us, missing_us)
         since_us = healthy_us[index - 1] + 1 if index else 0
         return changes[bisect_left(changes, since_us, key=_time_of) : bisect_right(changes, until_us, key=_time_of)]
-
-    def lacked_coordinator(self, client: str, since_us: int, until_us: int) -> bool:
-        """Whether a client could not use its coordinator in a period, including both ends."""
-        times_us = self._coordinator_errors_us[client]
-        return bisect_left(times_us, since_us) < bisect_right(times_us, until_us)
 
     def _add(self, traced: Traced) -> None:
         match event := traced.event:
@@ -90,10 +74,3 @@ class Absences:
         started_us = self._started_us.get(name, 0)
         stops = (step for step in self._steps if step.action in ("stop", "restart") and name in step.targets)
         return next((step.fired_us for step in stops if started_us <= step.fired_us <= exited_us), exited_us)
-
-
-def _is_about_coordinator(event: RequestFailed) -> bool:
-    if event.injected or is_routine_error(event):
-        return False
-    is_group_timeout = bool(event.group) and event.error == "REQUEST_TIMED_OUT"
-    return is_group_timeout or event.error in _COORDINATOR_ERRORS

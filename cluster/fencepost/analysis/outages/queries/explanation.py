@@ -1,6 +1,7 @@
 """Turns the periods that a tracker has measured into the outages of a result.
 
-An outage lists facts of its own time: the steps that were active, and the states of the cluster. It names no cause.
+An outage lists facts of its own time: the steps that were active, and its subject's errors or states.
+It names no cause.
 """
 
 from __future__ import annotations
@@ -28,6 +29,7 @@ from fencepost.analysis.outages.outage import (
 from fencepost.analysis.outages.periods import Period, simultaneous
 from fencepost.analysis.outages.queries.absences import Absences
 from fencepost.analysis.outages.queries.active_steps import StepPeriod, last_to_end, steps_of
+from fencepost.analysis.outages.queries.client_errors import ClientErrors, is_about_coordinator
 from fencepost.analysis.outages.queries.deletions import until_deletion
 from fencepost.analysis.outages.queries.elections import Elections, elections_of
 from fencepost.analysis.outages.queries.obstacles import obstacle_of, obstacles
@@ -59,6 +61,10 @@ class Explanation:
     def _absences(self) -> Absences:
         """Built on first use, because a run without outages does not need it."""
         return Absences(self._trace, self.tracker.state.brokers, self.steps)
+
+    @cached_property
+    def _errors(self) -> ClientErrors:
+        return ClientErrors(self._trace, self.tracker.state.name)
 
     def outages(self) -> tuple[Outage, ...]:
         """Return all outages: of clients, then of topics and controllers, of internal topics, and of brokers.
@@ -217,12 +223,10 @@ class Explanation:
         for kind, subject, problem, period in self._reported_periods():
             if period.length_us >= OUTAGE_US:
                 keys = [subject] if isinstance(subject, TopicPartition) else []
-                outage = self._outage(kind, str(subject), [period], keys)
-                events = sorted((*outage.events, *_counted(self._states(period))), key=attrgetter("at_s"))
+                outage = self._outage(kind, str(subject), [period], keys, self._states(period))
                 yield replace(
                     outage,
                     problem=problem,
-                    events=tuple(events),
                     harm=f"{CLUSTER_HARMS[problem]} for {outage.length.phrase(duration_text)}",
                     waited_for=tuple(name for name in self._missing_nodes(period) if name != subject),
                 )
@@ -316,7 +320,7 @@ class Explanation:
         names: Collection[str],
         coordinator: Sequence[TopicPartition],
     ) -> Outage:
-        """Return a client's outage, with the partitions and nodes that were out at the same time.
+        """Return a client's outage with its errors, and with the partitions and nodes that were out at the same time.
 
         `waits` are the client's simultaneous waits, the longest first. `names` are the names under which its errors are
         recorded, such as those of a group's members.
@@ -327,7 +331,8 @@ class Explanation:
         """
         period, keys = waits[0].until_resumed(), self._partitions(waits)
         since_us = period.began_us - OUTAGE_US  # its errors may begin a little before its wait does
-        if any(self._absences.lacked_coordinator(client, since_us, period.ended_us) for client in names):
+        errors = self._errors.between(sorted(names), since_us, period.ended_us)
+        if any(map(is_about_coordinator, errors)):
             keys += coordinator
         waited_for: list[str] = []
         still_missing: list[str] = []
@@ -338,7 +343,8 @@ class Explanation:
                     if self.tracker.is_cut_short(partition_outage) or key not in coordinator:
                         still_missing += (str(key), *self._missing_at_healing(partition_outage))
         no_longer_awaited = tuple(node for node in waited_for if node not in still_missing)
-        outage = self._outage(kind, name, waits, keys)
+        events = (OutageEvent(self.seconds(error.time_us), "client", self._errors.text(error)) for error in errors)
+        outage = self._outage(kind, name, waits, keys, events)
         if outage.is_lower_bound:
             targets = {target for step in self.active_steps(period) for target in step.targets}
             stopped = targets & self.tracker.faulted_clients
@@ -391,7 +397,12 @@ class Explanation:
     # --- all outages --------------------------------------------------------------------------------
 
     def _outage(
-        self, kind: SubjectKind, name: str, periods: Sequence[Period], keys: Sequence[TopicPartition]
+        self,
+        kind: SubjectKind,
+        name: str,
+        periods: Sequence[Period],
+        keys: Sequence[TopicPartition],
+        own_events: Iterable[OutageEvent],
     ) -> Outage:
         """Return the outage of the first of some simultaneous periods. The caller sets its problem and harm.
 
@@ -399,6 +410,7 @@ class Explanation:
         """
         period = periods[0]
         ended, until = self.ending(period, keys)
+        events = (*self.step_events(period.until_resumed()), *_counted(own_events))
         waited_partitions = sorted({other.partition for other in periods if other.partition is not None})
         return Outage(
             kind,
@@ -411,7 +423,7 @@ class Explanation:
             ended=ended,
             until=until,
             partitions=tuple(str(key) for key in waited_partitions if key.partition >= 0),
-            events=self.step_events(period.until_resumed()),
+            events=tuple(sorted(events, key=attrgetter("at_s"))),
             is_lower_bound=any(map(self.tracker.is_cut_short, periods)),
         )
 
