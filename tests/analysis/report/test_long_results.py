@@ -9,7 +9,7 @@ from fencepost.analysis.report import terminal_text
 from fencepost.analysis.report.account_text import account_lines
 from fencepost.analysis.report.lanes import lane_lines
 from fencepost.analysis.report.terminal import summary
-from fencepost.analysis.report.timeline import Timeline
+from fencepost.analysis.report.timeline import Interruption, StateLane, StepLane, Timeline
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 
 pytestmark = pytest.mark.thorough
@@ -53,11 +53,7 @@ def test_result_with_repeats_fits_and_keeps_what_explains_it(result):
         assert kept in text
 
 
-def test_verbose_result_has_the_owners(result):
-    assert "owners in group g" in terminal_text(result, verbose=True)
-
-
-def test_result_that_cannot_fit_keeps_its_owners(result):
+def test_long_result_keeps_the_owners_of_the_group_that_waited(result):
     assert "owners in group g" in terminal_text(replace(result, obstacles=("An obstacle.",) * 20))
 
 
@@ -121,6 +117,26 @@ def test_long_result_has_a_lane_for_a_broker_only_if_no_step_explains_its_outage
     assert "not serving" in terminal_text(overlong(without_steps))
 
 
+@pytest.mark.parametrize(("outage_s", "is_drawn"), [((8, 17), False), ((8, 25), True), ((12, 17), True)])
+def test_long_result_keeps_the_lane_of_a_broker_that_is_out_beyond_its_step(result, outage_s, is_drawn):
+    steps = StepLane("lag", "slow w1", ((1, 30),)), StepLane("crash", "kill b2", ((8, 11),))
+    broker = StateLane("b2", (Interruption(*outage_s, "unavailable"),))
+    lines = lane_lines(replace(result, timeline=Timeline(30, steps=steps, states=(broker,))), is_brief=True)
+    assert any(line.startswith("  b2 ") for line in lines) == is_drawn
+
+
+def test_long_result_keeps_the_lane_of_a_broker_whose_outage_failed_a_check():
+    text = ORDINARY + 'steps: [{at: 8s, disk-full: b2, for: 3s}]\nexpect: [{finally: "outage(b2) < 2s"}]'
+    assert "\n  b2 " in terminal_text(overlong(result_of(text)))
+
+
+def test_long_result_counts_each_error_of_a_producer_with_several():
+    result = overlong(result_of(FAILING_SENDS))
+    rejected = replace(result.given_up[0], error="InvalidRecordException")
+    text = terminal_text(replace(result, given_up=(rejected, *result.given_up)))
+    assert "InvalidRecordException: " in text and "TimeoutException: " in text
+
+
 def test_long_result_names_an_error_of_sends_once():
     result = overlong(result_of(FAILING_SENDS))
     assert terminal_text(result).count("TimeoutException") == 1
@@ -147,5 +163,15 @@ def test_json_has_the_rebalances_and_moves_of_a_group(result):
 
 def test_outage_of_a_client_lists_its_steps_and_the_parts_of_its_wait():
     outage = next(outage for outage in result_of(PAUSED_LEADER).outages if outage.name == "shop")
-    assert [event.kind for event in outage.events[:2]] == ["fault", "client"]
-    assert any("request.timeout.ms=30000" in event.text for event in outage.events)
+    assert outage.events[0].kind == "fault"
+    assert any("request.timeout.ms=30000" in event.text for event in outage.events if event.kind == "wait")
+
+
+def test_outage_of_a_client_lists_its_errors_in_json_and_with_verbose():
+    result = result_of(FAILING_SENDS)
+    outage = next(outage for outage in result.to_json()["outages"] if outage["name"] == "shop")
+    errors = [event for event in outage["events"] if event["kind"] == "client"]
+    assert errors[0]["text"].startswith("shop's connection to b3 fails: ")
+    (given_up,) = (error for error in errors if error["text"].startswith("shop gives up a send with TimeoutException"))
+    assert given_up["count"] == result.failed + result.unknown
+    assert "shop gives up a send with" in terminal_text(result, verbose=True)

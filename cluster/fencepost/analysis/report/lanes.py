@@ -14,7 +14,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import groupby, pairwise
-from math import ceil
+from math import ceil, inf
 from operator import attrgetter
 from typing import NamedTuple, TypeVar
 
@@ -61,6 +61,8 @@ _MEANINGS = {
     _COMPRESSED: "time compressed",
 }
 _SEVERITY = (" ", _IN_SYNC, _UNDER_REPLICATED, *_PROBLEM_MARKS.values(), *_WAIT_MARKS.values(), _UNKNOWN, _FAILED)
+_RESTART_S = 10.0
+"""A broker that has restarted waits until its old session expires, which takes 9 s by default."""
 _QUIET_MARKS = {" ", _IN_SYNC, _UNDER_REPLICATED, _WAIT_MARKS[0], _AT_BROKERS}
 
 ASCII_MARKS = dict(zip("·▂▄▆█━▲─╌┼░▓▒≥»", ".:+%#=^-~|O@o>/", strict=True))
@@ -149,24 +151,28 @@ def lane_lines(result: RunResult, *, verbose: bool = False, is_brief: bool = Fal
 
 
 def _essential_lanes(result: RunResult) -> Timeline:
-    """Omit brokers that are out during a step, and coordinators and owners that the account is not about."""
+    """Omit brokers whose outages the lanes of steps show, and coordinators and owners that no harm is about."""
     timeline, accounts = result.timeline, result.accounts[:1]
     events = (link for account in accounts for link in account.links if link.wait_s is None)
     named = {name for event in events for name in event.partitions}
     groups = {account.harm.group for account in accounts if account.harm}
-    step_periods = [period for step in timeline.steps for period in step.periods]
+    # No figure measures a broker's outage, so only its lane shows why such a limit failed.
+    may_limit_broker = any(check.may_limit_outage and not check.figures for check in result.failed_checks)
 
     def is_essential(lane: StateLane) -> bool:
         if lane.topic:
             return lane.topic not in COORDINATOR_TOPICS or lane.name in named
-        return not all(map(repeats_step, lane.interruptions))
-
-    def repeats_step(period: Interruption) -> bool:
-        is_during_step = any(start_s <= period.end_s and period.start_s <= end_s for start_s, end_s in step_periods)
-        return period.problem == "unavailable" and is_during_step
+        return may_limit_broker or not all(_repeats_step(period, timeline.steps) for period in lane.interruptions)
 
     owners = tuple(lane for lane in timeline.owners if lane.longest.value and lane.group in groups)
     return replace(timeline, states=tuple(filter(is_essential, timeline.states)), owners=owners)
+
+
+def _repeats_step(outage: Interruption, steps: Sequence[StepLane]) -> bool:
+    """Whether a broker's outage began during the latest step, and outlasted it by no more than a usual restart."""
+    periods = (period for step in steps for period in step.periods if period[0] <= outage.start_s)
+    _, end_s = max(periods, default=(0, -inf))
+    return outage.problem == "unavailable" and outage.start_s <= end_s and outage.end_s <= end_s + _RESTART_S
 
 
 def _is_quiet(row: _Row) -> bool:

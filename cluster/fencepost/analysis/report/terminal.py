@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from enum import IntEnum
 from typing import NamedTuple
 
 from fencepost.analysis.account.link import Account
@@ -40,16 +39,6 @@ _VIOLATIONS_SHOWN_MAX = 3
 _MISSING = (*harm.LOSSES, "lost-write", "removed", "group-skip", "share-skip", "share-archived")
 
 
-class _Brevity(IntEnum):
-    """What a long result leaves to `--verbose`. Each level includes those before it."""
-
-    FULL = 0
-    BRIEF = 1
-    """Lanes that are quiet or repeat others, the minor parts of the wait, and the failures that the account tells."""
-    TERSE = 2
-    """The details of the checks that went as expected. Owners give way to lost, skipped or repeated records."""
-
-
 class CheckText(NamedTuple):
     """A check with its mark and kind, its outcome unless it simply holds, and its violations and evidence."""
 
@@ -61,30 +50,27 @@ class CheckText(NamedTuple):
 def terminal_text(result: RunResult, *, verbose: bool = False) -> str:
     """Return the report of one run, without a final newline and without `closing_line`.
 
-    A long result omits the least that makes it fit. One that cannot fit is only brief.
+    A long result leaves to `--verbose` the lanes that are quiet or repeat others, the minor parts of the wait, and the
+    failures that the account tells.
     """
-    lines = _lines(result, verbose, _Brevity.FULL)
-    if len(lines) <= _LINES_MAX or verbose or not result.replay:
-        return "\n".join(lines)
-    brief, terse = (_lines(result, verbose, brevity) for brevity in (_Brevity.BRIEF, _Brevity.TERSE))
-    needs_terse = len(terse) <= _LINES_MAX < len(brief)
-    return "\n".join(terse if needs_terse and _has_verbose(result) else brief)
+    lines = _lines(result, verbose=verbose)
+    if len(lines) > _LINES_MAX and result.replay and not verbose:
+        lines = _lines(result, is_brief=True)
+    return "\n".join(lines)
 
 
 def _has_verbose(result: RunResult) -> bool:
-    """A test has no `--verbose`, so its message keeps the whole account and the details of its checks."""
+    """A test has no `--verbose`, so its message keeps the whole account."""
     return result.replay.startswith("fencepost ")
 
 
-def _lines(result: RunResult, verbose: bool, brevity: _Brevity) -> list[str]:
+def _lines(result: RunResult, *, verbose: bool = False, is_brief: bool = False) -> list[str]:
     """Return the sections of a result, with a blank line between them."""
-    is_long, is_terse = brevity >= _Brevity.BRIEF, brevity >= _Brevity.TERSE
-    drawn = replace(result, timeline=replace(result.timeline, owners=())) if is_terse and result.anomalies else result
     sections = (
         list(_head_lines(result, verbose)),
-        lane_lines(drawn, verbose=verbose, is_brief=is_long),
-        list(_body_lines(result, verbose=verbose, is_brief=is_long and _has_verbose(result))),
-        [*_check_lines(result, verbose, is_terse=is_terse), *_note_lines(result)],
+        lane_lines(result, verbose=verbose, is_brief=is_brief),
+        list(_body_lines(result, verbose=verbose, is_brief=is_brief and _has_verbose(result))),
+        [*_check_lines(result, verbose), *_note_lines(result)],
     )
     return [line for section in sections if section for line in ("", *section)][1:]
 
@@ -111,14 +97,14 @@ def _body_lines(result: RunResult, *, verbose: bool, is_brief: bool) -> Iterator
         yield from _outage_lines(result)
     yield from _anomaly_lines(result, accounts, verbose)
     if is_brief:
-        untold = (records for records in result.given_up if not _is_told(records, accounts))
-        result = replace(result, given_up=tuple(untold))
+        untold = {records.client for records in result.given_up if not _is_told(records, accounts)}
+        result = replace(result, given_up=tuple(records for records in result.given_up if records.client in untold))
     for sentence in (*record_sentences(result, verbose=verbose), *result.obstacles):
         yield from wrapped(sentence)
 
 
 def _is_told(records: UnacknowledgedRecords, accounts: Sequence[Account]) -> bool:
-    """Whether an account ends with the error of some sends. The summary has their number."""
+    """Whether an account ends with the error of some sends. If it is their only one, the summary has their number."""
     endings = (link for account in accounts for link in account.links if link.kind == "gave-up")
     return any(link.subject == records.client and link.events[0]["error"] == records.error for link in endings)
 
@@ -206,8 +192,8 @@ def _outage_lines(result: RunResult) -> Iterator[str]:
     """Describe every outage and peak."""
     for outage in result.outages:
         yield from wrapped(f"{outage.subject} {outage.harm}, from {outage.start_s:.1f}s {outage.until}")
-        if outage.kind not in CLIENT_KINDS:  # the events of a client are those of its account
-            yield from timed_lines(outage.events)
+        is_of_client = outage.kind in CLIENT_KINDS  # its account has the steps and the parts of its wait
+        yield from timed_lines(event for event in outage.events if event.kind == "client" or not is_of_client)
     for client in result.clients:
         yield from wrapped(client.sentence)
 
@@ -315,12 +301,11 @@ def counts_line(result: RunResult) -> str:
     return f"acked {result.acked} · failed {result.failed} · unknown {result.unknown} · lost acked {lost}"
 
 
-def _check_lines(result: RunResult, verbose: bool, *, is_terse: bool) -> Iterator[str]:
+def _check_lines(result: RunResult, verbose: bool) -> Iterator[str]:
     for check in result.checks:
         is_the_loss = check.statement == "no-lost-acks" and check.violation_count == result.lost > 0
         is_in_history = is_the_loss and result.history and result.replay  # a test's message has no --verbose
-        is_foreseen = is_terse and check.is_notable and check.is_as_expected and not check.unseen
-        if (is_in_history or is_foreseen) and not verbose:
+        if is_in_history and not verbose:
             yield from _lines_of_check(replace(check, detail="", violations=(), evidence_count=0), verbose)
         elif verbose or check.is_notable:
             yield from _lines_of_check(check, verbose)
