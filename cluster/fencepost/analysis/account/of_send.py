@@ -121,7 +121,9 @@ class SendWait:
             batch = held.event
             other = self._partitions(TopicPartition(batch.topic, batch.partition))
             commit = other.commit_wait(now, batch.base_offset + batch.count - 1, arrived_us)
-            if held.node == leader and commit and commit.causes:
+            if commit is None or commit.kind == "capacity":  # an overloaded broker delays every partition alike
+                continue
+            if held.node == leader and commit.causes:
                 reason = Reason(
                     "behind-write", self._producer, (leader,), other.names, commit.configs, evidence=(held,)
                 )
