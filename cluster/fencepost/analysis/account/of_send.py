@@ -19,6 +19,9 @@ _ALL_REPLICAS = -1
 _HELD_US = 250_000
 """A request that a broker holds for less time is not worth naming as the obstacle of another."""
 
+_PROMPT_US = 20_000
+"""A send that ends sooner has not waited for a backoff."""
+
 
 class _Attempt(NamedTuple):
     """A batch that a broker held from `arrived_us` until `time_us`."""
@@ -36,6 +39,7 @@ class SendWait:
         self._requests = Requests(partition, producer, start_us)
         self._backlog = Backlog(partition, (producer,), (RecordAcknowledged,), start_us)
         self._workload = self._run.workload(producer, start_us)
+        self._is_prompt = end_us - start_us < _PROMPT_US
         self._attempts = sorted(self._find_attempts(end_us), key=time_of)
         batches = self._run.of(ProduceCompleted, client=producer)
         self._awaits_commit = any(batch.event.acks == _ALL_REPLICAS for batch in batches[:1] + batches[-1:])
@@ -70,6 +74,8 @@ class SendWait:
     def __call__(self, now: Now) -> Reason | None:
         """Return what the send waits for at a moment, or None if the trace does not show that."""
         reason = self._wait(now)
+        if self._is_prompt and reason and reason.kind == "find-leader":
+            return self._linger_wait(now)
         return reason.because(self._backlog.causes(has_quota=True)) if reason and reason.kind == "quota" else reason
 
     def _wait(self, now: Now) -> Reason | None:

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import Literal
 
 from fencepost.analysis.outages.amount import Amount
-from fencepost.base.ids import TRANSACTION_TOPIC
+from fencepost.base.ids import INTERNAL_TOPICS
 from fencepost.base.plain_text import shown
 
 SubjectKind = Literal["producer", "group", "consumer", "partition", "controllers", "broker"]
@@ -17,7 +17,6 @@ scenario itself had stopped it."""
 Ending = Literal["itself", "step", "healing", "never", "unknown"]
 CLIENT_KINDS = ("producer", "group", "consumer")
 OFFSETS_TOPIC = "__consumer_offsets"
-COORDINATOR_TOPICS = (OFFSETS_TOPIC, TRANSACTION_TOPIC, "__share_group_state")
 CLUSTER_HARMS: dict[Problem, str] = {
     "unreadable": "had no reachable leader",
     "unwritable": "could not be written with acks=all",
@@ -93,7 +92,7 @@ class Outage:
     @property
     def is_internal(self) -> bool:
         """Whether the subject is a partition of a coordinator's topic."""
-        return self.topic in COORDINATOR_TOPICS
+        return self.topic in INTERNAL_TOPICS
 
     @property
     def term(self) -> str:

@@ -20,7 +20,7 @@ from typing import NamedTuple, TypeVar
 
 from fencepost.analysis.outages.amount import AT_LEAST, Amount
 from fencepost.analysis.outages.delay import Delay
-from fencepost.analysis.outages.outage import COORDINATOR_TOPICS, Problem
+from fencepost.analysis.outages.outage import Problem
 from fencepost.analysis.report.figures.definitions import wait_text
 from fencepost.analysis.report.figures.measurement import waited_longest_at_startup
 from fencepost.analysis.report.harm import arrival_text
@@ -29,6 +29,7 @@ from fencepost.analysis.report.result import RunResult
 from fencepost.analysis.report.time_axis import TimeAxis, load_lanes
 from fencepost.analysis.report.timeline import Interruption, OwnerLane, StateLane, StepLane, Timeline
 from fencepost.base.columns import columns_of
+from fencepost.base.ids import INTERNAL_TOPICS
 from fencepost.base.plain_text import shown
 
 T = TypeVar("T")
@@ -161,7 +162,7 @@ def _essential_lanes(result: RunResult) -> Timeline:
 
     def is_essential(lane: StateLane) -> bool:
         if lane.topic:
-            return lane.topic not in COORDINATOR_TOPICS or lane.name in named
+            return lane.topic not in INTERNAL_TOPICS or lane.name in named
         return may_limit_broker or not all(_repeats_step(period, timeline.steps) for period in lane.interruptions)
 
     owners = tuple(lane for lane in timeline.owners if lane.longest.value and lane.group in groups)

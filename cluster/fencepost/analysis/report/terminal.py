@@ -205,8 +205,7 @@ def record_sentences(result: RunResult, *, verbose: bool = False) -> Iterator[st
         if verbose or is_one_of_several or topic.blocked or topic.aborted or topic.removed or topic.unknown:
             yield str(topic)
     for group in result.groups:
-        has_processed_all = group.processed + group.repeated == group.total
-        if verbose or isinstance(group, ShareGroupRecords) or not has_processed_all or group.aborted:
+        if verbose or isinstance(group, ShareGroupRecords) or group.processed != group.total or group.aborted:
             yield str(group)
     for records in result.given_up:
         yield records.sentence

@@ -11,7 +11,8 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from fencepost.analysis.cluster.rebalances import GroupChanges
 from fencepost.analysis.outages.amount import Amount
-from fencepost.analysis.outages.outage import CLIENT_KINDS, COORDINATOR_TOPICS, Outage, Problem
+from fencepost.analysis.outages.outage import CLIENT_KINDS, Outage, Problem
+from fencepost.base.ids import INTERNAL_TOPICS
 
 if TYPE_CHECKING:
     from fencepost.analysis.outages.delay import Delay
@@ -115,7 +116,7 @@ def timeline_of(explanation: Explanation, outages: Sequence[Outage], delays: Seq
 def lane_rank(lane: StateLane) -> tuple[bool, bool, bool, float]:
     """Return the sort key of `Timeline.states`."""
     is_broker = any(period.problem == "unavailable" for period in lane.interruptions)
-    return not lane.interruptions, is_broker, lane.topic in COORDINATOR_TOPICS, -lane.longest_s
+    return not lane.interruptions, is_broker, lane.topic in INTERNAL_TOPICS, -lane.longest_s
 
 
 def _steps(explanation: Explanation, heal_s: float) -> Iterator[StepLane]:
@@ -137,7 +138,7 @@ def _partitions(explanation: Explanation, outages: Sequence[Outage], length_s: f
     coordinators = {key for key in explanation.coordinators() if str(key) in with_outage}
     cluster = explanation.tracker.cluster
     for key in sorted(cluster.unreadable):
-        if key.topic in COORDINATOR_TOPICS and key not in coordinators:
+        if key.topic in INTERNAL_TOPICS and key not in coordinators:
             continue
         interruptions = tuple(
             Interruption(explanation.seconds(period.began_us), explanation.seconds(period.ended_us), problem)

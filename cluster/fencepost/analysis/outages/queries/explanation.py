@@ -16,7 +16,6 @@ from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.outages.outage import (
     CLIENT_KINDS,
     CLUSTER_HARMS,
-    COORDINATOR_TOPICS,
     OFFSETS_TOPIC,
     Ending,
     Outage,
@@ -37,7 +36,7 @@ from fencepost.analysis.outages.thresholds import HANDOVER_US, OUTAGE_US
 from fencepost.analysis.outages.tracking.producers import ProducerWaits
 from fencepost.analysis.outages.tracking.reader import Reader
 from fencepost.analysis.outages.tracking.tracker import OutageTracker
-from fencepost.base.ids import TRANSACTION_TOPIC, TopicPartition
+from fencepost.base.ids import INTERNAL_TOPICS, TRANSACTION_TOPIC, TopicPartition
 from fencepost.base.key_hash import key_hash
 from fencepost.base.trace.clients import LoginFailed, RequestFailed
 from fencepost.base.trace.event import Traced
@@ -89,7 +88,7 @@ class Explanation:
             yield SubjectDowntime(
                 kind,
                 name=str(subject),
-                is_internal=isinstance(subject, TopicPartition) and subject.topic in COORDINATOR_TOPICS,
+                is_internal=isinstance(subject, TopicPartition) and subject.topic in INTERNAL_TOPICS,
                 total_s=round(sum(period.length_us for period in periods) / US_PER_SECOND, 3),
                 periods=sum(period.length_us >= HANDOVER_US for period in periods),
                 longest=longest.get((kind, str(subject), problem)),

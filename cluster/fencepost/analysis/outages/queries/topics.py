@@ -6,12 +6,11 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
-from fencepost.analysis.outages.outage import COORDINATOR_TOPICS
 from fencepost.analysis.outages.periods import Period, union
 from fencepost.analysis.outages.queries.deletions import until_deletion
 from fencepost.analysis.outages.queries.explanation import Explanation
 from fencepost.analysis.outages.thresholds import HANDOVER_US
-from fencepost.base.ids import TopicPartition
+from fencepost.base.ids import INTERNAL_TOPICS, TopicPartition
 
 _OfPartition = tuple[Period, TopicPartition]
 
@@ -41,7 +40,7 @@ def downtimes(explanation: Explanation, end_us: int) -> Iterator[tuple[str, Down
     writes: defaultdict[str, list[_OfPartition]] = defaultdict(list)
     reads: defaultdict[str, list[_OfPartition]] = defaultdict(list)
     for key, track in tracker.cluster.unreadable.items():
-        if key.topic not in COORDINATOR_TOPICS:
+        if key.topic not in INTERNAL_TOPICS:
             for downtime, periods in (
                 (writes, tracker.cluster.unwritable(key, now_us)),
                 (reads, track.periods(now_us)),

@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from fencepost.analysis.outages.outage import CLIENT_KINDS, COORDINATOR_TOPICS, SubjectKind
+from fencepost.analysis.outages.outage import CLIENT_KINDS, SubjectKind
 from fencepost.analysis.outages.periods import Period, union
 from fencepost.analysis.outages.queries.deletions import until_deletion
 from fencepost.analysis.outages.thresholds import HANDOVER_US, OUTAGE_US, TRANSACTION_US_MAX
@@ -18,6 +18,7 @@ from fencepost.analysis.outages.tracking.producers import ProducerWaits, covered
 from fencepost.analysis.outages.tracking.reader import Reader
 from fencepost.analysis.outages.tracking.tracker import OutageTracker
 from fencepost.analysis.outages.wait_times import Waiting, WaitTimes
+from fencepost.base.ids import INTERNAL_TOPICS
 from fencepost.base.plain_text import shown
 
 
@@ -46,7 +47,7 @@ class UnfinishedWait:
     def is_of_application(self) -> bool:
         """Whether a client or a user's partition waits. A node or an internal partition may be out without harm."""
         if self.kind == "partition":
-            return not any(topic in COORDINATOR_TOPICS for topic in self.aliases)
+            return not any(topic in INTERNAL_TOPICS for topic in self.aliases)
         return self.kind in CLIENT_KINDS
 
     @property

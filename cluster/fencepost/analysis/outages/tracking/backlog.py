@@ -17,12 +17,11 @@ from fencepost.analysis.clients.ledger import Ledger
 from fencepost.analysis.clients.model import Send
 from fencepost.analysis.cluster.cluster_view import ClusterView
 from fencepost.analysis.cluster.handlers import Handlers, LeaderOnly
-from fencepost.analysis.outages.outage import COORDINATOR_TOPICS
 from fencepost.analysis.outages.periods import Reason
 from fencepost.analysis.outages.tracking.cluster import Track
 from fencepost.analysis.outages.tracking.replaced_logs import ReplacedLogs
 from fencepost.analysis.outages.tracking.send_times import NO_RECORD, SendTimes
-from fencepost.base.ids import TopicPartition, partition_key
+from fencepost.base.ids import INTERNAL_TOPICS, TopicPartition, partition_key
 from fencepost.base.own_clients import PROBE
 from fencepost.base.plain_text import shown
 from fencepost.base.trace.clients import ProduceAppended
@@ -285,7 +284,7 @@ class Backlog:
             end, markers = partition.committed.end, set(partition.markers)
             while end - 1 in markers:
                 end -= 1
-            if end and key.topic not in COORDINATOR_TOPICS:
+            if end and key.topic not in INTERNAL_TOPICS:
                 self.partitions[key].all.add(end, count=end, now_us=self._state.now_us - 1)
                 self.partitions[key].sent = SendTimes(end, self._state.now_us - 1)
 

@@ -6,8 +6,9 @@ from collections.abc import Collection, Mapping
 from typing import Literal, NamedTuple
 
 from fencepost.analysis.cluster.state import ClusterState
-from fencepost.analysis.outages.outage import CLIENT_KINDS, COORDINATOR_TOPICS, OFFSETS_TOPIC
+from fencepost.analysis.outages.outage import CLIENT_KINDS, OFFSETS_TOPIC
 from fencepost.analysis.outages.queries.unfinished import UnfinishedWait
+from fencepost.base.ids import INTERNAL_TOPICS
 from fencepost.base.key_hash import key_hash
 from fencepost.scenario.language.conditions.values import Argument
 
@@ -58,7 +59,7 @@ class WaitTerm(NamedTuple):
         if self.is_group_lag and OFFSETS_TOPIC in wait.aliases:  # a group may read on, and be unable to commit
             number = key_hash(self.name) % state.partition_count(OFFSETS_TOPIC)
             return not self.name or wait.name == f"{OFFSETS_TOPIC}-{number}"
-        if not self.name and any(topic in wait.aliases for topic in COORDINATOR_TOPICS):
+        if not self.name and any(topic in wait.aliases for topic in INTERNAL_TOPICS):
             return False
         return self.is_about(wait.kind, (wait.name, *wait.aliases))
 
