@@ -190,10 +190,10 @@ def test_missed_fault_at_the_end_of_a_block_fails_a_test_but_only_warns_a_script
         Cluster().__exit__(None)
 
 
-@pytest.mark.parametrize(("evidence_count", "printed"), [(10, ["Group g fetched every record"]), (None, [])])
+@pytest.mark.parametrize(("evidence_count", "printed"), [(10, ["worked holds. g fetched all"]), (None, [])])
 def test_extent_of_a_passing_invariant_is_kept_for_the_summary(monkeypatch, evidence_count, printed) -> None:
     monkeypatch.setattr(expectations, "extents", {})
-    check = {"outcome": "holds", "evidence_count": evidence_count, "detail": "Group g fetched every record"}
+    check = {"statement": "worked", "outcome": "holds", "evidence_count": evidence_count, "detail": "g fetched all"}
     expectations.note_extents({"checks": [check]})
     assert list(expectations.extents) == printed
     expectations.extents.clear()

@@ -154,8 +154,7 @@ import sys
 
 def test_what_is_loaded():
     loaded = [name for name in sys.modules if name.startswith("fencepost")]
-    version = ["fencepost.base", "fencepost.base.release"]
-    assert sorted(loaded) == ["fencepost", *version, "fencepost.testing", "fencepost.testing.pytest_plugin"]
+    assert sorted(loaded) == ["fencepost", "fencepost.testing", "fencepost.testing.pytest_plugin"]
     assert not {"grpc", "pydantic", "aiokafka", "asyncio"} & {*sys.modules}
 """
     (tmp_path / "test_application.py").write_text(text)

@@ -116,7 +116,9 @@ def require_pass(result: Mapping[str, Any], text: str) -> Mapping[str, Any]:
 def note_extents(result: Mapping[str, Any]) -> None:
     """Keep what the invariants that hold were checked on. A passing test would otherwise not show it."""
     invariants = (check for check in result["checks"] if check["evidence_count"] is not None)
-    extents.update((check["detail"], None) for check in invariants if check["outcome"] == "holds" and check["detail"])
+    for check in invariants:
+        if check["outcome"] == "holds" and check["detail"]:
+            extents[f"{check['statement']} holds. {check['detail']}"] = None
 
 
 def verdict_error(result: Mapping[str, Any], text: str) -> AssertionError | None:

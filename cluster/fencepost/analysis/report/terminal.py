@@ -99,7 +99,7 @@ def _body_lines(result: RunResult, *, verbose: bool, is_brief: bool) -> Iterator
     if is_brief:
         untold = {records.client for records in result.given_up if not _is_told(records, accounts)}
         result = replace(result, given_up=tuple(records for records in result.given_up if records.client in untold))
-    for sentence in (*record_sentences(result, verbose=verbose), *result.obstacles):
+    for sentence in (*record_sentences(result, verbose=verbose, is_brief=is_brief), *result.obstacles):
         yield from wrapped(sentence)
 
 
@@ -198,14 +198,16 @@ def _outage_lines(result: RunResult) -> Iterator[str]:
         yield from wrapped(client.sentence)
 
 
-def record_sentences(result: RunResult, *, verbose: bool = False) -> Iterator[str]:
+def record_sentences(result: RunResult, *, verbose: bool = False, is_brief: bool = False) -> Iterator[str]:
     """Give the outcomes that the summary and the counts do not imply."""
     for topic in result.records:
         is_one_of_several = len(result.records) > 1 and bool(topic.lost or topic.duplicates)
         if verbose or is_one_of_several or topic.blocked or topic.aborted or topic.removed or topic.unknown:
             yield str(topic)
     for group in result.groups:
-        if verbose or isinstance(group, ShareGroupRecords) or group.processed != group.total or group.aborted:
+        has_told_repeats = is_brief and [anomaly.name for anomaly in result.anomalies] == ["group-repeat"]
+        implied_count = group.processed + (group.repeated if has_told_repeats else 0)
+        if verbose or isinstance(group, ShareGroupRecords) or implied_count != group.total or group.aborted:
             yield str(group)
     for records in result.given_up:
         yield records.sentence
