@@ -251,7 +251,8 @@ def test_lost_record_can_be_inspected_and_fixed_with_acks_all(page: Page, addres
         expect(headline).to_have_text(fixed)
     click(page, "Open this run")
     click(page, "Result")
-    expect(page.locator("#result")).to_contain_text("✔ durable: finally no-lost-acks → holds, expected violated")
+    expect(page.locator("#result")).to_contain_text("✔ durable: finally no-lost-acks")
+    expect(page.locator("#result")).to_contain_text("PASS: 4 checks hold.")
 
 
 @pytest.mark.thorough

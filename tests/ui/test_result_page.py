@@ -140,7 +140,7 @@ def test_rows_and_points_of_a_sweep_open_their_runs(visit):
 
 
 def test_sweep_names_a_check_that_failed_in_another_row_than_the_worst(visit):
-    page = visit("scenario=demo&variant=acks-1&vary=acks=1,all")  # the variant expects a loss
+    page = visit("scenario=demo&variant=acks-1&vary=acks=1,all&set=what-if=false")  # it expects a loss
     expect(page.locator(".problem")).to_have_text(re.compile(r"failed: check \S+: holds \(acks=all\)"))
     expect(page.locator(".problem")).to_be_in_viewport()
     expect(page.locator("#selected-run")).to_contain_text("acks=1: ")

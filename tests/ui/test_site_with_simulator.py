@@ -160,7 +160,6 @@ def test_what_if_is_simulated_and_saved_as_a_scenario(page):
     with page.expect_download() as saved:
         page.get_by_role("button", name="Save as scenario").click()
     assert [step.id for step in make_plan(read_document(saved.value.path().read_text())).steps] == ["what-if-1"]
-    page.keyboard.press("Escape")  # a dialog lists the expectations that the fault changed
     page.get_by_role("button", name="Result", exact=True).click()
     expect(page.locator("#results")).to_contain_text("Records lost", timeout=TIMEOUT_MS)
 
