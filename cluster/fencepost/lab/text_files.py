@@ -89,7 +89,8 @@ def _decoded(stream: BinaryIO, name: str, *, allows_nul: bool = False) -> Iterat
     try:
         for index, chunk in enumerate(codecs.iterdecode(chain([first], chunks), encoding.name)):
             text = newlines.decode(chunk if index else chunk.removeprefix(_BYTE_ORDER_MARK))
-            if "\0" in text and not allows_nul:
+            starts_half_nul = index == 0 and text.count("\0") >= len(text) // 2  # as a wider encoding does
+            if "\0" in text and (starts_half_nul or not allows_nul):
                 raise _not_text(name, line + text.count("\n", 0, text.index("\0")))
             line += text.count("\n")
             yield text

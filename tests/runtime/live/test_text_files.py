@@ -62,6 +62,20 @@ def test_piped_utf_16_without_a_mark_is_rejected_unless_nul_is_allowed() -> None
     assert list(text_lines(io.BytesIO(b"key\0value"), "Standard input", allows_nul=True)) == ["key\0value"]
 
 
+@pytest.mark.parametrize("encoding", ["utf-16-le", "utf-16-be", "utf-32"])
+@pytest.mark.parametrize("text", ["a\n", "first\nsecond\n"])
+def test_records_in_a_wide_encoding_are_rejected_before_the_first_is_sent(encoding: str, text: str) -> None:
+    lines = text_lines(io.BytesIO(text.encode(encoding)), "Standard input", allows_nul=True)
+    with pytest.raises(LabError, match="line 1, is not UTF-8"):
+        next(lines)
+
+
+@pytest.mark.parametrize("lines", [["k\0v"], ["", "a"], ["a", "\0"]])
+def test_records_may_contain_nul(lines: list[str]) -> None:
+    content = "".join(f"{line}\n" for line in lines).encode()
+    assert list(text_lines(io.BytesIO(content), "Standard input", allows_nul=True)) == lines
+
+
 def test_a_short_first_line_is_not_held_back() -> None:
     """Interactive input arrives one line at a time, and a line can be shorter than a three-byte byte-order mark."""
 
