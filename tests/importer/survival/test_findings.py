@@ -10,10 +10,15 @@ from tests.importer.survival.generated_clusters import document_of, results_of
 from tests.scenario.run.test_run_command import fencepost
 from tests.ui.exported_site import CHROMIUM
 
+from fencepost.analysis.report.player import saved_messages
+from fencepost.analysis.verdicts import FAIL, PASS
 from fencepost.importer.inventory import ImportedNode, Inventory
 from fencepost.importer.survival.exports import reassignment_json
 from fencepost.importer.survival.summary import summarize
 from fencepost.scenario import ScenarioError, make_plan, run_in_simulation
+from fencepost.ui.jobs.run_jobs import play
+from fencepost.ui.runs.saved_results import saved_comparison, saved_summary
+from fencepost.ui.runs.sources import Source
 
 TOPICS = {
     "fine.a": (2, ["134", "324"]),
@@ -246,6 +251,7 @@ def test_summary_names_the_weak_topics_worst_first_and_the_plan_fixes_them(saved
     assert json.loads((folder / "findings.json").read_text())["topics"].keys() == {*TOPICS, "__transaction_state"}
 
     result = json.loads(fencepost("run", folder / "cluster.yaml", "--variant", "lose-b1", "--json").stdout)
+    assert result["verdict"] == FAIL.run
     down = {each["topic"]: each["unreadable_until_healed"] for each in result["topics"]}
     assert down == {name: name.startswith("tmp") for name in TOPICS if name != "__consumer_offsets"}
     counts = {row["topic"]: (row["acked"], row["lost"]) for row in result["topics"]}
@@ -255,17 +261,35 @@ def test_summary_names_the_weak_topics_worst_first_and_the_plan_fixes_them(saved
 @pytest.mark.thorough
 def test_saved_files_fail_as_the_command_does(saved):
     folder, out = saved
-    closing = out.splitlines()[-1]
-    assert closing.startswith("FAIL: ")
-    assert f"{closing}</pre>" in (folder / "report.html").read_text()
-    assert json.loads((folder / "summary.json").read_text())["comparison"]["closing"] == closing
-    assert f'<failure message="{closing.removeprefix("FAIL: ")}"' in (folder / "junit.xml").read_text()
+    assert out.splitlines()[-1].startswith("FAIL: ")
+    assert re.search(r"^FAIL: .*</pre>", (folder / "report.html").read_text(), re.MULTILINE)
+    assert saved_comparison(folder)["closing"].startswith("FAIL: ")
+    assert "tmp.a, tmp.b did not survive" in (folder / "junit.xml").read_text()
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("variant", "verdict"), [("lose-b1", FAIL), ("fixed-lose-b1", PASS)])
+def test_saved_run_of_one_failure_has_its_own_verdict(saved, variant, verdict):
+    folder = saved[0] / variant
+    assert json.loads((folder / "result.json").read_text())["verdict"] == verdict.run
+    played = map(json.loads, saved_messages(folder / "played.jsonl.gz"))
+    for summary in (saved_summary(folder), next(message["summary"] for message in played if "summary" in message)):
+        assert summary["short_closing"].startswith(verdict.word)
+        assert summary["compared"]["verdict"] == verdict.run
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("accepted", "verdict"), [("[tmp.a]", FAIL), ("[tmp.a, tmp.b]", PASS)])
+def test_changed_copy_of_a_saved_run_must_survive_too(saved, accepted, verdict):
+    changes = (f"imported/accepted-outages={accepted}", "timer-phases=fixed")
+    source = Source(run=str(saved[0] / "lose-b1"), changes=changes)
+    assert play({"query": source.query}, lambda _: None)["verdict"] == verdict.run
 
 
 @pytest.mark.thorough
 def test_script_gets_the_verdict_counts_and_replay_command_of_every_run(saved):
     folder, out = saved
-    runs = re.findall(r"^\S.*s\n  acked \d+ .* duplicates 0\n  replay: fencepost run .*\n  PASS", out, re.MULTILINE)
+    runs = re.findall(r"^\S.*s\n  acked \d+ .* duplicates 0\n  replay: fencepost run .*\n  [PF]A", out, re.MULTILINE)
     assert len(runs) == len(list(folder.glob("*/result.json"))) > 9
 
 
@@ -276,7 +300,7 @@ def test_matrix_is_filtered_by_topic_failure_and_effect(saved):
         page = playwright.chromium.launch(executable_path=CHROMIUM, args=["--no-sandbox"]).new_page()
         page.goto((saved[0] / "report.html").as_uri())
         assert page.locator("main h1").first.inner_text().startswith("3 of 6 topics do not survive")
-        assert page.locator(".verdict").first.inner_text() == saved[1].splitlines()[-1]
+        assert page.locator(".verdict").first.inner_text().startswith("FAIL: ")
         assert page.locator("#results tbody tr").count() == len(list(saved[0].glob("*/result.json")))
         names = page.locator("#matrix tbody th")
         assert sorted(names.all_text_contents()) == sorted([*TOPICS, "__transaction_state"])

@@ -88,8 +88,8 @@ def test_verdict_is_shown_before_the_report_is_built_and_a_closed_pipe_loses_no_
     plan, run, _ = finished
     monkeypatch.setattr("fencepost.cli.runs.single_run.run_in", lambda *_, **__: run)
 
-    def show(result):
-        assert result is run.result and not list(tmp_path.iterdir())
+    def show(finished):
+        assert finished.result is run.result and not list(tmp_path.iterdir())
         raise BrokenPipeError
 
     with pytest.raises(BrokenPipeError):

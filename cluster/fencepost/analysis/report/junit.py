@@ -61,16 +61,9 @@ def junit_document(name: str, suites: Sequence[Suite]) -> str:
     return '<?xml version="1.0" encoding="UTF-8"?>\n' + ElementTree.tostring(root, encoding="unicode") + "\n"
 
 
-def junit_xml(results: Sequence[RunResult], failure: str = "") -> str:
-    """Return one document for the runs of one command: a test suite per variant, and a test case per check.
-
-    `failure` is that of the findings about an imported cluster, which belongs to no check.
-    """
-    name = results[0].scenario if results else "fencepost"
-    suites = [_suite(result) for result in results]
-    if failure:
-        suites.append(Suite(f"{name} findings", [Case("survival", "failure", failure)], 0))
-    return junit_document(name, suites)
+def junit_xml(results: Sequence[RunResult]) -> str:
+    """Return one document for the runs of one command: a test suite per variant, and a test case per check."""
+    return junit_document(results[0].scenario if results else "fencepost", [_suite(result) for result in results])
 
 
 def _suite(result: RunResult) -> Suite:

@@ -14,13 +14,13 @@ from fencepost.analysis.verdicts import FAIL
 from fencepost.cli.runs.result_output import ResultOutput
 from fencepost.cli.runs.saved_runs import SavedRuns
 from fencepost.cli.runs.screen import shown
-from fencepost.cli.runs.variant_pool import Finished
+from fencepost.cli.runs.single_run import Finished
 from fencepost.importer.survival.exports import findings_json, findings_section, reassignment_json, run_json
 from fencepost.importer.survival.findings import SurvivalResults
 from fencepost.importer.survival.summary import summarize
+from fencepost.importer.survival.verdict import SURVIVAL_CHECK, outage_text
 
 _FAILURES_IN_FULL_MAX = 6
-_NAMES_SHOWN_MAX = 3
 _PLAN_FILE = "reassignment.json"
 
 
@@ -40,7 +40,7 @@ class FindingsOutput(ResultOutput):
     def add(self, finished: Finished) -> None:
         result, imported = finished.result, self.survival.cluster.imported
         assert finished.observation is not None
-        column = self.survival.add(result.variant or "", finished.observation)
+        column = self.survival.add(result.variant, finished.observation)
         if self.as_json and column is not None:
             print(json.dumps(run_json(self.survival, result, column)), flush=True)
             self.results.append(result)
@@ -73,33 +73,22 @@ class FindingsOutput(ResultOutput):
         place = "is written only with a saved run."
         if saved is not None:
             documents = {"findings.json": findings_json(self.survival, findings), _PLAN_FILE: plan}
-            if saved.add_findings(findings_section(self.survival, described, self._failure()), documents):
+            if saved.add_findings(findings_section(self.survival, described), documents):
                 place = f"(not applied): {saved.place / _PLAN_FILE}"
         if not self.as_json:
             print(f"\n{shown(described.text())}", flush=True)
             if plan is not None:
                 print(f"The plan for kafka-reassign-partitions {place}", flush=True)
 
-    def exit_code(self) -> int:
-        return FAIL.exit_code if self._failure() else super().exit_code()
-
     def closing_line(self) -> str:
-        failure = self._failure()
-        return FAIL.closing_line(failure) if failure else super().closing_line()
-
-    def _failure(self) -> str:
-        """Return why the findings fail, or an empty string. A failed check comes first, and has its own line."""
-        if super().exit_code() == FAIL.exit_code:
-            return ""
-        if self._unaccepted:
-            names = ", ".join(self._unaccepted[:_NAMES_SHOWN_MAX])
-            if (more := len(self._unaccepted) - _NAMES_SHOWN_MAX) > 0:
-                names += f" and {more:,} more"
-            return f"{names} did not survive. To accept an outage, list its name under imported/accepted-outages."
-        if self.survival.failed_seeds:
-            return f"a check of {self.survival.failed_seeds[0]} failed with another seed."
-        return ""
+        """Name what did not survive, unless one of the scenario's own checks failed too."""
+        has_failed_check = any(outcome != "unknown" for result in self.results for _, outcome in _unexpected(result))
+        if self._unaccepted and not has_failed_check:
+            return FAIL.closing_line(outage_text(self._unaccepted))
+        return super().closing_line()
 
 
 def _unexpected(result: RunResult) -> set[tuple[str, str]]:
-    return {(check.id, check.outcome) for check in result.checks if not check.is_as_expected}
+    """Return the unexpected outcomes that the findings do not cover."""
+    own_checks = (check for check in result.checks if check.id != SURVIVAL_CHECK)
+    return {(check.id, check.outcome) for check in own_checks if not check.is_as_expected}

@@ -11,8 +11,7 @@ from fencepost.analysis.report.terminal import closing_line, heading
 from fencepost.cli.runs.incident_table import incident_table
 from fencepost.cli.runs.saved_runs import SavedRuns
 from fencepost.cli.runs.screen import shown
-from fencepost.cli.runs.single_run import worst_exit_code
-from fencepost.cli.runs.variant_pool import Finished
+from fencepost.cli.runs.single_run import Finished, worst_exit_code
 
 
 @dataclass(kw_only=True)

@@ -6,7 +6,6 @@ import json
 import shlex
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -19,8 +18,8 @@ from fencepost.cli.runs.consent import consent_options
 from fencepost.cli.runs.result_output import ResultOutput
 from fencepost.cli.runs.saved_runs import SavedRuns
 from fencepost.cli.runs.screen import shown
-from fencepost.cli.runs.single_run import run_and_save, worst_exit_code
-from fencepost.cli.runs.variant_pool import Finished, VariantJob, run_on_pool
+from fencepost.cli.runs.single_run import Finished, run_and_save, worst_exit_code
+from fencepost.cli.runs.variant_pool import VariantJob, run_on_pool
 from fencepost.lab.output_files import safe_name
 from fencepost.runtime.sim import SimulationError
 from fencepost.scenario import Document, Plan, Run, World
@@ -94,11 +93,7 @@ class RunRequest:
         def run_here(index: int) -> None:
             plan = self.plans[index]
             narrates = backend != "sim" and not self.bootstrap and not output.as_json
-            run = partial(self.run_one, backend, plan, self.seed_of(plan), saved, narrates=narrates)
-            if plan.scenario.imported is None:  # shown before the run is saved, which takes a while
-                run(lambda result: output.add(Finished(result)))
-            else:
-                output.add(Finished.of(plan, run()))
+            self.run_one(backend, plan, self.seed_of(plan), saved, output.add, narrates=narrates)
 
         try:
             if backend == "sim" and (workers := worker_count(len(self.plans), self.jobs)) > 1:
@@ -117,9 +112,9 @@ class RunRequest:
         )
 
     def _compare_backends(self, saved: SavedRuns | None, *, as_json: bool) -> tuple[int, str]:
-        def show(result: RunResult) -> None:
+        def show(finished: Finished) -> None:
             if as_json:
-                print(json.dumps(result.to_json()), flush=True)
+                print(json.dumps(finished.result.to_json()), flush=True)
 
         all_results, has_difference, is_reproduced = [], False, not as_json
         for plan in self.plans:
@@ -172,7 +167,7 @@ class RunRequest:
         plan: Plan,
         seed: int,
         saved: SavedRuns | None = None,
-        show: Callable[[RunResult], None] = lambda _: None,
+        show: Callable[[Finished], None] = lambda _: None,
         *,
         narrates: bool = False,
     ) -> Run:

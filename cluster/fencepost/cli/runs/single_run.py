@@ -5,8 +5,9 @@ from __future__ import annotations
 import gc
 from collections.abc import Callable, Iterable
 from contextlib import nullcontext
+from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from fencepost.analysis.report import RunResult
 from fencepost.analysis.report.narration import Narrator
@@ -18,6 +19,28 @@ from fencepost.cli.runs.screen import ProgressLine
 from fencepost.scenario import Plan, Run, World, run_in
 from fencepost.scenario.language.keys.clients import Client
 
+if TYPE_CHECKING:
+    from fencepost.importer.survival.observation import Observation
+
+
+@dataclass(frozen=True)
+class Finished:
+    """A run without its trace. Only an imported scenario has an `observation`."""
+
+    result: RunResult
+    observation: Observation | None = None
+
+    @classmethod
+    def of(cls, plan: Plan, run: Run) -> Finished:
+        """Keep what the output needs. An imported failure is simulated again with other phases, and may fail then."""
+        if plan.scenario.imported is None:
+            return cls(run.result)
+        from fencepost.importer.survival.repeats import observe_across_phases
+        from fencepost.importer.survival.verdict import with_survival
+
+        observation = observe_across_phases(plan, run)
+        return cls(with_survival(run.result, plan, observation), observation)
+
 
 def run_and_save(
     backend: World,
@@ -26,7 +49,7 @@ def run_and_save(
     command: str,
     kept: SavedRuns | None,
     *,
-    show: Callable[[RunResult], None] = lambda _: None,
+    show: Callable[[Finished], None] = lambda _: None,
     shows_progress: bool = True,
     narrates: bool = False,
     records_file: Path | None = None,
@@ -52,8 +75,10 @@ def run_and_save(
         finally:
             if shows_progress:
                 progress.clear()
+        finished = Finished.of(plan, done)
+        done = replace(done, result=finished.result)
         try:
-            show(done.result)
+            show(finished)
         finally:  # save the run even if the output pipe is closed
             if kept is not None and recorder is not None:
                 replay = recorder.finish(done)

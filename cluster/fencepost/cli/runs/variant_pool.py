@@ -4,19 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
 
-from fencepost.analysis.report import RunResult
 from fencepost.cli.runs.progress_bar import clear_progress, draw_progress
 from fencepost.cli.runs.saved_runs import SavedRuns
-from fencepost.cli.runs.single_run import run_and_save
+from fencepost.cli.runs.single_run import Finished, run_and_save
 from fencepost.lab.errors import LabError
 from fencepost.runtime.sim import SimulationError
-from fencepost.scenario import Document, Plan, Run, ScenarioError, make_plan
+from fencepost.scenario import Document, ScenarioError, make_plan
 from fencepost.scenario.explore.process_pool import ProcessPool
-
-if TYPE_CHECKING:
-    from fencepost.importer.survival.observation import Observation
 
 
 @dataclass(frozen=True)
@@ -29,23 +24,6 @@ class VariantJob:
     seed: int
     replay: str
     duration_us: int
-
-
-@dataclass(frozen=True)
-class Finished:
-    """A run without its trace. Only an imported scenario has an `observation`."""
-
-    result: RunResult
-    observation: Observation | None = None
-
-    @classmethod
-    def of(cls, plan: Plan, run: Run) -> Finished:
-        """Keep what the output needs. An imported failure is simulated again, with other phases."""
-        if plan.scenario.imported is None:
-            return cls(run.result)
-        from fencepost.importer.survival.repeats import observe_across_phases
-
-        return cls(run.result, observe_across_phases(plan, run))
 
 
 _Outcome = tuple[Finished, SavedRuns | None] | None
@@ -96,8 +74,9 @@ def run_on_pool(
 
 def _run_job(index: int, job: VariantJob, part: SavedRuns | None) -> tuple[int, _Outcome]:
     plan = make_plan(job.document, job.variant, job.overrides)
+    finished: list[Finished] = []
     try:
-        run = run_and_save("sim", plan, job.seed, job.replay, part, shows_progress=False)
-        return index, (Finished.of(plan, run), part)
+        run_and_save("sim", plan, job.seed, job.replay, part, show=finished.append, shows_progress=False)
+        return index, (finished[0], part)
     except (LabError, OSError, ScenarioError, SimulationError):
         return index, None

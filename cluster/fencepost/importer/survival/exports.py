@@ -98,7 +98,7 @@ def reassignment_json(results: SurvivalResults, findings: Sequence[Finding]) -> 
     return {"version": 1, "partitions": partitions} if partitions else None
 
 
-def findings_section(results: SurvivalResults, summary: Summary, failure: str) -> Section:
+def findings_section(results: SurvivalResults, summary: Summary) -> Section:
     """Return the summary and the matrix, whose worst topics come first."""
 
     def rank(name: str) -> int:
@@ -116,4 +116,4 @@ def findings_section(results: SurvivalResults, summary: Summary, failure: str) -
         "cells": [{"effect": impact.effect, "seconds": ceil(impact.unwritable_s)} for impact in cells],
         "rows": rows,
     }
-    return Section(asdict(summary) | {"matrix": matrix}, summary.text(), failure)
+    return Section(asdict(summary) | {"matrix": matrix}, summary.text())

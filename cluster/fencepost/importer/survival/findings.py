@@ -57,16 +57,13 @@ class SurvivalResults:
         """For each failure that was repeated with the fixes, whether all simulated topics survived."""
         self.worse_seeds: dict[str, int] = {}
         """By variant, a seed whose run went worse than the one that is shown."""
-        self.failed_seeds: list[str] = []
-        """The variants in which a check failed only with another seed."""
         self.has_unsafe_acks = any(str(client.acks) in ("0", "1") for client in plan.clients.values())
 
-    def add(self, variant: str, seen: Observation) -> Column | None:
+    def add(self, variant: str | None, seen: Observation) -> Column | None:
         """Add a run, and return its column if it is one of the failures."""
+        variant = self.cluster.imported.failure_key(variant)
         if seen.worse_seed is not None:
             self.worse_seeds[variant] = seen.worse_seed
-        if seen.has_failed_seed:
-            self.failed_seeds.append(variant)
         if variant in self.cluster.imported.fixes:
             impacts = (impact for own in seen.by_topic.values() for impact in own)
             name = failure_name(self.cluster, variant.removeprefix("fixed-"), seen.hits)
@@ -120,6 +117,12 @@ class SurvivalResults:
         return [column for column in self.columns if column.kind in kinds]
 
     def findings(self) -> list[Finding]:
+        """Return the findings with their fixes, worst first."""
+        findings = self.findings_without_fixes()
+        self._add_fixes([finding for finding in findings if finding.cause.replicas])
+        return findings
+
+    def findings_without_fixes(self) -> list[Finding]:
         """Return the findings, worst first. A larger failure is listed only if no single broker has that effect."""
         by_cause: dict[tuple[Effect, Cause, bool], Finding] = {}
         by_broker: set[tuple[str, Effect, bool]] = set()
@@ -134,12 +137,10 @@ class SurvivalResults:
                 key = (effect, self._cause(column, effect, topic, index), topic in INTERNAL_TOPICS)
                 failures = by_cause.setdefault(key, Finding(*key)).topics.setdefault(topic, {})
                 failures.setdefault(column.name, []).append(index)
-        findings = sorted(
+        return sorted(
             by_cause.values(),
             key=lambda finding: (-EFFECTS.index(finding.effect), not finding.is_internal, -len(finding.topics)),
         )
-        self._add_fixes([finding for finding in findings if finding.cause.replicas])
-        return findings
 
     def can_plan(self, topic: str, fix: Fix) -> bool:
         """Whether a fix's reassignment is valid in the real cluster, because it rests on no assumption."""

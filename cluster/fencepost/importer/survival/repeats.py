@@ -18,7 +18,7 @@ def observe_across_phases(plan: Plan, run: Run) -> Observation:
     """Return the worst that a run and the following seeds did to each partition. Raises the simulation's errors."""
     imported, first = plan.scenario.imported, run.result
     assert imported is not None
-    kind = imported.failures.get(plan.variant or "")
+    kind = imported.failures.get(imported.failure_key(plan.variant))
     seen = observe(plan, run, kind)
     is_in_findings = kind is not None or plan.variant in imported.fixes
     if first.target != "sim" or not is_in_findings:

@@ -138,7 +138,8 @@ def _seed_remarks(results: SurvivalResults) -> Iterator[str]:
     if seeds > 1:
         yield f"Each effect and outage is the worst of {seeds} seeds, whose timers have different phases."
     for variant, seed in results.worse_seeds.items():
-        yield f"{variant} went worse with another seed. To see that run, use --variant {variant} --seed {seed}."
+        options = f"--variant {variant} --seed {seed}" if variant else f"--seed {seed}"
+        yield f"{variant or 'The failure'} went worse with another seed. To see that run, use {options}."
 
 
 def _caveats(results: SurvivalResults) -> dict[str, list[str]]:

@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from fencepost.analysis.report.html.overview import TONES
 from fencepost.analysis.report.player import report_page
 from fencepost.analysis.report.result import RunResult
 from fencepost.analysis.report.summary.of_table import comparison_summary, led_by_incident, stored_run
@@ -17,7 +16,6 @@ from fencepost.analysis.report.variants import ComparedRun, variants_text
 from fencepost.analysis.sequence.conversation import Conversation
 from fencepost.analysis.sequence.exports import view_json
 from fencepost.analysis.sequence.stored_names import StoredNames
-from fencepost.analysis.verdicts import FAIL
 from fencepost.base.trace.events import Traced
 
 ONLY_RUN = "."
@@ -38,13 +36,6 @@ class Section(NamedTuple):
 
     data: Mapping[str, Any]
     text: str
-    failure: str = ""
-    """Why the findings fail the command, although no check does."""
-
-    @property
-    def verdict(self) -> dict[str, str]:
-        """The fields of a summary that a failure replaces."""
-        return {"closing": FAIL.closing_line(self.failure), "tone": TONES[FAIL]} if self.failure else {}
 
 
 class ReportedRun(NamedTuple):
@@ -65,11 +56,10 @@ def diagram_of(result: RunResult, trace: Sequence[Traced], messages: Iterable[Tr
     return view_json(conversation, "") | {"choices": [], "next": ""}
 
 
-def comparison_of(runs: Sequence[ReportedRun], findings: Section | None) -> dict[str, Any]:
+def comparison_of(runs: Sequence[ReportedRun]) -> dict[str, Any]:
     """Return the summary of the runs, whose rows name their folders."""
     compared = [stored_run(ComparedRun.of(run.result)) for run in runs]
-    comparison = comparison_summary(compared, [{"run": run.folder} for run in runs])
-    return comparison | findings.verdict if findings else comparison
+    return comparison_summary(compared, [{"run": run.folder} for run in runs])
 
 
 def render_page(scenario: Mapping[str, Any], runs: Sequence[ReportedRun], findings: Section | None = None) -> str:
@@ -86,10 +76,10 @@ def render_page(scenario: Mapping[str, Any], runs: Sequence[ReportedRun], findin
             for run in runs
         ],
         "about": list(_about(scenario)),
-        "imported": findings and {**findings.data, "verdict": findings.verdict},
+        "imported": findings and findings.data,
     }
     if len(runs) > 1:
-        comparison = comparison_of(runs, findings)
+        comparison = comparison_of(runs)
         rows = led_by_incident(comparison) if runs[0].result.incident else comparison
         embedded |= {"source": _ALL_RUNS, "comparison": rows}
     return report_page(scenario.get("name", ""), "\n\n".join(_texts(runs, findings)), embedded)
@@ -109,7 +99,7 @@ def _texts(runs: Sequence[ReportedRun], findings: Section | None) -> Iterator[st
         yield "\n".join(f"  {check_text(check).statement}" for check in run.result.checks if not check.is_notable)
         if run.why:
             yield run.why.text
-    yield FAIL.closing_line(findings.failure) if findings and findings.failure else closing_line(results)
+    yield closing_line(results)
 
 
 def _about(scenario: Mapping[str, Any]) -> Iterator[tuple[str, str]]:

@@ -26,6 +26,9 @@ UnknownValue = Literal[
     "storage",
 ]
 
+ONLY_FAILURE = ""
+"""The key in `failures` of a scenario without variants, such as that of a saved run."""
+
 _ROW = re.compile(r"\s*(?:[\w.-]+(?:\s+\d+(?:,\d+)*)+\s*)?", re.ASCII)
 
 
@@ -69,3 +72,7 @@ class Imported(Strict):
         default_factory=dict, description="The real topic of each simulated one that holds some of its partitions."
     )
     topics: list[RealTopics] = Field(default_factory=list)
+
+    def failure_key(self, variant: str | None) -> str:
+        """Return the key that a run has in `failures`, if it is one of them."""
+        return ONLY_FAILURE if ONLY_FAILURE in self.failures else variant or ONLY_FAILURE

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from fencepost.scenario.language.document import Document
+from fencepost.scenario.language.keys.imported import ONLY_FAILURE
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.what_if import WHAT_IF
 from fencepost.scenario.language.programs.secret_values import without_secrets
@@ -14,7 +15,11 @@ def resolved_document(plan: Plan, seed: int) -> Document:
     document = without_secrets(without_solution(plan.document))
     document.pop("variants", None)
     document.pop("sweep", None)
-    document.pop("imported", None)
+    if (imported := plan.scenario.imported) is not None:
+        if kind := imported.failures.get(imported.failure_key(plan.variant)):  # the verdict depends on the real topics
+            document["imported"] = {**document["imported"], "failures": {ONLY_FAILURE: kind}, "fixes": []}
+        else:
+            del document["imported"]
     document.pop(WHAT_IF, None)  # each check gets its verdict below
     if plan.is_overridden:
         document.pop("incident", None)

@@ -190,10 +190,9 @@ class RunFolder:
         """Write the report and the JUnit file for the added runs. Does nothing if there are none."""
         if not self._runs:
             return
-        failure = self._findings.failure if self._findings else ""
-        write_own(self.place / _JUNIT_FILE, junit_xml([run.result for run in self._runs], failure))
+        write_own(self.place / _JUNIT_FILE, junit_xml([run.result for run in self._runs]))
         if self._has_variants or self._has_targets:
-            save_summary(self.place, comparison=comparison_of(self._runs, self._findings))
+            save_summary(self.place, comparison=comparison_of(self._runs))
         write_own(self.report, render_page(self._resolved, self._runs, self._findings))
 
 

@@ -47,7 +47,7 @@ function singleRun(session, width) {
   return [
     headingOf({ ...summary, sentences: summary.short_sentences ?? summary.sentences }),
     h("div", { id: "recovery" }, summary.recovery),
-    verdict({ ...summary, closing: summary.short_closing ?? summary.closing, ...embedded?.imported?.verdict }),
+    verdict({ ...summary, closing: summary.short_closing ?? summary.closing }),
     h("div", {}, runFindings(session, player, width)),
     whySection(session),
     runDetails(session, summary),

@@ -144,7 +144,6 @@ type ImportFindings = {
   paragraphs: { heading: string; topics: string[]; fix: string }[];
   remarks: string[];
   caveats: Record<string, string[]>;
-  verdict: { closing?: string; tone?: string };
   matrix: { failures: string[]; cells: { effect: string; seconds: number }[]; rows: [string, number[]][] };
 };
 /** A run that an HTML file contains. */

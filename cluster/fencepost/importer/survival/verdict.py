@@ -1,0 +1,51 @@
+"""Fails the run of an imported failure that the real cluster does not survive.
+
+The reason is a violated check in the run's result, so every file and page that shows the result has the same verdict.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from fencepost.analysis.report import RunResult
+from fencepost.analysis.report.result import CheckResult
+from fencepost.importer.survival.findings import SurvivalResults
+from fencepost.importer.survival.observation import Observation
+from fencepost.scenario.language.planning.plan import Plan
+
+SURVIVAL_CHECK = "survival"
+
+_NAMES_SHOWN_MAX = 3
+
+
+def with_survival(result: RunResult, plan: Plan, seen: Observation) -> RunResult:
+    """Return the result, with a violated check if the findings about this run fail it. Raises ScenarioError."""
+    survival = SurvivalResults(plan)
+    survival.add(plan.variant, seen)
+    violations = []
+    if names := survival.unaccepted(survival.findings_without_fixes()):
+        violations.append(outage_text(names))
+    if seen.has_failed_seed:
+        violations.append("a check of this failure was violated with another seed.")
+    if not violations:
+        return result
+    check = CheckResult(
+        SURVIVAL_CHECK,
+        kind="finally",
+        statement="the imported cluster survives",
+        outcome="violated",
+        expected="holds",
+        violations=tuple(violations),
+        violation_count=len(violations),
+        may_limit_outage=True,
+    )
+    return replace(result, verdict="different", checks=(*result.checks, check))
+
+
+def outage_text(names: Sequence[str]) -> str:
+    """Return the sentences about the topics, or the controllers, that did not survive."""
+    shown = ", ".join(names[:_NAMES_SHOWN_MAX])
+    if (more := len(names) - _NAMES_SHOWN_MAX) > 0:
+        shown += f" and {more:,} more"
+    return f"{shown} did not survive. To accept an outage, list its name under imported/accepted-outages."
