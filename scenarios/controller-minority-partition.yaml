@@ -4,6 +4,7 @@ duration: 90s
 lesson:
   teaches: A minority of controllers cannot elect a leader or shrink an ISR, so its side cannot acknowledge acks=all.
   predict: Which producer keeps writing, and does the disconnected leader know that it was replaced?
+  observations: [zombie-seen, no-zombie-acks]
 cluster:
   brokers: 3
   controllers: 3

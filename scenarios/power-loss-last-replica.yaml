@@ -6,6 +6,7 @@ duration: 120s
 lesson:
   teaches: Without fsync, durability depends on replication. With an ISR of one, acks=all means one copy in memory.
   predict: The producer uses acks=all. Are any acknowledged records missing afterwards?
+  observations: [alone-seen, writable-alone]
 cluster:
   brokers: 3
   controllers: 1

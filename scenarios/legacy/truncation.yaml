@@ -7,6 +7,7 @@ lesson:
   teaches: A follower's high watermark lags behind the leader's. Only leader epochs show where two logs diverge.
   predict: With acks=all and only clean elections, two leaders crash in turn. Are acknowledged records lost?
   read: ["https://cwiki.apache.org/confluence/display/KAFKA/KIP-101"]
+  observations: [led]
 cluster:
   brokers: 3
   controllers: 3

@@ -19,6 +19,7 @@ lesson:
     - A pause of about nine seconds, but no acknowledged record is lost
   answer: A pause of about nine seconds, but no acknowledged record is lost
   answer-check: [long-pause, failover, durable]
+  observations: [silence, long-pause, next-epoch, isr-shrinks, broker-fenced, under-replicated]
   moments:
     - at: 4s
       view: partition

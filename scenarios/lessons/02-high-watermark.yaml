@@ -16,6 +16,7 @@ lesson:
     - As soon as two of the three replicas have it
   answer: Seconds later, once the slow follower has it too
   answer-check: [always-behind, below]
+  observations: [always-behind, log-ends-differ]
   moments:
     - at: 4s
       when: hw(orders-0) == leo(orders-0)

@@ -16,6 +16,8 @@ lesson:
     - After a millisecond, and the third replica leaves the ISR
   answer: After half a second or more, because the third replica is in the ISR
   answer-check: [slow-acknowledgements, stays-in-sync]
+  symptoms: [slow-acknowledgements]
+  observations: [stays-in-sync, waits-for-followers]
   moments:
     - at: 5s
       view: metrics

@@ -16,6 +16,8 @@ lesson:
     - Writes stop each time, until the follower is back in the ISR
   answer: Writes stop each time, until the follower is back in the ISR
   answer-check: [writers-stop, durable]
+  symptoms: [writers-stop]
+  observations: [shrinks, under-min-isr]
   moments:
     - at: 4s
       view: partition

@@ -19,6 +19,7 @@ lesson:
     - Both brokers, each for half of the records
   answer: The broker that took over; the restarted one is a follower
   answer-check: [comes-home]
+  observations: [imbalance-reported]
   moments:
     - at: 4s
       view: cluster

@@ -21,6 +21,7 @@ lesson:
     - None, because a quorum of three cannot lose its leader
   answer: One, on the side with two controllers, in a new term
   answer-check: [majority-elects, one-active]
+  observations: [majority-elects]
   moments:
     - after: split + 500ms
       view: quorum

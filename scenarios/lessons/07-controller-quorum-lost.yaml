@@ -16,6 +16,8 @@ lesson:
     - All the time, because a replica in the ISR takes over
   answer: Until the leader crashes, and then only after a controller returns
   answer-check: [works-without, nobody-is-elected, writes-resume]
+  symptoms: [nobody-is-elected]
+  observations: [no-active-controller]
   moments:
     - after: quorum-lost + 8s
       view: quorum

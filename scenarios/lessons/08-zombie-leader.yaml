@@ -17,6 +17,7 @@ lesson:
     - The old leader rejects them, because it knows that it was replaced
   answer: The old leader appends them but never acknowledges them
   answer-check: [zombie-appends, no-zombie-acks, durable]
+  observations: [zombie-seen, no-zombie-acks, two-leaders, zombie-appends]
   moments:
     - after: split + 5s
       view: partition

@@ -18,6 +18,7 @@ lesson:
     - There is no leader until an operator intervenes
   answer: There is no leader until the old one returns, and nothing is lost
   answer-check: [follower-leads, durable, old-leader-returns]
+  observations: [follower-leads, offline, only-clean-elections, old-leader-returns]
   moments:
     - after: alone + 4s
       view: partition

@@ -18,6 +18,7 @@ lesson:
     - No, because every replica had the record
   answer: Yes, if the follower that truncated becomes the leader
   answer-check: [durable, no-unclean-election]
+  observations: [led]
   moments:
     - after: first + 2s
       view: partition

@@ -18,6 +18,7 @@ lesson:
     - Only if the follower compares epochs until it finds a shared one
   answer: Only if the follower compares epochs until it finds a shared one
   answer-check: [same-log]
+  observations: [unclean-election]
   moments:
     - after: first + 1s
       view: partition

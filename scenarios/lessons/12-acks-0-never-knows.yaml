@@ -16,6 +16,7 @@ lesson:
     - None, and those records are lost
   answer: None, and those records are lost
   answer-check: [no-error, durable]
+  observations: [no-error, brokers-received-less]
   moments:
     - at: 4050ms
       view: partition

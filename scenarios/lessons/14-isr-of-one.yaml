@@ -20,6 +20,7 @@ lesson:
     - Those from the last few seconds before the power loss
   answer: Those from the last few seconds before the power loss
   answer-check: [durable, only-the-last-seconds]
+  observations: [alone-seen, writable-alone, at-min-isr, meets-the-minimum]
   moments:
     - after: cut + 4s
       view: partition

@@ -19,6 +19,7 @@ lesson:
     - Gaps, because the producer gives up on some records
   answer: Every record, and some of them more than once
   answer-check: [once, durable]
+  observations: [more-stored-than-sent]
   moments:
     - at: 4s
       view: partition

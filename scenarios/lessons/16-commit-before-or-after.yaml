@@ -18,6 +18,7 @@ lesson:
     - Each is processed once, because the group knows what was delivered
   answer: Some are processed twice
   answer-check: [none-repeated, none-skipped]
+  observations: [lag-clears]
   moments:
     - when: consumed(worker) == 28
       view: group

@@ -15,6 +15,8 @@ lesson:
     - Never, because only the restarted member's partition moves
   answer: Twice per restart, when the member leaves and when it returns
   answer-check: [eight-rebalances]
+  symptoms: [stops]
+  observations: [eight-rebalances, storm]
   moments:
     - at: 7s
       view: group

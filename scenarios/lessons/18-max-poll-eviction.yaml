@@ -18,6 +18,7 @@ lesson:
     - The first 20, and then another member takes over
   answer: None, and it processes the same 20 again and again
   answer-check: [nothing-committed, none-repeated]
+  observations: [leaves-and-returns, keeps-rebalancing, nothing-committed]
   moments:
     - when: consumed(worker) == 5
       view: group

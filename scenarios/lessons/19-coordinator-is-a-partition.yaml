@@ -18,6 +18,8 @@ lesson:
     - It starts again at the earliest offset
   answer: It stops, although every record could be read
   answer-check: [stands-still]
+  symptoms: [stands-still]
+  observations: [offline]
   moments:
     - after: works + 2s
       view: group

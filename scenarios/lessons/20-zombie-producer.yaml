@@ -18,6 +18,7 @@ lesson:
     - None from that transaction, and none afterwards
   answer: None from that transaction, and none afterwards
   answer-check: [old-is-silent, told-so, no-aborted]
+  observations: [told-so, zombie-rejected]
   moments:
     - after: cut + 2s
       view: transactions

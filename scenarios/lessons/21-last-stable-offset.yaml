@@ -19,6 +19,8 @@ lesson:
     - Everything, including the open transaction
   answer: Nothing at all
   answer-check: [committed-stands-still]
+  symptoms: [committed-stands-still]
+  observations: [stable-offset-lags]
   moments:
     - after: cut + 200ms
       view: transactions

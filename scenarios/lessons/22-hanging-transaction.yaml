@@ -20,6 +20,7 @@ lesson:
     - Nothing until the transaction times out, and then everything
   answer: Nothing, until an operator intervenes
   answer-check: [committed-stands-still, ends]
+  observations: [committed-stands-still, stable-offset-lags]
   moments:
     - after: late + 10s
       view: transactions

@@ -20,6 +20,7 @@ lesson:
     - All that had not reached the disk, up to 30 seconds of records
   answer: None
   answer-check: [durable]
+  observations: [all-gone, never-flushed]
   moments:
     - at: 9s
       view: partition

@@ -20,6 +20,7 @@ lesson:
     - Yes, the most recent ones, on all three replicas
   answer: Yes, the most recent ones, on all three replicas
   answer-check: [durable]
+  observations: [never-flushed]
   moments:
     - at: 11s
       view: partition

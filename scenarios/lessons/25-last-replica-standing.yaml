@@ -19,6 +19,7 @@ lesson:
     - No, but the partition stays offline permanently
   answer: Yes, because only the last member of the ISR can be elected
   answer-check: [durable, follower-leads]
+  observations: [refused-alone, follower-leads, under-min-isr, elected-from-elr]
   moments:
     - after: alone + 1s
       view: partition

@@ -17,6 +17,8 @@ lesson:
     - It is rejected, and reads nothing until the permission is restored
   answer: It is rejected, and reads nothing until the permission is restored
   answer-check: [reads-nothing, rejected, catches-up]
+  symptoms: [reads-nothing]
+  observations: [rejected]
   moments:
     - at: 9500ms
       view: group

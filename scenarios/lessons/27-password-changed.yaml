@@ -19,6 +19,7 @@ lesson:
     - When the brokers restart
   answer: When the brokers restart
   answer-check: [works-on, locked-out]
+  observations: [locked-out, logins-fail]
   moments:
     - after: changed + 8s
       view: cluster

@@ -24,6 +24,7 @@ lesson:
     - "Record 1, jam: the first that it has not read"
   answer: "Record 1, jam: the first that it has not read"
   answer-check: [shipping-gets-all]
+  observations: [shipping-gets-all, six-per-partition]
   moments:
     - when: consumed(Shipping) == 3
       decides: true

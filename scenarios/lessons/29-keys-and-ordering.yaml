@@ -23,6 +23,7 @@ lesson:
     - To whichever partition has the fewest records
   answer: All to one partition, in the order in which they were sent
   answer-check: [one-partition-per-key, in-order]
+  observations: [one-partition-per-key, one-partition-unused]
   moments:
     - when: acked(p1) == 1
       view: records

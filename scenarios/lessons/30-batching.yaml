@@ -22,6 +22,7 @@ lesson:
     - After four seconds, when the batch is full
   answer: After 1.9 seconds, in a half-full batch
   answer-check: [waits-for-linger, sent-before-full]
+  observations: [waits-for-linger, three-requests]
   moments:
     - when: sent(p1) == 8
       view: topic

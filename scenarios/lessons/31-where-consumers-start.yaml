@@ -22,6 +22,7 @@ lesson:
     - Only the five new ones
   answer: Only the five new ones
   answer-check: [reads-all-fifteen, none-repeated]
+  observations: [lag-while-stopped]
   moments:
     - at: 9s
       view: group

@@ -17,6 +17,7 @@ lesson:
     - Each gets every record
   answer: Two get one partition each, and the third gets nothing
   answer-check: [third-is-idle, second-works, none-repeated]
+  observations: [third-is-idle, third-reads-both-partitions, three-members]
   moments:
     - at: 5s
       view: group

@@ -19,6 +19,7 @@ lesson:
     - Another broker takes it over, but starts with an empty log
   answer: It cannot be written or read until that broker returns
   answer-check: [another-broker-leads, writes-continue, durable]
+  observations: [another-broker-leads, offline]
   moments:
     - at: 3s
       view: overview

@@ -22,6 +22,8 @@ lesson:
     - None, because it does not use transactions
   answer: All eight
   answer-check: [reads-aborted-records]
+  symptoms: [reads-aborted-records]
+  observations: [records-wait]
   moments:
     - when: consumed(r-default) == 3
       view: transactions

@@ -17,6 +17,7 @@ lesson:
     - They are deleted, and Billing fails with an error
   answer: They are deleted, and Billing continues without them
   answer-check: [reads-everything, reaches-the-end]
+  observations: [overtaken]
   moments:
     - when: log-start(orders-0) == 3
       view: records

@@ -17,6 +17,7 @@ lesson:
     - All eight prices, because compaction only compresses them
   answer: At least the latest price of each product, at its original offset
   answer-check: [reads-everything, latest]
+  observations: [reads-everything]
   moments:
     - at: 9s
       view: records

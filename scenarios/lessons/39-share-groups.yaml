@@ -22,6 +22,7 @@ lesson:
     - Each of them gets every record
   answer: All three work at once, each on its own records
   answer-check: [second-works, third-works]
+  observations: [second-works, third-works]
   moments:
     - at: 17250ms
       decides: true

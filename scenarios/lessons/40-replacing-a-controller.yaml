@@ -18,6 +18,8 @@ lesson:
     - No, because c4 does not have the old metadata
   answer: No, because two of four voters are not a majority
   answer-check: [four-voters, no-successor]
+  symptoms: [no-successor]
+  observations: [four-voters]
   moments:
     - after: dies + 3s
       view: quorum

@@ -20,6 +20,7 @@ lesson:
     - No, because b3 has lost acknowledged records
   answer: No, because b3 is still recovering its logs when b2 stops
   answer-check: [keeps-writing, durable]
+  observations: [under-replicated, under-min-isr]
   moments:
     - after: first + 2s
       view: overview

@@ -18,6 +18,7 @@ lesson:
     - Only orders-1 gets a new leader
   answer: Only orders-1 gets a new leader
   answer-check: [b1-keeps-leading, orders-1-fails-over]
+  observations: [b1-keeps-leading, directory-offline]
   moments:
     - after: fails + 1s
       decides: true

@@ -19,6 +19,7 @@ lesson:
     - It stays overloaded, although the applications write no more than before
   answer: It stays overloaded, although the applications write no more than before
   answer-check: [recovers, busy]
+  observations: [busy, queue-time]
   moments:
     - at: 5s
       view: cluster

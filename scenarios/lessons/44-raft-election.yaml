@@ -16,6 +16,7 @@ lesson:
     - The controller that most brokers choose
   answer: A controller whose timer expires, if the other one votes for it
   answer-check: [waits-for-a-timer, successor]
+  observations: [waits-for-a-timer, none-active]
   moments:
     - at: 1900ms
       view: quorum

@@ -16,6 +16,8 @@ lesson:
     - When c1 learns that c2 stores it too
   answer: When c1 learns that c2 stores it too
   answer-check: [not-at-once, created, two-copies-suffice]
+  symptoms: [two-failures-stop-it]
+  observations: [not-at-once, two-copies-suffice]
   moments:
     - after: create + 200ms
       view: quorum

@@ -15,6 +15,7 @@ lesson:
     - Yes, and the topic is lost
   answer: No, c2 rejects it because its log is behind
   answer-check: [is-behind, never-wins]
+  observations: [is-behind, never-wins, none-active]
   moments:
     - after: create + 200ms
       view: quorum

@@ -15,6 +15,7 @@ lesson:
     - c1 leads again, and commits it
   answer: c1 replaces it with the new leader's entry
   answer-check: [not-committed, overwritten]
+  observations: [not-committed, overwritten]
   moments:
     - after: split + 100ms
       view: quorum

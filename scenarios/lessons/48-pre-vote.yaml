@@ -15,6 +15,7 @@ lesson:
     - No, because it is still in the same term
   answer: No, because it is still in the same term
   answer-check: [times-out, same-term, same-leader]
+  observations: [times-out, same-term, always-active]
   moments:
     - after: away + 2400ms
       view: quorum

@@ -15,6 +15,7 @@ lesson:
     - Only if one of the three loses its disk
   answer: Yes, a later leader can overwrite it
   answer-check: [on-a-majority, overwritten]
+  observations: [on-a-majority, overwritten, none-active]
   moments:
     - after: c5-leads + 200ms
       view: quorum

@@ -16,6 +16,7 @@ lesson:
     - Neither, because two of three are enough
   answer: Only the record
   answer-check: [record-waits, entry-does-not]
+  observations: [record-waits, entry-does-not, looks-healthy]
   moments:
     - at: 3300ms
       view: partition

@@ -20,6 +20,7 @@ lesson:
     - They request it from b1
   answer: They request it from b1
   answer-check: [replicated]
+  observations: [replicated, b1-acknowledges, waits-for-followers]
   moments:
     - after: appended
       view: partition

@@ -18,6 +18,7 @@ lesson:
     - Writes continue, and b1 can already fail without an outage
   answer: Writes continue, but only b1 has every record
   answer-check: [writes-continue, one-full-copy]
+  observations: [one-full-copy, three-copies, reassigning]
   moments:
     - at: 2100ms
       view: overview

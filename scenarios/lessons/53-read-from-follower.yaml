@@ -18,6 +18,7 @@ lesson:
     - When b3 learns from b1 that it is committed
   answer: When b3 learns from b1 that it is committed
   answer-check: [follower-serves, below-its-watermark]
+  observations: [follower-serves, below-its-watermark]
   moments:
     - at: 2900ms
       view: partition

@@ -313,6 +313,12 @@ class Lesson(Strict):
     choices: TextList = Field(default_factory=list)
     answer: str = ""
     answer_check: TextList = Field(default_factory=list)
+    symptoms: TextList = Field(default_factory=list)
+    """The checks that hold while the lesson's problem is present. With `what-if`, they must be violated."""
+
+    observations: TextList = Field(default_factory=list)
+    """The checks that only describe the lesson's runs. With `what-if`, they may have any outcome."""
+
     moments: list[GuidedMoment] = Field(default_factory=list)
     observe: TextList = Field(default_factory=list)
     """Things to look for that have no particular time or view."""

@@ -56,6 +56,8 @@ def lesson_problems(scenario: Scenario, steps: StepPlanner) -> Iterator[str]:
     for path, moment in moments.items():
         yield from _moment_problems(path, moment, steps, check_ids)
     yield from _unknown_checks("answer-check", lesson.answer_check, check_ids)
+    yield from _unknown_checks("symptoms", lesson.symptoms, check_ids)
+    yield from _unknown_checks("observations", lesson.observations, check_ids)
     yield from _unknown_checks("in-production/check", lesson.in_production.check, check_ids)
     for variant, path in named_variants(lesson).items():
         if scenario.variants and variant not in scenario.variants:  # a saved run has no variants

@@ -146,8 +146,8 @@ class Plan:
     """What the caller changed although the user had stated it. The result repeats these."""
     is_overridden: bool = False
     """Whether the user changed the scenario from outside its file, as with `--set`."""
-    has_dropped_violation: bool = False
-    """Whether `what-if` dropped an expected violation. The run keeps the timer phases of the original."""
+    original_expects_violation: bool | None = None
+    """With `what-if`, `expects_violation` of the stated verdicts. The run keeps the timer phases of the original."""
 
     def varies_phases(self, seed: int) -> bool:
         """Whether a simulation with this seed draws the phases of periodic timers.
@@ -158,7 +158,8 @@ class Plan:
         if self.scenario.timer_phases is not None:
             return self.scenario.timer_phases == "varied"
         is_own_seed = seed == self.scenario.seed
-        states_violation = self.expects_violation or self.has_dropped_violation
+        original = self.original_expects_violation
+        states_violation = self.expects_violation if original is None else original
         may_need_exact_race = states_violation and not self.scenario.step_jitter
         return not (is_own_seed or may_need_exact_race)
 

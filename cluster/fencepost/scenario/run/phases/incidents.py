@@ -18,10 +18,14 @@ from fencepost.scenario.run.phases.incident_chart import ChartRecorder
 
 
 def with_incident(result: RunResult, plan: Plan, chart: ChartRecorder | None = None) -> RunResult:
-    """Return the result with its story, and with a mark on the check whose failure means that the incident is gone."""
-    if (incident := plan.scenario.incident) is None:
+    """Return the result with its story, and with a mark on each check whose failure means that a problem is gone."""
+    incident, lesson = plan.scenario.incident, plan.scenario.lesson
+    symptoms = [*(lesson.symptoms if lesson else ()), *([METRIC_CHECK] if incident else ())]
+    if not symptoms:
         return result
-    checks = tuple(replace(check, detects_incident=check.id == METRIC_CHECK) for check in result.checks)
+    checks = tuple(replace(check, detects_incident=check.id in symptoms) for check in result.checks)
+    if incident is None:
+        return replace(result, checks=checks)
     is_as_written = result.verdict == "as-expected" and not plan.is_overridden
     story = _story(incident, plan, result) if is_as_written else None
     if story and chart:
