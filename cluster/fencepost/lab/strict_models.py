@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Annotated, Any
+from typing import Annotated, Any, get_args
 
 from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, GetJsonSchemaHandler, model_validator
+from pydantic.fields import FieldInfo
 from pydantic_core import CoreSchema, core_schema
 
 from fencepost.base.config.configs import canonical_value
@@ -47,6 +48,13 @@ class UnknownKeyError(ValueError):
         self.key, self.given, self.model = key, given, model
 
 
+def _is_plain_number(field: FieldInfo) -> bool:
+    """Whether a field takes a number, and has no parser of its own with a better message."""
+    types = get_args(field.annotation) or (field.annotation,)
+    has_parser = any(isinstance(item, BeforeValidator) for item in field.metadata)
+    return (int in types or float in types) and bool not in types and not has_parser
+
+
 class Strict(BaseModel):
     """A mapping whose keys are all known: a misspelled key must not be ignored silently."""
 
@@ -70,6 +78,16 @@ class Strict(BaseModel):
             for key in given:
                 if key not in known_keys:
                     raise UnknownKeyError(key, given, cls)
+        return given
+
+    @model_validator(mode="before")
+    @classmethod
+    def _no_boolean_for_number(cls, given: Any) -> Any:
+        """Pydantic would read `true` as 1. Its strict mode is no remedy, because that also rejects `"3"`."""
+        if isinstance(given, Mapping) and any(isinstance(value, bool) for value in given.values()):
+            for field in cls.model_fields.values():
+                if isinstance(value := given.get(field.alias), bool) and _is_plain_number(field):
+                    raise ValueError(f"{field.alias}: write a number, not {str(value).lower()}")
         return given
 
 

@@ -108,6 +108,8 @@ def test_bundled_scenarios_and_their_variants_are_valid(path: Path) -> None:
         ("brokers: 3", "legacy: {truncation: offset}", "write high-watermark to disable this part of KIP-101"),
         ("brokers: 3", "legacy: {trunkation: high-watermark}", "no such switch; did you mean truncation?"),
         ("brokers: 3", "features: {transaction.version: 3}", "transaction.version: 3 is not supported"),
+        ("start: $victim", "scale: p1, to: true", "to: write a number, not true"),
+        ("partitions: 1", "partitions: true", "partitions: write a number, not true"),
         ("brokers: 3", "combined: off", "write true or false"),
         ("name: sound", "name: sound\nname: twice", "the key 'name' appears twice"),
         ("name: sound", "on: 3\nname: sound", "unknown key 'on'"),
