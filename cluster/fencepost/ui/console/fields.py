@@ -24,7 +24,7 @@ _LOCAL_URL = re.compile(r"https?://(localhost|127\.0\.0\.1|\[::1\])(:\d{1,5})?/?
 
 
 class DecodedField(NamedTuple):
-    """The text of a field, which is hex if it is binary. `problem` says why its schema ID could not be used."""
+    """The text of a field, which is hex if it is binary. `problem` is the reason that its schema ID is unusable."""
 
     text: str
     is_binary: bool = False

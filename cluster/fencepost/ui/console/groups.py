@@ -33,7 +33,7 @@ _BEYOND_LOG = {
 
 
 class ClusterListing(ConsoleRequest):
-    """All topics and groups. `problems` says what may be missing."""
+    """All topics and groups. `problems` lists what may be missing."""
 
     def respond(self, cluster: ClusterConnection) -> dict[str, Any]:
         topics = [

@@ -71,7 +71,7 @@ def describe(arguments: Mapping[str, Any], _emit: Emit) -> dict[str, Any]:
 def run_sweep(arguments: Mapping[str, Any], emit: Emit) -> dict[str, Any]:
     """Run the sweep in `query`, and emit its results so far.
 
-    Unless it is `asked` for, it is only counted if it is large, or if the page has the results of its identity.
+    A large sweep, or one whose results the page already has, is only counted unless the user has pressed Run.
     """
     draft = open_draft(parse_source(arguments.get("query")))
     identity = _identity(draft)

@@ -72,7 +72,7 @@ def _socket_owners() -> dict[_Ends, int]:
     try:
         sockets = psutil.net_connections("tcp")
     except psutil.AccessDenied:  # macOS lists them only for root
-        log.debug("Clients are not told apart by their process")
+        log.debug("Cannot list TCP connections, so clients are not grouped by process")
         return {}
     forwarders = set(filter(_forwards_ports, {socket.pid for socket in sockets if socket.pid}))
     return {

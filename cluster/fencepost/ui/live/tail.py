@@ -127,7 +127,7 @@ async def _poll_losses(name: str, monitor: PartitionMonitor, origin_us: int) -> 
 
 
 async def _poll_connections(name: str, connections: ConnectionReader, reports: deque[_Reports]) -> None:
-    """An idle client causes no trace event, so the brokers are asked for their connections."""
+    """An idle client causes no trace event, so poll the brokers for their connections."""
     while True:
         await asyncio.sleep(_CONNECTIONS_EVERY_S)
         activities = await asyncio.to_thread(read_activities, name)

@@ -62,7 +62,7 @@ def _starts_with_incident(comparison: dict[str, Any]) -> bool:
 def saved_summary(folder: Path) -> dict[str, Any]:
     """Return the summary of a single run."""
     summary: dict[str, Any] = _saved(folder).get("summary") or run_summary(restored_result(folder))
-    if story := summary.get("incident"):  # up to 0.9.0, only the first label told the run of a fix apart
+    if story := summary.get("incident"):  # up to 0.9.0, only the first label identified the run of a fix
         story.setdefault("is_fixed", story["paragraphs"][0][0] == "Without the fix")
     return summary
 

@@ -68,7 +68,7 @@ class ProcessedRequest(_RequestBody):
 
 
 class HistoriesRequest(_RequestBody):
-    """What producers and consumers were asked to do, and what they returned, in the order in which it happened."""
+    """The calls of producers and consumers, and their results, in chronological order."""
 
     instances: dict[str, dict[str, str]] = Field(
         description="Each client object's role, and optionally its client, group, transactional_id and reset_policy.",

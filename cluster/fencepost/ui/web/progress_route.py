@@ -1,4 +1,4 @@
-"""The route that saves an answer from the page. Repeating a request changes nothing.
+"""The route that saves a learner's progress. Repeating a request changes nothing.
 
 POST /api/progress    {"section": ..., "name": ..., "answer": ..., "is_solved": ..., "time_ms": ...}
 """
@@ -16,23 +16,23 @@ from fencepost.course.catalogue import bundled_entry
 from fencepost.course.progress import save_answer, save_choice
 
 
-class _Answer(BaseModel):
+class _Submission(BaseModel):
     name: str
     is_solved: bool = False
     time_ms: int | None = Field(None, ge=0, lt=2**53)
 
 
-class _Prediction(_Answer):
+class _Prediction(_Submission):
     section: Literal["lessons"]
     answer: str
 
 
-class _Parts(_Answer):
+class _Parts(_Submission):
     section: Literal["exercises"]
     answer: dict[str, str]
 
 
-class _Code(_Answer):
+class _Code(_Submission):
     section: Literal["assignments", "drafts"]
     answer: str
 
@@ -42,7 +42,7 @@ _BODY: TypeAdapter[_Body] = TypeAdapter(Annotated[_Body, Field(discriminator="se
 
 
 async def save_progress(request: Request) -> Response:
-    """Save the answer in a request. Raises LabError or ValidationError."""
+    """Save the submission in a request. Raises LabError or ValidationError."""
     await asyncio.to_thread(_save, _BODY.validate_json(await request.body()))
     return JSONResponse({})
 

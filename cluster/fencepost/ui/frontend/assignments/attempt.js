@@ -1,5 +1,5 @@
 // The state of an open assignment: the student's code, its test outcomes, and the position in the run that is shown.
-// Code comes only from the editor and the saved progress, and runs only when the student asks.
+// Code comes only from the editor and the saved progress, and runs only at the student's request.
 
 import { startJob } from "../app/backend.js";
 import { course, saveAnswer, savedAssignment, solutionOf } from "../course/progress.js";
