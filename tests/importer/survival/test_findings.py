@@ -268,7 +268,7 @@ def test_saved_files_fail_as_the_command_does(saved):
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize(("variant", "verdict"), [("lose-b1", FAIL), ("fixed-lose-b1", PASS)])
+@pytest.mark.parametrize(("variant", "verdict"), [("lose-b1", FAIL), ("fixed-lose-rack-a", PASS)])
 def test_saved_run_of_one_failure_has_its_own_verdict(saved, variant, verdict):
     folder = saved[0] / variant
     assert json.loads((folder / "result.json").read_text())["verdict"] == verdict.run
@@ -284,6 +284,14 @@ def test_changed_copy_of_a_saved_run_must_survive_too(saved, accepted, verdict):
     changes = (f"imported/accepted-outages={accepted}", "timer-phases=fixed")
     source = Source(run=str(saved[0] / "lose-b1"), changes=changes)
     assert play({"query": source.query}, lambda _: None)["verdict"] == verdict.run
+
+
+@pytest.mark.thorough
+def test_sweep_of_a_failure_that_topics_do_not_survive_fails(saved):
+    options = ("--variant", "lose-b1", "--seeds", "2", "--jobs", "1", "--no-report")
+    sweep = fencepost("run", saved[0] / "cluster.yaml", *options)
+    assert sweep.returncode == FAIL.exit_code
+    assert "survival" in sweep.stdout
 
 
 @pytest.mark.thorough

@@ -11,8 +11,9 @@ from dataclasses import replace
 from fencepost.analysis.report import RunResult
 from fencepost.analysis.report.result import CheckResult
 from fencepost.importer.survival.findings import SurvivalResults
-from fencepost.importer.survival.observation import Observation
+from fencepost.importer.survival.observation import Observation, observe
 from fencepost.scenario.language.planning.plan import Plan
+from fencepost.scenario.run.phases.runner import Run
 
 SURVIVAL_CHECK = "survival"
 
@@ -41,6 +42,14 @@ def with_survival(result: RunResult, plan: Plan, seen: Observation) -> RunResult
         may_limit_outage=True,
     )
     return replace(result, verdict="different", checks=(*result.checks, check))
+
+
+def review_survival(plan: Plan, run: Run) -> Run:
+    """Apply `with_survival` to a run of a sweep. That has its own seeds, so the run is not repeated with others."""
+    if (imported := plan.scenario.imported) is None:
+        return run
+    seen = observe(plan, run, imported.failures.get(imported.failure_key(plan.variant)))
+    return replace(run, result=with_survival(run.result, plan, seen))
 
 
 def outage_text(names: Sequence[str]) -> str:
