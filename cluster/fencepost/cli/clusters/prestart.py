@@ -25,7 +25,7 @@ def start() -> None:
     """Start the nodes' parent process."""
     if hasattr(os, "fork"):
         _started.append(start_zygote())
-    tune_collector(ProcessKind.SUPERVISOR)
+    tune_collector(ProcessKind.BULK)  # until the imports are done, which create many objects and little garbage
 
 
 def take() -> StartedZygote | None:

@@ -40,7 +40,7 @@ from fencepost.lab.supervisor.client import is_running
 from fencepost.lab.supervisor.lifetime import Lifetime
 from fencepost.lab.targets.docker.engine import IMAGE
 from fencepost.lab.targets.local.data_directory import holds_data, stored_topology
-from fencepost.runtime.collector import keep_existing_objects
+from fencepost.runtime.collector import ProcessKind, keep_existing_objects, tune_collector
 
 if TYPE_CHECKING:
     from fencepost.base.security.listeners import Listener
@@ -313,6 +313,8 @@ def _run(start: _Start, on_ready: Callable[[dict[str, Any], Sequence[OfflinePart
     from fencepost.lab.supervisor.server import Supervisor
 
     make_target = _target_type(start.image)
+    keep_existing_objects()
+    tune_collector(ProcessKind.SUPERVISOR)
 
     async def supervise() -> bool:
         supervisor = Supervisor(
