@@ -84,7 +84,8 @@ class FindingsOutput(ResultOutput):
         """Name what did not survive, unless one of the scenario's own checks failed too."""
         has_failed_check = any(outcome != "unknown" for result in self.results for _, outcome in _unexpected(result))
         if self._unaccepted and not has_failed_check:
-            return FAIL.closing_line(outage_text(self._unaccepted))
+            remedy = "To accept an outage, list its name under imported/accepted-outages."
+            return FAIL.closing_line(f"{outage_text(self._unaccepted)} {remedy}")
         return super().closing_line()
 
 

@@ -34,7 +34,7 @@ def with_survival(result: RunResult, plan: Plan, seen: Observation) -> RunResult
     check = CheckResult(
         SURVIVAL_CHECK,
         kind="finally",
-        statement="the imported cluster survives",
+        statement="everything outside imported/accepted-outages survives",
         outcome="violated",
         expected="holds",
         violations=tuple(violations),
@@ -53,8 +53,8 @@ def review_survival(plan: Plan, run: Run) -> Run:
 
 
 def outage_text(names: Sequence[str]) -> str:
-    """Return the sentences about the topics, or the controllers, that did not survive."""
+    """Return the sentence about the topics, or the controllers, that did not survive."""
     shown = ", ".join(names[:_NAMES_SHOWN_MAX])
     if (more := len(names) - _NAMES_SHOWN_MAX) > 0:
         shown += f" and {more:,} more"
-    return f"{shown} did not survive. To accept an outage, list its name under imported/accepted-outages."
+    return f"{shown} did not survive."
