@@ -872,6 +872,23 @@ steps: [{{id: stall, at: 4500ms, pause: old, for: 10s}}]
 
 
 @pytest.mark.thorough
+def test_missing_offset_explains_only_the_records_that_were_processed_before_the_reset():
+    config = "{auto.offset.reset: earliest, session.timeout.ms: 6000, heartbeat.interval.ms: 1000}"
+    text = f"""\
+clients:
+  shop: {{produce: orders, rate: 1/s}}
+  old: {{consume: orders, group: g, config: {config}}}
+  new: {{consume: orders, group: g, config: {config}, starts: 5s}}
+steps: [{{id: stall, at: 4500ms, pause: old, for: 10s}}]
+"""
+    reset, former_owner = (
+        one for one in simulate(text, "duration=17s")[1].result.anomalies if one.name == "group-repeat"
+    )
+    assert (reset.count, reset.reason.partition(",")[0]) == (5, "the group had no committed offset")
+    assert former_owner.reason == contract.FORMER_OWNER.reason
+
+
+@pytest.mark.thorough
 def test_reset_has_the_time_of_its_lookup_and_not_that_of_the_next_record():
     text = """\
 clients:

@@ -63,10 +63,10 @@ class ObservedCauses(ConsumerCauses):
         if unexplained := self._processed_twice_by_successor(finding, cursor):
             return unexplained
         # If the record was not processed yet when the group resumed, two members worked on it at the same time.
-        has_resumed = change.cause == "committed-offset"
+        has_resumed = change.cause == "committed-offset" or change.is_new_owner
         is_concurrent = has_resumed and not self.events.was_processed(cursor, finding.offset, change.time_us)
         former_owner = self._by_former_owner(finding, cursor) if is_concurrent else None
-        return former_owner or self._returned(finding, cursor, change)
+        return replace(former_owner, code=change.cause) if former_owner else self._returned(finding, cursor, change)
 
     def _processed_twice_by_successor(self, finding: Finding, cursor: ReadCursor) -> PermittedAnomaly | None:
         """Return an unknown cause for a repeat that looks like a redelivery, but may be the work of one consumer.
