@@ -5,8 +5,10 @@ import pytest
 from fencepost.analysis.logs.connections import ObservedConnection
 from fencepost.analysis.outages.tracking.backlog import ReadyRecords
 from fencepost.analysis.outages.tracking.fetch_streams import FetchStream, FetchStreams
+from fencepost.base.ids import TopicPartition
 
 SECOND = 1_000_000
+ORDERS = TopicPartition("orders", 0)
 
 
 class Partition:
@@ -16,7 +18,7 @@ class Partition:
         self.records = ReadyRecords()
         for offset in range(20):
             self.records.add(offset + 1, 1, offset * SECOND)
-        self.streams = FetchStreams([FetchStream(connection, 0, 0, 1) for connection in earlier], SECOND)
+        self.streams = FetchStreams(ORDERS, [FetchStream(connection, 0, 0, 1) for connection in earlier], SECOND)
         self.streams.assign("member-1", SECOND)
         self.committed = None
 

@@ -37,8 +37,8 @@ from fencepost.scenario.language.planning.plan import PlannedCheck
 from fencepost.scenario.run.checks.evaluation import evaluate_trace
 
 
-def evaluate(name, steps, **scope):
-    trace = [Traced(time_us, node, event) for time_us, (node, event) in enumerate([*BEGUN, *steps])]
+def evaluate(name, steps, step_us=1, **scope):
+    trace = [Traced(index * step_us, node, event) for index, (node, event) in enumerate([*BEGUN, *steps])]
     check = PlannedCheck(name, "finally", name, name, None, None, None, None, "holds", scope=CheckScope(**scope))
     return evaluate_trace(make_plan(document("")).cluster, trace, [check])
 

@@ -13,11 +13,13 @@ from fencepost.base.trace.events import NodeStarted, PhaseBegan, StepEnded, Step
 
 PYTHON, KCAT = "confluent-kafka-python 2.8", "librdkafka 2.3"
 COORDINATOR = 9
-BLACKHOLE = [("lab", StepFired("cut", "blackhole", ("b1",))), ("lab", StepEnded("cut", "healed"))]
+HEALED = "lab", StepEnded("cut", "healed")
+BLACKHOLE = [("lab", StepFired("cut", "blackhole", ("b1",))), HEALED]
+HOLD_REQUESTS = "lab", StepFired("cut", "hold", ("b1",))
 
 
-def connect(number, software=PYTHON, node="b1"):
-    return node, clients.ClientConnected("app", number, "127.0.0.1", software=software)
+def connect(number, software=PYTHON, node="b1", host="127.0.0.1"):
+    return node, clients.ClientConnected("app", number, host, software=software)
 
 
 def close(number):
@@ -45,7 +47,7 @@ def passes(steps):
         model.apply(Traced(second * 1_000_000, node, event))
     longest = longest_outage(tracker, "group", "billing", model.state.now_us)
     worst_us = (longest.worst_us or float("inf")) if longest.uncertainty else longest.length_us
-    return evaluate("worked-at-least-once", steps).checks[0].outcome == "holds", worst_us < 15_000_000
+    return evaluate("worked-at-least-once", steps, 1_000_000).checks[0].outcome == "holds", worst_us < 15_000_000
 
 
 STARTED = [*join(-1), connect(1), lookup(-2, 0), *reads(0, 4, 1), committed(4)]
@@ -57,15 +59,115 @@ RESUMED = [committed(0), *join(0)]
     [
         ([], False),
         ([close(1)], True),
-        (BLACKHOLE, True),
-        ([("b1", clients.RequestThrottled("app", "Fetch", 30_000, 1))], True),
+        (BLACKHOLE, False),
+        (BLACKHOLE[:1], False),
+        ([*BLACKHOLE, close(1)], True),
+        ([HOLD_REQUESTS], True),
+        ([HOLD_REQUESTS, HEALED], False),
+        ([("lab", StepFired("cut", "disconnect", ("b1",))), HEALED], True),
+        ([("b1", clients.RequestThrottled("app", "Fetch", 60_000, 1))], True),
+        ([("b1", clients.RequestThrottled("app", "Fetch", 1000, 1))], False),
         ([("b1", NodeStarted(1, ("broker",)))], True),
     ],
-    ids=["open", "closed", "silent fault", "muted", "restarted broker"],
+    ids=[
+        *("open", "closed", "after a blackhole", "in a blackhole", "closed in a blackhole", "held request"),
+        *("released request", "detached broker", "muted", "no longer muted", "restarted broker"),
+    ],
 )
 def test_new_connection_is_the_member_only_if_its_old_one_may_have_closed(between, is_one_reader):
     steps = [*STARTED, *between, connect(2), *reads(4, 12, 2), committed(12)]
     assert passes(steps) == (is_one_reader, is_one_reader)
+
+
+def test_close_that_a_fault_has_delayed_shows_a_reconnection():
+    steps = [*STARTED, HOLD_REQUESTS, connect(2), *reads(4, 8, 2), HEALED, close(1), *reads(8, 14, 2)]
+    assert passes(steps) == (True, True)
+
+
+def test_simulated_blackhole_hides_a_close_for_good():
+    steps = [*join(-1), connect(1, host="app"), lookup(-2, 0), *reads(0, 4, 1), *BLACKHOLE]
+    assert passes([*steps, connect(2, host="app"), *reads(4, 12, 2)])[1]
+
+
+NEVER_COMMITS = [*join(-1), connect(1), lookup(-2, 0), *reads(0, 4, 1)]
+OUT_OF_RANGE = "b1", clients.RequestFailed("app", "Fetch", "OFFSET_OUT_OF_RANGE", partitions=("orders-0",))
+
+
+@pytest.mark.parametrize(
+    ("before", "start", "is_member"),
+    [
+        ([], [], True),
+        ([], [fetch(3, 4, 2)], True),
+        ([], [fetch(0, 4, 2)], False),
+        ([], [lookup(-1, 4, 2)], False),
+        ([], [lookup(-2, 0, 2), lookup(-1, 4, 2)], True),
+        ([lookup(-1, 4)], [lookup(-1, 4, 2)], True),
+        ([], [OUT_OF_RANGE, lookup(-1, 4, 2)], True),
+        ([], [*join(-1), lookup(-1, 4, 2)], True),
+    ],
+    ids=["reads on", "lost response", "from the start", "from the end", "watermarks", "lag", "reset", "rebalance"],
+)
+def test_reconnection_resumes_at_the_position_of_the_member(before, start, is_member):
+    steps = [*NEVER_COMMITS, *before, *BLACKHOLE, close(1), connect(2), *start, *reads(4, 12, 2)]
+    assert passes(steps)[1] == is_member
+
+
+@pytest.mark.parametrize("has_committed", [False, True])
+@pytest.mark.parametrize(
+    "start",
+    [
+        [*RESUMED, *stored(0, 2), connect(2)],
+        [committed(2), *stored(0, 2), *join(2), connect(2), lookup(-1, 2, 2)],
+        [*join(-1), connect(1), lookup(-2, 0), *reads(0, 1, 1), close(1), *stored(1, 2), connect(2)],
+    ],
+    ids=["beyond the committed offset", "from the end", "beyond the last fetch"],
+)
+def test_connection_that_chose_its_own_offset_is_the_members_once_the_group_commits(start, has_committed):
+    assert passes([*start, *reads(2, 10, 2), *([committed(10)] if has_committed else [])])[1] == has_committed
+
+
+def test_member_that_rejoins_resumes_on_its_connection():
+    assert passes([*STARTED, *join(4, "m2"), *reads(4, 12, 1)])[1]
+
+
+def test_new_owner_that_starts_after_another_reader_may_have_waited():
+    steps = [*STARTED, close(1), *join(4, "m2"), connect(2), fetch(0, 4, 2), *reads(4, 12, 2), close(2)]
+    assert not passes([*steps, connect(3), fetch(4, 12, 3), committed(12)])[1]
+
+
+def commits_every(count, first, end, connection):
+    return [
+        step for at in range(first, end, count) for step in (*reads(at, at + count, connection), committed(at + count))
+    ]
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "is_member"),
+    [
+        (commits_every(1, 0, 8, 1), commits_every(1, 8, 16, 2), True),
+        (commits_every(1, 0, 8, 1), reads(8, 16, 2), False),
+        (commits_every(1, 0, 8, 1), [*reads(8, 16, 2), committed(16)], True),
+        (commits_every(1, 0, 8, 1), [*reads(8, 16, 2), *join(8, "m2")], False),
+        (commits_every(4, 0, 8, 1), reads(8, 15, 2), True),
+        (commits_every(8, 0, 8, 1), reads(8, 30, 2), True),
+    ],
+    ids=["commits", "stops committing", "commits late", "is replaced", "commit is not due", "has committed once"],
+)
+def test_member_that_commits_regularly_commits_after_a_reconnection(before, after, is_member):
+    assert passes([*join(-1), connect(1), lookup(-2, 0), *before, close(1), connect(2), *after])[1] == is_member
+
+
+def test_member_that_returns_to_its_position_shows_that_another_had_taken_over():
+    steps = [*STARTED, *reads(4, 6, 1), close(1), connect(2), *reads(6, 14, 2), connect(3), fetch(6, 14, 3)]
+    assert not passes([*steps, *side_by_side(14, 16, (2, 3)), committed(16)])[1]
+
+
+def test_member_may_return_to_the_end_of_a_truncated_log():
+    steps = [*NEVER_COMMITS, append("b2", "follower", 0, 0), metadata("b2", 2, 1, (2,), at=2)]
+    steps += [role("b2", "leader", 1, 1), connect(1, node="b2")]
+    for at in range(1, 12):
+        steps += [*write(at, at + 1, node="b2", epoch=1), commit("b2", at + 1, 1), fetch(at, at + 1, 1, "b2", 1)]
+    assert passes(steps)[1]
 
 
 def test_former_owner_may_keep_its_connection():

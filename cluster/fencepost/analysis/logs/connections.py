@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterable
 from ipaddress import ip_address
 from typing import Any, NamedTuple
 
-from msgspec import Struct
+from msgspec import Struct, field
 
 from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.base.ids import TopicPartition, partition_key
@@ -21,9 +21,16 @@ from fencepost.base.trace.clients import (
 )
 from fencepost.base.trace.event import Traced
 from fencepost.base.trace.events import NodeStarted, StepEnded, StepFired
+from fencepost.base.units import US_PER_SECOND
 
 _WITH_ONE_CONNECTION = ("librdkafka", "confluent-kafka-", "apache-kafka-java")
 """These libraries send ListOffsets and Fetch on the same connection. Some others keep one just for fetches."""
+
+_WHOLE_LINK_FAULTS = ("partition", "ring", "isolate", "blackhole")
+"""If a client's new connection gets past one of these, so does the close of its old one."""
+
+_CLOSE_US = 2 * US_PER_SECOND
+"""A broker that has served a client for this long has also seen which of its connections it closed before."""
 
 
 class ObservedConnection(Struct, eq=False):
@@ -37,8 +44,15 @@ class ObservedConnection(Struct, eq=False):
     is_closed_by_client: bool = False
     software: str = ""
     has_looked_up: bool = False
+    has_fetched: bool = False
+    measures_lag: bool = False
+    """Whether it has looked up an offset after it began to fetch."""
+    resets: dict[TopicPartition, int] = field(default_factory=dict)
+    """The offsets that it got by looking up only one end of a log, as a consumer without a position does."""
     may_be_half_open: bool = False
-    """Whether its broker may have missed its end, because of a fault, a quota or the broker's own restart."""
+    """Whether a fault or a quota may still be delaying its close."""
+    may_be_orphaned: bool = False
+    """Whether its broker may never report its close."""
 
     @property
     def machine(self) -> str:
@@ -66,7 +80,7 @@ class ObservedConnection(Struct, eq=False):
 
     def is_open_beside(self, other: ObservedConnection) -> bool:
         """Whether it is known to be open, and leads to the broker of another. A client that reconnects closes it."""
-        is_open = bool(self.host) and self.closed_us is None and not self.may_be_half_open
+        is_open = bool(self.host) and self.closed_us is None and not (self.may_be_half_open or self.may_be_orphaned)
         return is_open and self is not other and self.node == other.node
 
     def may_use(self, libraries: Collection[str]) -> bool:
@@ -79,6 +93,14 @@ class _Lookup(NamedTuple):
     time_us: int
 
 
+class _DelayedCloses(Struct):
+    """The connections of one client ID to one broker that `may_be_half_open`."""
+
+    connections: dict[ObservedConnection, None] = field(default_factory=dict)
+    muted_until_us: int = 0
+    served_since_us: int | None = None
+
+
 class Connections:
     """Finds the connection of an event by its broker and number."""
 
@@ -89,9 +111,10 @@ class Connections:
         """By client ID: the other names by which a fault or a check can refer to that client."""
         self._unused_lookups: dict[TopicPartition, dict[ObservedConnection, dict[int, _Lookup]]] = {}
         """By partition, connection and timestamp: the ListOffsets responses that no fetch has followed."""
-        self._hiding_faults: set[str] = set()
-        """The active steps that can keep a broker from seeing that a connection has closed."""
-        self._fetched_since_fault: dict[ObservedConnection, set[TopicPartition]] = {}
+        self._network_faults: dict[str, bool] = {}
+        """By active step: whether it can stop one connection's requests, and so its close, while others are served."""
+        self._delayed: defaultdict[tuple[str, str], _DelayedCloses] = defaultdict(_DelayedCloses)
+        """By broker and client ID."""
         self.handlers: dict[str, Callable[[Traced, Any], None]] = {
             ClientConnected.kind: self._on_connected,
             ClientDisconnected.kind: self._on_disconnected,
@@ -99,9 +122,9 @@ class Connections:
             OffsetListed.kind: self._on_listed,
             RecordsFetched.kind: self._on_fetched,
             StepFired.kind: self._on_step,
-            StepEnded.kind: lambda _, event: self._hiding_faults.discard(event.step),
-            NodeStarted.kind: lambda traced, _: self._doubt(lambda one: one.node == traced.node),
-            RequestThrottled.kind: lambda _, event: self._doubt(lambda one: one.client == event.client),
+            StepEnded.kind: self._on_step_ended,
+            NodeStarted.kind: lambda traced, _: self._orphan((traced.node,)),
+            RequestThrottled.kind: self._on_throttled,
         }
 
     def get(self, node: str, number: int, client: str) -> ObservedConnection:
@@ -143,32 +166,58 @@ class Connections:
 
     def _on_listed(self, traced: Traced, event: OffsetListed) -> None:
         connection = self.get(traced.node, event.connection, event.client)
-        connection.has_looked_up = True
+        connection.has_looked_up, connection.measures_lag = True, connection.has_fetched
         if event.timestamp < 0:  # an end of the log
-            lookups = self._unused_lookups.setdefault(partition_key(event.topic, event.partition), {})
-            lookups.setdefault(connection, {})[event.timestamp] = _Lookup(event.offset, traced.time_us)
+            key = partition_key(event.topic, event.partition)
+            lookups = self._unused_lookups.setdefault(key, {}).setdefault(connection, {})
+            lookups[event.timestamp] = _Lookup(event.offset, traced.time_us)
+            connection.resets[key] = event.offset
+            if len(lookups) > 1:
+                del connection.resets[key]
 
     def _on_fetched(self, traced: Traced, event: RecordsFetched) -> None:
-        """A second fetch after a fault shows that the client has kept its connection. The first may have been held."""
         connection = self.get(traced.node, event.connection, event.client)
-        key = partition_key(event.topic, event.partition)
-        if lookups := self._unused_lookups.get(key):
+        connection.has_fetched = True
+        if lookups := self._unused_lookups.get(partition_key(event.topic, event.partition)):
             lookups.pop(connection, None)
-        if connection.may_be_half_open and not self._hiding_faults:
-            fetched = self._fetched_since_fault.setdefault(connection, set())
-            connection.may_be_half_open = key not in fetched
-            fetched.add(key)
+        delayed = self._delayed.get((traced.node, event.client))
+        if delayed is None or traced.time_us < delayed.muted_until_us or any(self._network_faults.values()):
+            return
+        delayed.served_since_us = delayed.served_since_us or traced.time_us
+        if traced.time_us - delayed.served_since_us >= _CLOSE_US:
+            for one in self._delayed.pop((traced.node, event.client)).connections:
+                one.may_be_half_open = False
 
     def _on_step(self, _traced: Traced, event: StepFired) -> None:
         kind = BY_VERB.get(event.action)
-        if kind is not None and (kind.group == "network" or kind.loses_responses):
-            self._hiding_faults.add(event.step)
-            self._doubt(lambda _: True)
+        if event.action == "disconnect":
+            self._orphan(event.targets)
+        elif kind is not None and kind.group == "network":
+            self._network_faults[event.step] = not (event.action in _WHOLE_LINK_FAULTS or event.blocks_link)
+            self._delay_closes(self._latest.values())
 
-    def _doubt(self, is_affected: Callable[[ObservedConnection], bool]) -> None:
-        for connection in filter(is_affected, self._latest.values()):
-            connection.may_be_half_open = True
-            self._fetched_since_fault.pop(connection, None)
+    def _on_step_ended(self, _traced: Traced, event: StepEnded) -> None:
+        if self._network_faults.pop(event.step, None) is not None:
+            self._delay_closes(self._latest.values())
+
+    def _on_throttled(self, traced: Traced, event: RequestThrottled) -> None:
+        route = traced.node, event.client
+        self._delay_closes(one for one in self._latest.values() if (one.node, one.client) == route)
+        self._delayed[route].muted_until_us = traced.time_us + 1000 * event.throttle_ms
+
+    def _delay_closes(self, connections: Iterable[ObservedConnection]) -> None:
+        """Real brokers apply faults above the socket, so a close only comes late. The simulated network can lose it."""
+        for connection in connections:
+            if connection.closed_us is None:
+                connection.may_be_half_open = True
+                connection.may_be_orphaned |= bool(connection.machine)
+                delayed = self._delayed[connection.node, connection.client]
+                delayed.connections[connection] = None
+                delayed.served_since_us = None
+
+    def _orphan(self, nodes: Collection[str]) -> None:
+        for connection in self._latest.values():
+            connection.may_be_orphaned |= connection.node in nodes
 
     def _on_connected(self, traced: Traced, event: ClientConnected) -> None:
         key = traced.node, event.connection, event.client
@@ -176,16 +225,14 @@ class Connections:
         if earlier is not None and earlier.closed_us is None:  # a restarted broker reuses the number
             earlier.closed_us = traced.time_us
         self._latest[key] = ObservedConnection(
-            traced.node,
-            event.client,
-            event.host,
-            traced.time_us,
-            software=event.software,
-            may_be_half_open=bool(self._hiding_faults),
+            traced.node, event.client, event.host, traced.time_us, software=event.software
         )
+        if self._network_faults:
+            self._delay_closes([self._latest[key]])
 
     def _on_disconnected(self, traced: Traced, event: ClientDisconnected) -> None:
         connection = self.get(traced.node, event.connection, event.client)
         connection.closed_us = traced.time_us
-        self._fetched_since_fault.pop(connection, None)
+        if delayed := self._delayed.get((traced.node, event.client)):
+            delayed.connections.pop(connection, None)
         connection.is_closed_by_client = not event.reason  # a broker gives a reason only if it closed the connection

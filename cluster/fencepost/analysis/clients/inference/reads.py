@@ -99,6 +99,8 @@ class LedgerReads(GroupCursors):
         self.listed: defaultdict[tuple[str, TopicPartition], set[int]] = defaultdict(set)
         """By client ID and partition: the offsets that ListOffsets responses have returned."""
         self.overtaken: dict[ReadCursor, Overtaken] = {}
+        self._unclosed: dict[ReadCursor, Overtaken] = {}
+        """The connections whose close a fault may be delaying. One that stays open was overtaken."""
         self.claimed: set[ReadCursor] = set()
         """The cursors whose fetches another group has committed, while their own group has committed none."""
         self._streams: dict[tuple[ObservedConnection, TopicPartition], _Stream] = {}
@@ -245,7 +247,7 @@ class LedgerReads(GroupCursors):
         drop_keys(lambda key: key[1].topic in gone.topics, *by_reader)
         drop_keys(lambda group: group in gone.groups, *self._offset_responses.values())
         drop_keys(lambda key: gone.has_either(key[1].group, key[1].key.topic), self._followed_responses)
-        drop_keys(lambda cursor: gone.has_either(cursor.group, cursor.key.topic), self.overtaken)
+        drop_keys(lambda cursor: gone.has_either(cursor.group, cursor.key.topic), self.overtaken, self._unclosed)
 
     # --- fetches -----------------------------------------------------------------------------------
 
@@ -274,6 +276,11 @@ class LedgerReads(GroupCursors):
             stream = self._stream_after_jump(connection, log, first, time_us)
         stream.position, stream.fetched_us = end, time_us
         cursor = stream.cursor
+        if unclosed := self._unclosed.get(cursor):
+            if unclosed.connection.is_open_beside(connection):
+                self.overtaken.setdefault(cursor, self._unclosed.pop(cursor))
+            elif unclosed.connection is connection or unclosed.connection.closed_us is not None:
+                del self._unclosed[cursor]
         returns_after_other_connection = cursor.connection is not connection and stream.began_us < time_us
         if returns_after_other_connection:
             self._note_alternating_fetch(stream, connection)
@@ -318,6 +325,8 @@ class LedgerReads(GroupCursors):
         may_be_former_owner = (ownership.replaced_us or -1) >= stream.began_us
         if previous.is_open_beside(connection) and not may_be_former_owner:
             return previous
+        if previous.may_be_half_open and previous.node == connection.node and not may_be_former_owner:
+            self._unclosed[cursor] = Overtaken(previous, max(offset, cursor.position))
         # After a change of leader, a reader that was known to be another may be the only one to reconnect.
         other = self.ungrouped[cursor.key].get(connection.client)
         if other is None or other.connection is None or other.position != offset:

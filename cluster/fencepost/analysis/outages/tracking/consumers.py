@@ -23,7 +23,7 @@ from fencepost.analysis.outages.tracking.reader import Reader
 from fencepost.base.ids import TopicPartition, partition_key
 from fencepost.base.own_clients import OWN_CLIENTS
 from fencepost.base.trace import events, groups, histories, shares, waits
-from fencepost.base.trace.clients import OffsetListed, RecordsFetched
+from fencepost.base.trace.clients import OffsetListed, RecordsFetched, RequestFailed
 from fencepost.base.trace.event import Traced
 from fencepost.base.trace.faults import ClientRetired, OffsetsReset
 
@@ -75,6 +75,8 @@ class ConsumerOutages:
             shares.ShareStartOffsetStored.kind: self._on_share_start,
             groups.TxnOffsetResolved.kind: self._on_transactional_commit,
             groups.OffsetCommitted.kind: self._on_commit,
+            groups.OffsetFetched.kind: self._on_offset_fetched,
+            RequestFailed.kind: self._on_request_failed,
             groups.GroupAssigned.kind: self._on_assigned,
             groups.ConsumerAssigned.kind: self._on_assigned,
             groups.JoinRequested.kind: self._on_join,
@@ -110,7 +112,8 @@ class ConsumerOutages:
 
         A group that assigns itself the partition shows only by its commits.
         """
-        for client_and_partition, streams in reader.fetch_streams.items():
+        for key, client, streams in reader.all_streams():
+            client_and_partition = client, key
             claimants = self._claimants.get(client_and_partition, {})
             has_one_connection = len(self._fetch_streams.get(client_and_partition, ())) == 1
             is_claimed_by_other = has_one_connection and bool(claimants) and reader.name not in claimants
@@ -237,6 +240,8 @@ class ConsumerOutages:
         shared_end = self._backlog.replaced.elect(key, log_end) if self._backlog.is_traced else log_end
         for reader in self._readers_of(key):
             reader.truncate(key, shared_end, now_us)
+            for streams in reader.streams_of(key):
+                streams.allow_jump(now_us, beyond=shared_end)
         self._backlog.elect(key, shared_end, log_end, event.high_watermark, now_us)
         for reader in self._readers_of(key):
             reader.pass_restored(key, now_us)
@@ -338,6 +343,7 @@ class ConsumerOutages:
     def _on_transactional_commit(self, traced: Traced, event: groups.TxnOffsetResolved) -> None:
         """Count the offsets that a `transact` workload commits as its progress."""
         if event.is_commit:
+            self._confirm_fetches(traced, event)
             self._on_copier_commit(traced, event)
 
     def _on_copier_commit(self, traced: Traced, event: groups.OffsetCommitted | groups.TxnOffsetResolved) -> None:
@@ -400,10 +406,28 @@ class ConsumerOutages:
     def _on_commit(self, traced: Traced, event: groups.OffsetCommitted) -> None:
         if not self._backlog.is_traced:
             self._on_copier_commit(traced, event)
+        self._confirm_fetches(traced, event)
         client_and_partition = event.client, partition_key(event.topic, event.partition)
         streams = self._fetch_streams.get(client_and_partition, {}).values()
         if streams and (event.generation >= 0 or any(stream.end == event.offset for stream in streams)):
             self._claimants.setdefault(client_and_partition, {})[event.group] = None
+
+    def _confirm_fetches(self, traced: Traced, event: groups.OffsetCommitted | groups.TxnOffsetResolved) -> None:
+        if stages := self._groups.get(event.group):
+            for streams in stages["fetched"].streams_of(partition_key(event.topic, event.partition)):
+                streams.commit(event.offset, traced.time_us)
+
+    def _on_offset_fetched(self, traced: Traced, event: groups.OffsetFetched) -> None:
+        key = partition_key(event.topic, event.partition)
+        if event.offset >= 0 and event.group in self._groups_by_assignment.get((event.client, key), ()):
+            self._groups[event.group]["fetched"].fetch_streams[key][event.client].start_at(event.offset, traced.time_us)
+
+    def _on_request_failed(self, traced: Traced, event: RequestFailed) -> None:
+        if event.error == "OFFSET_OUT_OF_RANGE":
+            for stages in self._groups.values():
+                for key, by_client in stages["fetched"].fetch_streams.items():
+                    if event.client in by_client and str(key) in (event.partitions or (str(key),)):
+                        by_client[event.client].allow_jump(traced.time_us)
 
     def _on_assigned(self, traced: Traced, event: groups.GroupAssigned | groups.ConsumerAssigned) -> None:
         library = self._connections.get(traced.node, event.connection, event.client).software
@@ -442,14 +466,14 @@ class ConsumerOutages:
                     reader.expect(key, start, reader.began_us)
                     if is_new and self._backlog.is_traced and key not in committed and start > 0:
                         reader.undecided_starts.add(key)
-        streams = self._readers_of_group(group)["fetched"].fetch_streams
         for key in keys:
-            if (client, key) not in streams:
+            streams = self._readers_of_group(group)["fetched"].fetch_streams.setdefault(key, {})
+            if client not in streams:
                 earlier = self._fetch_streams.get((client, key), {}).values()
-                streams[client, key] = FetchStreams(earlier, self._state.now_us)
-            if streams[client, key].assign(member, self._state.now_us, library):
+                streams[client] = FetchStreams(key, earlier, self._state.now_us)
+            if streams[client].assign(member, self._state.now_us, library, is_new=is_new):
                 for other in self._groups_by_assignment[client, key]:
-                    self._readers_of_group(other)["fetched"].fetch_streams[client, key].note_handover()
+                    self._readers_of_group(other)["fetched"].fetch_streams[key][client].note_handover()
 
     def _start_at(self, group: str, key: TopicPartition, offset: int) -> None:
         """Replace the assumed first offset of a user's group with the one that ListOffsets or a fetch has shown.
@@ -484,7 +508,7 @@ class ConsumerOutages:
         for group in self._groups_by_assignment.get((client, key), ()):
             by_fetch = self._readers_of_group(group)["fetched"]
             committed = self._committed_offsets(group).get(key)
-            of_group, first = by_fetch.fetch_streams[client, key], fetch.offsets[0]
+            of_group, first = by_fetch.fetch_streams[key][client], fetch.offsets[0]
             is_reset = committed is None and began_us == now_us
             if is_reset and (idle := self._connections.idle_rival(connection, key, first, of_group.owned_since_us)):
                 of_group.add_idle_rival(idle, first)

@@ -114,8 +114,8 @@ class Reader:
         self.names: set[str] = set()
         """The names, machines and client IDs of the members."""
         self.is_built_in = self.is_share_group = self.finishes_out_of_order = self.reads_committed = False
-        self.fetch_streams: dict[tuple[str, TopicPartition], FetchStreams] = {}
-        """By client ID and partition, if fetches are all that is seen of it."""
+        self.fetch_streams: dict[TopicPartition, dict[str, FetchStreams]] = {}
+        """By partition and client ID, if fetches are all that is seen of it."""
         self.has_unattributed_reports = False
         """Whether a report of processing may have been for it or for another reader."""
         self._read_delays: dict[str, list[tuple[int, int]]] = {}
@@ -415,9 +415,16 @@ class Reader:
                 delays_us.append(delay_us)
         return max(delays_us, default=0)
 
+    def streams_of(self, key: TopicPartition) -> Iterable[FetchStreams]:
+        return self.fetch_streams.get(key, {}).values()
+
+    def all_streams(self) -> Iterator[tuple[TopicPartition, str, FetchStreams]]:
+        for key, by_client in self.fetch_streams.items():
+            yield from ((key, client, streams) for client, streams in by_client.items())
+
     def unseen_wait_us(self, now_us: int) -> int:
         """Return how much longer than measured it may have waited, if another reader's fetches look like its own."""
-        by_partition = ((self.records(key), streams) for (_, key), streams in self.fetch_streams.items())
+        by_partition = ((self.records(key), streams) for key, _, streams in self.all_streams())
         waits_us = (wait for records, streams in by_partition for wait in streams.rivals_waits_us(records, now_us))
         return max(waits_us, default=0)
 
