@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import unittest
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -185,7 +186,12 @@ def test_missed_fault_at_the_end_of_a_block_fails_a_test_but_only_warns_a_script
     monkeypatch.setattr(Cluster, "raise_if_missed", miss)
     with pytest.raises(FaultMissed):
         Cluster().__exit__(None)
-    monkeypatch.setattr("fencepost.testing.cluster._TEST_RUNNERS", ())
+    with pytest.raises(FaultMissed):
+        asyncio.run(asyncio.to_thread(Cluster().__exit__, None))
+    # unittest is imported, as by many libraries, but runs no test.
+    monkeypatch.setattr("fencepost.testing.cluster._TEST_RUNNERS", ("unittest.case",))
+    with pytest.raises(FaultMissed):
+        unittest.FunctionTestCase(lambda: Cluster().__exit__(None)).debug()
     with pytest.warns(FaultMissed, match="hit nothing"):
         Cluster().__exit__(None)
 

@@ -21,6 +21,7 @@ import warnings
 from collections.abc import Mapping, Sequence
 from functools import partial
 from pathlib import Path
+from traceback import walk_stack
 from typing import TYPE_CHECKING, Any, Self, TypeVar, Unpack
 
 from msgspec.structs import asdict
@@ -60,7 +61,7 @@ if TYPE_CHECKING:
     from fencepost.scenario import Plan
 
 _SENDS_WAIT_S, _SENDS_POLL_S = 5.0, 0.2
-_TEST_RUNNERS = ("pytest", "unittest")
+_TEST_RUNNERS = ("_pytest.main", "unittest.case", "unittest.suite")
 _END_S = 30.0
 _BROKERS = 3
 _PROFILE = "fast"
@@ -401,7 +402,7 @@ class Cluster(FaultVerbs[Fault]):
         try:
             self.raise_if_missed()
         except FaultMissed as missed:
-            if any(runner in sys.modules for runner in _TEST_RUNNERS):
+            if _is_test_running():
                 raise
             warnings.warn(missed, stacklevel=3)
 
@@ -570,3 +571,9 @@ def config_text(value: object) -> str:
     if isinstance(value, float) and value.is_integer():
         value = int(value)
     return str(value).lower() if isinstance(value, bool) else str(value)
+
+
+def _is_test_running() -> bool:
+    """Whether a test runner is on the stack of any thread. Importing one shows nothing, because libraries do that."""
+    frames = (frame for top in sys._current_frames().values() for frame, _ in walk_stack(top))
+    return any(frame.f_globals.get("__name__") in _TEST_RUNNERS for frame in frames)
