@@ -1,4 +1,4 @@
-"""A program that `sim.client` starts by name behaves like a process, and one that is a function warns if it did not."""
+"""A program that `sim.client` starts by name behaves like a process, and no pass relies on a function's globals."""
 
 import asyncio
 import os
@@ -14,7 +14,7 @@ from aiokafka import AIOKafkaProducer
 from tests.testing.test_random_faults import SMALL
 
 from fencepost import CheckFailed, Inconclusive, PartialPass, simulated
-from fencepost.testing.processes.module_state import ModuleState
+from fencepost.testing.processes.module_state import ModuleState, SavedVariables
 
 
 @pytest.fixture
@@ -400,10 +400,10 @@ STATEFUL = """
             self.pending, self.rows = [], {}
 
     SEEN, BUFFER, TABLE, METRICS, PRICES, DATABASE = set(), [], {}, Counter(), {}, Database()
-    LAST, HANDLED = None, 0
+    LAST, HANDLED, FLUSHED, ROWS = None, 0, 0, []
 
     async def main(rows, design, seen=None):
-        global LAST, HANDLED
+        global LAST, HANDLED, FLUSHED
         options = {"group_id": "audit" if design == "audits" else "billing", "enable_auto_commit": False}
         options |= {"auto_offset_reset": "earliest", "session_timeout_ms": 6000}
         async with AIOKafkaConsumer("orders", **options) as orders:
@@ -411,6 +411,9 @@ STATEFUL = """
                 if design == "buffers":
                     rows += BUFFER
                     BUFFER.clear()
+                if design == "never empties":
+                    rows += BUFFER[FLUSHED:]
+                    FLUSHED = len(BUFFER)
                 if design == "holds one" and LAST:
                     rows.append(LAST)
                     LAST = None
@@ -418,8 +421,15 @@ STATEFUL = """
                 HANDLED += 1
                 METRICS[design] += 1
                 PRICES[key] = 1
-                if design == "buffers":
+                if design == "crashes once" and HANDLED == 2:
+                    raise KeyError
+                if design in ("buffers", "never empties"):
                     BUFFER.append(key)
+                elif design == "collects" and key not in SEEN:
+                    SEEN.add(key)
+                    ROWS.append(key)
+                elif design == "appends" or (design == "looks up in a global" and key not in ROWS):
+                    ROWS.append(key)
                 elif design == "holds one":
                     LAST = key
                 elif design == "remembers" and key not in SEEN:
@@ -430,7 +440,7 @@ STATEFUL = """
                     rows.append(key)
                 elif design == "upserts":
                     TABLE[key] = 1
-                elif design == "looks up" and key not in rows:
+                elif design in ("looks up", "crashes once") and key not in rows:
                     rows.append(key)
                 elif design == "has transactions":
                     DATABASE.pending.append(key)
@@ -441,11 +451,11 @@ STATEFUL = """
 """
 
 
-def run_stateful(design, moment, other="", rows=None):
-    """Kill a worker that is a function. `other` is the design of another consumer."""
+def run_stateful(design, moment, other="", rows=None, repeats=()):
+    """Kill a worker that is a function. `other` is the design of another consumer, and `repeats` are sent again."""
     module, keys = import_module("store.worker"), [b"1", b"2", b"3", b"4"]
 
-    @simulated(1, {"orders": 2}, seeds=1, profile="fast", faults=[{"kill": "worker", **moment}], **SMALL)
+    @simulated(1, {"orders": 2}, seeds=1, profile="fast", faults=moment and [{"kill": "worker", **moment}], **SMALL)
     async def test(sim, fixture):
         rows = [] if fixture is None else fixture
         assert not rows
@@ -455,10 +465,10 @@ def run_stateful(design, moment, other="", rows=None):
             start(sim, "other", module.main, args=[rows, other, *args[2:]], restart=True)
         await asyncio.sleep(8)
         async with AIOKafkaProducer() as shop:
-            for number, key in enumerate(keys):
+            for number, key in enumerate([*keys, *repeats]):
                 await shop.send_and_wait("orders", b"tea", key, number % 2)
         await asyncio.sleep(25)
-        assert sorted([*rows, *module.TABLE, *module.DATABASE.rows]) == keys
+        assert sorted([*rows, *module.ROWS, *module.TABLE, *module.DATABASE.rows]) == keys
         module.TABLE.clear()
         await asyncio.sleep(1)
 
@@ -476,6 +486,10 @@ FOR_GOOD = {"on": "before-commit 1 of worker"}
     ("design", "moment", "other", "variable"),
     [
         ("buffers", AFTER_COMMIT, "", "BUFFER"),
+        ("never empties", AFTER_COMMIT, "", "BUFFER"),
+        ("collects", BEFORE_COMMIT, "", "SEEN"),
+        ("appends", AFTER_COMMIT, "", ""),
+        ("crashes once", None, "", ""),
         ("holds one", AFTER_COMMIT, "", "LAST"),
         ("remembers", BEFORE_COMMIT, "audits", "SEEN"),
         ("remembers", FOR_GOOD, "remembers", "SEEN"),
@@ -499,3 +513,37 @@ def test_metrics_in_a_global_pass_beside_a_database_in_a_fixture(write):
     rows = []
     run_stateful("looks up", BEFORE_COMMIT, rows=rows)
     assert len(rows) == 4
+
+
+@pytest.mark.thorough
+@pytest.mark.filterwarnings("ignore::fencepost.PartialPass")
+@pytest.mark.parametrize(
+    ("design", "has_peer"), [("remembers", False), ("remembers", True), ("looks up in a global", True)]
+)
+def test_repeated_input_may_be_recognized_only_in_a_global_that_the_test_reads(write, design, has_peer):
+    write(store__worker=STATEFUL)
+    moment, other = (None, design) if has_peer else (AFTER_COMMIT, "")
+    with pytest.raises(Inconclusive, match=r"to store\.worker\.SEEN\.") if design == "remembers" else nullcontext():
+        run_stateful(design, moment, other, repeats=[b"2", b"1", b"4", b"3", b"1", b"2"])
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("definition", "change"),
+    [
+        ("state = asyncio.Queue()", "state.put_nowait(1)"),
+        ("class state: count = 0", "state.count += 1"),
+        ("class Box: __slots__ = ['row']\nstate = Box(); state.row = 0", "state.row = 1"),
+        ("def make(n):\n def add():\n  nonlocal n; n += 1\n return add\nstate = make(0)", "state()"),
+    ],
+)
+def test_saved_variables_restore_data_that_is_in_no_plain_collection(write, definition, change):
+    write(sibling=definition)
+    variables = vars(import_module("sibling"))
+    state, saved = ModuleState([]), SavedVariables([], "sibling.state".__eq__)
+    exec(change, variables)
+    changed = saved.saved_again()
+    saved.restore()
+    assert state.changed_variables() == []
+    changed.restore()
+    assert state.changed_variables() == ["sibling.state"]

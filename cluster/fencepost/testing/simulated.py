@@ -10,6 +10,7 @@ import functools
 import inspect
 import os
 import sys
+from collections import defaultdict
 from collections.abc import Callable, Coroutine, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal, cast
@@ -63,6 +64,8 @@ class Setup:
     """Which parameters pytest is running the test with."""
     tallies: dict[str, FaultTally] = field(default_factory=dict)
     """The hits of `faults=` in each case, over its seeds so far."""
+    databases: defaultdict[str, set[str]] = field(default_factory=lambda: defaultdict(set))
+    """The module variables that each case is known to use as fake databases."""
 
     def numbers(self) -> tuple[int, ...]:
         """Return the seeds to run. Raises ValueError if there are none, because the test would pass without running."""
@@ -89,16 +92,17 @@ def _cluster_parameter(parameters: Sequence[inspect.Parameter]) -> inspect.Param
     return next(iter(named or annotated or own), None)
 
 
-def _conclude(tally: FaultTally, seeds: Sequence[int], new_run: NewRun, choice: FaultChoice) -> BaseException | None:
+def _conclude(tally: FaultTally, setup: Setup, new_run: NewRun, choice: FaultChoice) -> BaseException | None:
     """Return the error for faults that hit nothing on any seed, and warn about what happened on none.
 
     This process may have run only some of the seeds, as under pytest-xdist, so it tries the others until it knows.
     """
     __tracebackhide__ = True
+    seeds, databases = setup.numbers(), setup.databases[setup.case]
     for seed in seeds:
         has_gap = tally.lack_of_hits() is not None or tally.lacks_failed_send or tally.lacks_commit_under_load
         if seed not in tally.seeds and has_gap:
-            run = execute_seed(new_run, seed, choice).run  # that seed's own test reports a failure
+            run = execute_seed(new_run, seed, choice, databases).run  # that seed's own test reports a failure
             assert run.faults is not None
             tally.add(seed, run.faults)
     error = tally.lack_of_hits()
@@ -125,7 +129,7 @@ def _run_seed(
     """
     __tracebackhide__ = True
     new_run = functools.partial(SimulatedRun, test, document)
-    run, error, doubt, warnings = execute_seed(new_run, seed, choice)
+    run, error, doubt, warnings = execute_seed(new_run, seed, choice, setup.databases[setup.case])
     if run.has_only_missed_violations and "timer-phases" not in document:
         # As in a scenario, an expected violation may need an exact race. A test states it only while it runs.
         return _run_seed(setup, test, document | {"timer-phases": "fixed"}, seed, choice)
@@ -140,7 +144,7 @@ def _run_seed(
             warn_of_limits(player, has_checks=run.has_checks)
             error = spared_application(player, choice)
         if error is None and seed == setup.numbers()[-1]:
-            error = _conclude(tally, setup.numbers(), new_run, choice)
+            error = _conclude(tally, setup, new_run, choice)
     run.write_requested_reports()
     if error is not None:
         setup.failed_run = run
@@ -217,6 +221,7 @@ def simulated(
             call.__module__ = test.__module__
             if fencepost_seed is None:
                 setup.tallies.pop(setup.case, None)
+                setup.databases.pop(setup.case, None)
             doubt = None
             for seed in setup.numbers() if fencepost_seed is None else (fencepost_seed,):
                 with collection_postponed():

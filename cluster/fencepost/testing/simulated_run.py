@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import re
-from collections.abc import Callable, Coroutine, Iterator
+from collections.abc import Callable, Collection, Coroutine, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
@@ -41,6 +41,7 @@ from fencepost.testing.goals.in_simulation import commit_order_warnings
 from fencepost.testing.html_report import with_failure, write_report
 from fencepost.testing.processes.forgetting import Suspect
 from fencepost.testing.processes.held_records import HeldRecords
+from fencepost.testing.processes.isolation import Isolation
 from fencepost.testing.processes.localhost import route_localhost
 from fencepost.testing.processes.module_state import SavedVariables
 from fencepost.testing.processes.supervisor import ClientSupervisor
@@ -68,9 +69,14 @@ class SimulatedRun:
         seed: int,
         faults: FaultChoice | None = None,
         *,
-        forgotten: Suspect | None = None,
+        control: Suspect | Isolation | None = None,
+        timeout_s: float | None = None,
     ) -> None:
-        self._forgotten = forgotten
+        self._control, self._timeout_s = control, timeout_s
+        self.test_s = 0.0
+        """The virtual time that the test took."""
+        self.shared_variables: set[str] = set()
+        """The module variables in which one process could see what another had written."""
         self._initial_fixtures = self._saved_fixtures(test)
         self._histories = SimulatedHistories(self._emit)
         self._work = WorkTracker(self._histories.options)
@@ -115,11 +121,10 @@ class SimulatedRun:
     @property
     def warnings(self) -> list[str]:
         """What to warn about if the run has passed."""
-        if self._supervisor is None or self._sim is None or self._lab is None:
+        if self._sim is None or self._lab is None:
             return []
         remarks = [remark for remark in self._run.result.run_remarks if remark.limits_the_pass] if self._run else []
         return [
-            *self._supervisor.warnings.values(),
             *self._work.warnings(),
             *commit_order_warnings(self._lab, self._began_us, self._sim.verified_groups),
             *short_faults.in_simulation((remark.duration for remark in remarks if remark.duration), self._sim.injected),
@@ -130,6 +135,12 @@ class SimulatedRun:
     def suspects(self) -> list[Suspect]:
         """The module state of ended processes on which the result may depend."""
         return list(self._supervisor.forgetting.suspects.values()) if self._supervisor else []
+
+    def isolation(self, variables: Collection[str], *, by_program: bool = False) -> Isolation:
+        """Describe a control run in which each process, or each program, has its own copy of some variables."""
+        assert self._supervisor is not None
+        programs = self._supervisor.forgetting.programs if by_program else None
+        return Isolation(variables, programs, self._supervisor.own_exits)
 
     @contextmanager
     def initial_state(self) -> Iterator[None]:
@@ -148,7 +159,8 @@ class SimulatedRun:
 
     @staticmethod
     def _saved_fixtures(test: Test) -> SavedVariables:
-        return SavedVariables([test.__module__], only=test)
+        module = test.__module__
+        return SavedVariables([module], lambda name: name.rpartition(".")[0] == module, added=test)
 
     @property
     def has_checks(self) -> bool:
@@ -226,7 +238,7 @@ class SimulatedRun:
         lab.target.subscribe(timeline.on_event)
         self._lab, self._began_us = lab, lab.target.now_us()
         feeds = Feeds(lab, self._work, self._seed, has_faults=self.faults is not None)
-        self._supervisor = ClientSupervisor(lab, self._held, self._test.__module__, self._forgotten)
+        self._supervisor = ClientSupervisor(lab, self._held, self._test.__module__, self._control)
         if self.faults is not None:
             self.faults.start(lab, feeds, self._supervisor)
         self._work.start(lab)  # after the faults, which number a commit before a kill is aimed at it
@@ -240,7 +252,8 @@ class SimulatedRun:
         async def main() -> None:
             nonlocal outcome
             try:
-                await self._test(sim)
+                async with asyncio.timeout(self._timeout_s):
+                    await self._test(sim)
                 await asyncio.sleep(0)  # let newly created tasks start
                 await _await_undecided_counts(sim)
                 outcome = sim.unawaited.take_error()
@@ -250,6 +263,8 @@ class SimulatedRun:
                 outcome = error
 
         await lab.client(APPLICATION, main, controllable=False)
+        self.test_s = (lab.target.now_us() - self._began_us) / US_PER_SECOND
+        self.shared_variables = self._supervisor.shared_variables()
         await asyncio.sleep(0)  # a task may have crashed in the test's last step
         if unsent := feeds.close():
             if outcome is None:

@@ -9,5 +9,6 @@ They all run in the test's interpreter. These modules give each one what an oper
     process_calls   its own signals and tasks
     localhost       the default address of Kafka
 
-Two others examine a process when it ends: `held_records` and `module_state`.
+Two others examine a process when it ends: `held_records` and `module_state`. In control runs, `isolation` and
+`forgetting` take module state away from a program that is given as a function.
 """

@@ -6,13 +6,14 @@ A module variable may be a fake database or the memory of a process, and it can 
     It is a buffer that another process empties.     The suspect is all that the process added.
 
 The first run finds the suspects. For each, a control run undoes those additions. A fake database is filled again, but a
-set that suppresses duplicates lets them through, and a buffer loses its records.
+set that suppresses duplicates lets them through, and a buffer loses its records. This is needed only for a variable
+that the test uses too. `isolation` covers the others.
 """
 
 from __future__ import annotations
 
 from collections import Counter, deque
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Hashable, Iterator
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, NamedTuple
@@ -35,6 +36,7 @@ class Suspect(NamedTuple):
 
 @dataclass(slots=True)
 class _Machine:
+    function: Hashable
     groups: set[str] = field(default_factory=set)
     is_running: bool = True
     left_variables: Collection[str] = ()
@@ -50,10 +52,12 @@ class _Poll(NamedTuple):
 
 
 class Forgetting:
-    """Follows the processes of one run. Without a suspect to forget, it only collects `suspects`."""
+    """Follows the processes of one run. Without a suspect to forget, it only collects `suspects` and `inherited`."""
 
     def __init__(self, forgotten: Suspect | None) -> None:
         self.suspects: dict[str, Suspect] = {}
+        self.inherited: set[str] = set()
+        """The variables that a process had changed when it ended, if another process could see them."""
         self._forgotten = forgotten
         self._machines: dict[str, _Machine] = {}
         self._groups: dict[str, str] = {}
@@ -67,10 +71,16 @@ class Forgetting:
         self._tracked: Places | None = None
         self._before: list[tuple[Place, object, list[Any]]] = []
 
-    def on_start(self, name: str, now_us: int) -> None:
+    @property
+    def programs(self) -> dict[str, Hashable]:
+        """By machine, what identifies its program. A test may wrap one consumer in several functions."""
+        return {name: frozenset(machine.groups) or machine.function for name, machine in self._machines.items()}
+
+    def on_start(self, name: str, function: Hashable, now_us: int) -> None:
         """Note that a machine starts a process that shares the test's modules."""
-        machine = self._machines.setdefault(name, _Machine())
+        machine = self._machines.setdefault(name, _Machine(function))
         machine.is_running = True
+        self.inherited.update(*(other.left_variables for other in self._machines.values()))
         self.before_step(name)
         self._forget(machine, now_us)
 
@@ -87,6 +97,8 @@ class Forgetting:
         """Note the variables that an ending process has changed."""
         machine = self._machines[name]
         machine.is_running, machine.left_variables = False, changed
+        if any(other.is_running for other in self._machines.values()):
+            self.inherited.update(changed)
         self._log_changes()
         for variable in changed:
             for path, place in places.walk(variable):

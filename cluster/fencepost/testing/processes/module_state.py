@@ -15,7 +15,8 @@ import io
 import queue
 import sys
 from collections import deque
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from copy import copy
 from dataclasses import is_dataclass
 from enum import Enum
 from itertools import chain, islice
@@ -37,7 +38,7 @@ ABSENT = object()
 class _Modules:
     """The application's modules. `entry_modules` are those of the test and of the function."""
 
-    def __init__(self, entry_modules: Collection[str]) -> None:
+    def __init__(self, entry_modules: Sequence[str]) -> None:
         self.entry_modules = entry_modules
         self._modules = self._find()
         self._visited: set[int] = set()
@@ -50,6 +51,19 @@ class _Modules:
 
     def _is_other_test(self, name: str) -> bool:
         return name.rpartition(".")[2].startswith("test_") and name not in self.entry_modules
+
+    def _variables(self) -> dict[str, Place]:
+        """Return the variables by name. The test's come last, because it may import those of the application."""
+        modules = sorted(self._modules, key=lambda module: (module in self.entry_modules[:1], module))
+        return {
+            f"{module}.{name}": Place(module_variables(module), name)
+            for module in modules
+            for name in _without_special(module_variables(module))
+        }
+
+    def _identities(self, values: Iterable[object]) -> set[int]:
+        """Return the IDs of the values that can change."""
+        return {id(value) for value in values if self._has_own_attributes(value) or collection_in(value) is not None}
 
     def _has_own_attributes(self, value: object) -> bool:
         kind = type(value)
@@ -82,7 +96,7 @@ class _Modules:
 class ModuleState(_Modules):
     """The variables of the application's modules now."""
 
-    def __init__(self, entry_modules: Collection[str]) -> None:
+    def __init__(self, entry_modules: Sequence[str]) -> None:
         super().__init__(entry_modules)
         self._summaries = self._read()
 
@@ -95,10 +109,9 @@ class ModuleState(_Modules):
     def _read(self) -> dict[str, object]:
         self._visited = set()
         summaries = {}
-        for module in sorted(self._modules):
-            for name, value in _without_special(module_variables(module)).items():
-                if summary := self._summary(value, _DEPTH_MAX):
-                    summaries[f"{module}.{name}"] = summary
+        for name, place in self._variables().items():
+            if summary := self._summary(place.value, _DEPTH_MAX):
+                summaries[name] = summary
         return summaries
 
     def _summary(self, value: Any, depth: int) -> object:
@@ -121,38 +134,62 @@ class ModuleState(_Modules):
 class SavedVariables(_Modules):
     """Can return the variables that hold data to their present state. Objects keep their identity."""
 
-    def __init__(self, entry_modules: Collection[str], only: object = None) -> None:
-        """With `only`, it saves the data in that object instead."""
+    def __init__(
+        self,
+        entry_modules: Sequence[str],
+        includes: Callable[[str], bool] = bool,
+        *,
+        added: object = None,
+        omitted: Iterable[object] = (),
+    ) -> None:
+        """Save the variables whose names it `includes` and the data in `added`, but not the `omitted` objects."""
         super().__init__(entry_modules)
-        self._values: list[tuple[dict[str, Any], str, object]] = []
+        self._visited = self._identities(omitted)
+        self._values = [(place, place.value) for name, place in self._variables().items() if includes(name)]
+        self._attributes: list[tuple[object, str, object]] = []
         self._items: list[tuple[Any, list[Any]]] = []
-        if only is not None:
-            self._save(only, _DEPTH_MAX + _CLOSURE_DEPTH)
-            return
-        for module in sorted(self._modules):
-            variables = module_variables(module)
-            for name, value in _without_special(variables).items():
-                self._values.append((variables, name, value))
-                self._save(value, _DEPTH_MAX)
+        self._save(added, _DEPTH_MAX + _CLOSURE_DEPTH)
+        for _, value in self._values:
+            self._save(value, _DEPTH_MAX)
 
     def _save(self, value: Any, depth: int) -> None:
         if not depth or id(value) in self._visited:
             return
         self._visited.add(id(value))
-        kind = type(value)
-        if issubclass(kind, dict):
-            self._items.append((value, list(value.items())))
-        elif issubclass(kind, list | set | deque | bytearray):
-            self._items.append((value, list(value)))
+        if (collection := collection_in(value)) is not None:
+            self._items.append((collection, _items_of(collection)))
         elif self._has_own_attributes(value):
             self._save(getattr(value, "__dict__", None), depth)
+        self._attributes += [(value, name, _attribute(value, name)) for name in self._other_attributes(value)]
         for part in list(islice(self._contents(value)[1], _ITEMS_MAX)):
             self._save(part, depth - 1)
 
+    def _other_attributes(self, value: Any) -> list[str]:
+        """Name the attributes that are in no dictionary which could be restored: those of classes, slots and cells."""
+        kind = type(value)
+        if kind is CellType:
+            return ["cell_contents"]
+        if issubclass(kind, type) and value.__module__ in self._modules:
+            members = _without_special(vars(value))
+            return [name for name, member in members.items() if not hasattr(type(member), "__get__")]
+        return _slots(kind) if self._has_own_attributes(value) else []
+
+    def saved_again(self) -> SavedVariables:
+        """Return the present state of the same variables and objects."""
+        now = copy(self)
+        now._values = [(place, place.value) for place, _ in self._values]
+        now._attributes = [(owner, name, _attribute(owner, name)) for owner, name, _ in self._attributes]
+        now._items = [(collection, _items_of(collection)) for collection, _ in self._items]
+        return now
+
     def restore(self) -> None:
         """Undo the changes since."""
-        for variables, name, value in self._values:
-            variables[name] = value
+        for place, value in self._values:
+            if value is not ABSENT:
+                place.owner[place.key] = value
+        for owner, name, value in self._attributes:
+            if value is not ABSENT and value is not _attribute(owner, name):
+                setattr(owner, name, value)
         for collection, items in self._items:
             collection.clear()
             if isinstance(collection, dict):
@@ -190,32 +227,25 @@ class Place(NamedTuple):
 
     def items(self) -> list[Any]:
         """Return a copy of its collection's items."""
-        collection = collection_in(self.value) or ()
-        return list(collection.items() if isinstance(collection, dict) else collection)
+        return _items_of(collection_in(self.value) or ())
 
 
 class Places(_Modules):
     """The places in the application's modules, without those in the `arguments` that are meant to survive a kill."""
 
-    def __init__(self, entry_modules: Collection[str], arguments: Iterable[object]) -> None:
+    def __init__(self, entry_modules: Sequence[str], arguments: Iterable[object]) -> None:
         super().__init__(entry_modules)
-        mutable = (value for value in arguments if self._has_own_attributes(value) or collection_in(value) is not None)
-        self._arguments = set(map(id, mutable))
-        self._variables = {
-            f"{module}.{name}": Place(module_variables(module), name)
-            for module in sorted(self._modules)
-            for name in _without_special(module_variables(module))
-        }
-        self._starts: dict[str, list[tuple[str, Place]]] = {"": list(self._variables.items())}
+        self._arguments = self._identities(arguments)
+        self._starts: dict[str, list[tuple[str, Place]]] = {"": list(self._variables().items())}
 
     def walk(self, path: str = "") -> Iterator[tuple[str, Place]]:
         """Yield each place with its path, or only the place with this path and those in it."""
         if path not in self._starts:
-            self._starts[path] = [(name, place) for name, place in self._variables.items() if _is_within(path, name)]
+            self._starts[path] = [(name, place) for name, place in self._starts[""] if is_within(path, name)]
         self._visited = set()
         for name, place in self._starts[path]:
             places = self._walk(name, place, _DEPTH_MAX)
-            yield from (found for found in places if not path or _is_within(found[0], path))
+            yield from (found for found in places if not path or is_within(found[0], path))
 
     def _walk(self, path: str, place: Place, depth: int) -> Iterator[tuple[str, Place]]:
         value = place.value
@@ -235,7 +265,8 @@ class Places(_Modules):
             yield from self._walk(f"{path}[{key!r}]", Place(members, key), depth - 1)
 
 
-def _is_within(path: str, outer: str) -> bool:
+def is_within(path: str, outer: str) -> bool:
+    """Whether a path names a place, or one in it."""
     return path == outer or path.startswith(f"{outer}[")
 
 
@@ -275,6 +306,20 @@ def _function_state(function: FunctionType) -> list[object]:
     return [*defaults, *(function.__closure__ or ()), *_without_special(vars(function)).values()]
 
 
+def _items_of(collection: Collection[Any]) -> list[Any]:
+    return list(collection.items() if isinstance(collection, dict) else collection)
+
+
+def _attribute(owner: object, name: str) -> object:
+    if type(owner) is CellType:
+        return next(iter(gc.get_referents(owner)), ABSENT)  # an empty cell has no referent
+    return getattr(owner, name, ABSENT)
+
+
+def _slots(kind: type) -> list[str]:
+    return [name for name, member in vars(kind).items() if type(member) is MemberDescriptorType]
+
+
 def _attributes(instance: object) -> list[object]:
-    slots = [name for name, member in vars(type(instance)).items() if type(member) is MemberDescriptorType]
+    slots = _slots(type(instance))
     return [*getattr(instance, "__dict__", {}).values(), *(getattr(instance, name, None) for name in slots)]

@@ -5,12 +5,12 @@ from __future__ import annotations
 import asyncio
 import signal
 from collections import Counter
-from collections.abc import Awaitable, Callable
+from collections.abc import Coroutine, Sequence
 from contextvars import copy_context
 from dataclasses import dataclass
 from functools import partial
 from traceback import format_exception, walk_tb
-from typing import Literal, NoReturn
+from typing import Any, Literal, NoReturn
 
 from fencepost.analysis.cluster.wording import count
 from fencepost.base.own_clients import LAB
@@ -24,8 +24,9 @@ from fencepost.runtime.sim.machines import PROCESS, Process
 from fencepost.scenario import Lab
 from fencepost.testing.processes.forgetting import Forgetting, Suspect
 from fencepost.testing.processes.held_records import HeldRecords
+from fencepost.testing.processes.isolation import Copies, Isolation
 from fencepost.testing.processes.module_state import ModuleState, Places, SavedVariables, names_used_by
-from fencepost.testing.processes.namespace import Namespaces
+from fencepost.testing.processes.namespace import Namespace, Namespaces
 from fencepost.testing.processes.own_code import package_of
 from fencepost.testing.processes.program import InvalidProgram, Program
 
@@ -40,7 +41,7 @@ class Service:
     """One call of `sim.client`. If `main` is a function, `module` defines it."""
 
     name: str
-    main: Program | Callable[[], Awaitable[object]]
+    main: Program | partial[Coroutine[Any, Any, None]]
     restart: Restart
     module: str = ""
     scale_out: bool | None = None
@@ -48,12 +49,21 @@ class Service:
     is_restarting: bool = False
     state_at_first_record: ModuleState | None = None
 
+    @property
+    def arguments(self) -> Sequence[object]:
+        """The objects that a function is given, which are meant to survive a kill."""
+        return [*self.main.args, *self.main.keywords.values()] if isinstance(self.main, partial) else []
+
 
 class ClientSupervisor:
     """The processes of one run. Create it on the lab's machine. Without a `test_module`, module state is ignored."""
 
     def __init__(
-        self, lab: Lab, held: HeldRecords | None = None, test_module: str = "", forgotten: Suspect | None = None
+        self,
+        lab: Lab,
+        held: HeldRecords | None = None,
+        test_module: str = "",
+        control: Suspect | Isolation | None = None,
     ) -> None:
         loop = asyncio.get_running_loop()
         assert isinstance(loop, SimLoop)
@@ -62,24 +72,26 @@ class ClientSupervisor:
         self._test_module = test_module
         self._services: dict[str, Service] = {}
         self._added_instances: list[asyncio.Task[None]] = []
-        self._left_in_modules: dict[str, str] = {}
-        """By machine: the warning about the variables that an ended process had changed."""
         self.exits_with_state: dict[int, str] = {}
         """By the time of each exit that left variables in modules: their names, and the remedy."""
         self.initial_variables: SavedVariables | None = None
-        self.forgetting = Forgetting(forgotten)
-        self._loop.looks_up_processes |= forgotten is not None
+        self.own_exits = 0
+        """How many processes of functions have ended without a fault."""
+        self.forgetting = Forgetting(control if isinstance(control, Suspect) else None)
+        self._copies = Copies(control if isinstance(control, Isolation) else Isolation(()))
+        self._loop.looks_up_processes |= control is not None
         self.namespaces = Namespaces()
         self.fatal_errors: list[BaseException] = []
         self.unhandled_crashes: list[tuple[str, BaseException]] = []
         """Those of the fatal errors that no caller of `sim.client` has received, each with a label."""
         self.handled_crashes: dict[Process, BaseException] = {}
-        self.warnings: dict[str, str] = {}
-        """By machine: why a pass shows less than it seems to."""
         lab.target.subscribe(self._on_event)
 
     async def run(self, service: Service) -> None:
         """Be the main task of one process of a service."""
+        earlier = self._services.get(service.name)
+        if earlier is not None and earlier.state_at_first_record is not None:  # the test itself starts it again
+            self._examine_modules(earlier, is_fault=False)
         process = service.process = current_process()
         self._services[service.name] = service
         process.before_step = partial(self.before_step, service.name)
@@ -91,8 +103,9 @@ class ClientSupervisor:
             if isinstance(service.main, Program):
                 await self._run_program(service, service.main)
             else:
-                self._warn_of_module_state(service.name)
-                self.forgetting.on_start(service.name, self._lab.target.now_us())
+                function = getattr(service.main.func, "__qualname__", service.name)
+                self.forgetting.on_start(service.name, function, self._lab.target.now_us())
+                self._copies.on_start(service.name)
                 await service.main()
         except (asyncio.CancelledError, GeneratorExit):
             raise
@@ -106,10 +119,11 @@ class ClientSupervisor:
         else:
             self._on_exit(service, process, 0)
 
-    def before_step(self, machine: str = "") -> None:
-        """Prepare a step of the test, or of a machine that shares its modules."""
-        self.namespaces.switch()
+    def before_step(self, machine: str = "", namespace: Namespace | None = None) -> None:
+        """Prepare a step of the test or of a machine. A program that is given by name has its own `namespace`."""
+        self.namespaces.switch(namespace)
         self.forgetting.before_step(machine)
+        self._copies.before_step(machine)
 
     def scales_out(self, name: str) -> bool | None:
         """Whether a machine's program may run twice, or None if the test does not say."""
@@ -144,7 +158,7 @@ class ClientSupervisor:
 
         process.on_system_exit = on_system_exit
         process.on_unhandled_signal = partial(self._on_unhandled_signal, service, process)
-        process.before_step = partial(self.namespaces.switch, program.new_namespace())
+        process.before_step = partial(self.before_step, service.name, program.new_namespace())
         self._loop.looks_up_processes = True
         process.before_step()
         try:
@@ -171,7 +185,7 @@ class ClientSupervisor:
         if not service.restart and not isinstance(service.main, Program):
             return
         control = self._lab.client_control(service.name)
-        self._examine(service)
+        self._examine(service, is_fault=control.is_stopping)
         self._lab.target.emit(LAB, ProgramExited(service.name, status, requested=control.is_stopping))
         is_restart_due = service.restart == "always" or (service.restart and status != 0)
         if is_restart_due and not control.is_stopping:
@@ -185,24 +199,35 @@ class ClientSupervisor:
         if type(event) in (RecordsPolled, SendCalled):
             self._on_record(current_process().name)
         elif type(event) is ClientFaulted and event.state in CLIENT_EXITS and event.client in self._services:
-            self._examine(self._services[event.client])
+            self._examine(self._services[event.client], is_fault=True)
 
     def _on_record(self, machine: str) -> None:
         service = self._services.get(machine)
         if service is None or isinstance(service.main, Program):
             return
-        for ended in self._left_in_modules:
-            self._warn_of_module_state(ended)
-        if service.state_at_first_record is None and self._test_module:
-            service.state_at_first_record = ModuleState([self._test_module, service.module])
-            if self.initial_variables is None:
-                self.initial_variables = SavedVariables(service.state_at_first_record.entry_modules)
-            self.forgetting.on_first_record(self._places(service))
+        if service.state_at_first_record is not None or not self._test_module:
+            return
+        state = service.state_at_first_record = ModuleState([self._test_module, service.module])
+        if self.initial_variables is None:
+            self.initial_variables = SavedVariables(state.entry_modules)
+            if copied := self._copies.variables:
+                arguments = [argument for each in self._services.values() for argument in each.arguments]
+                self._copies.begin(SavedVariables(state.entry_modules, copied.__contains__, omitted=arguments))
+        self.forgetting.on_first_record(self._places(service))
+
+    def shared_variables(self) -> set[str]:
+        """Return the module variables that a process has changed, and that a successor or a running peer could see."""
+        self.before_step()
+        variables, programs = set(self.forgetting.inherited), self.forgetting.programs
+        instances = Counter(programs.values())
+        for name, program in programs.items():
+            service = self._services[name]
+            if instances[program] > 1 and (state := service.state_at_first_record):
+                variables.update(self._own_variables(service, state.changed_variables()))
+        return variables
 
     def _places(self, service: Service) -> Places:
-        main = service.main
-        arguments = [*main.args, *main.keywords.values()] if isinstance(main, partial) else []
-        return Places([self._test_module, service.module], arguments)
+        return Places([self._test_module, service.module], service.arguments)
 
     def _own_variables(self, service: Service, changed: list[str]) -> list[str]:
         """Omit the variables of the test's module that a service's function does not name."""
@@ -210,33 +235,32 @@ class ClientSupervisor:
         prefix = f"{self._test_module}."
         return [name for name in changed if not name.startswith(prefix) or name.removeprefix(prefix) in used]
 
-    def _examine(self, service: Service) -> None:
+    def _examine(self, service: Service, *, is_fault: bool) -> None:
         """Record what an ending process had in its handlers, and what it leaves in modules."""
         process, service.process = service.process, None
         if process is None:
             return
         for held in self._held.at_exit(process, self._loop.unfinished_tasks(process)):
             self._lab.target.emit(LAB, held)
-        state, service.state_at_first_record = service.state_at_first_record, None
-        if state is not None:
-            self.namespaces.switch()
-            changed = state.changed_variables()
-            own = self._own_variables(service, changed)
-            self.forgetting.on_exit(service.name, self._places(service), own, self._lab.target.now_us())
-            if changed:
-                self._loop.looks_up_processes = True
-                variables = ", ".join(changed[:_VARIABLES_SHOWN_MAX])
-                text = (
-                    f"Module state outlived a process of {service.name}: {variables}. A restart without any of "
-                    f'it was not tried. Start it by name, as in sim.client("{service.name}", "shop.worker:main"), and '
-                    "pass state that should survive with args=[...]"
-                )
-                self._left_in_modules[service.name] = self.exits_with_state[self._lab.target.now_us()] = text
+        if not isinstance(service.main, Program):
+            self._examine_modules(service, is_fault=is_fault)
 
-    def _warn_of_module_state(self, machine: str) -> None:
-        """Warn about what an ended process left in modules, now that another one can use it."""
-        if machine in self._left_in_modules:
-            self.warnings.setdefault(machine, f"{self._left_in_modules[machine]}.")
+    def _examine_modules(self, service: Service, *, is_fault: bool) -> None:
+        self.own_exits += not is_fault
+        self._copies.on_exit(service.name, is_fault=is_fault)
+        state, service.state_at_first_record = service.state_at_first_record, None
+        if state is None:
+            return
+        self.namespaces.switch()
+        changed, now_us = state.changed_variables(), self._lab.target.now_us()
+        self.forgetting.on_exit(service.name, self._places(service), self._own_variables(service, changed), now_us)
+        if changed:
+            self._loop.looks_up_processes = True
+            self.exits_with_state[now_us] = (
+                f"Module state outlived a process of {service.name}: {', '.join(changed[:_VARIABLES_SHOWN_MAX])}. "
+                f'Start it by name, as in sim.client("{service.name}", "shop.worker:main"), and pass state that '
+                "should survive with args=[...]"
+            )
 
     def crash_notes(self) -> list[str]:
         """Describe the last crash of each machine that was restarted, because it may explain a failure."""

@@ -21,25 +21,30 @@ The next run plays no schedule. In these cases, the seed is inconclusive even if
     A rejected write broke a producer.   aiokafka does not reuse the batch's sequence numbers, so brokers reject all its
                                          later writes. That cannot happen to a first batch, so only those fail next.
 
-A run that passes is inconclusive if it fails without the module state that a killed process left behind.
+A run that passes is inconclusive if it fails once a process cannot see the module state of another.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection
 from dataclasses import replace
+from functools import cache
 from typing import NamedTuple, Protocol
 
 from aiokafka.errors import KafkaConnectionError, KafkaError
 
+from fencepost.analysis.cluster.wording import listed
 from fencepost.testing.expectations import CheckFailed, Inconclusive
 from fencepost.testing.processes.forgetting import Suspect
+from fencepost.testing.processes.isolation import Isolation
+from fencepost.testing.processes.module_state import is_within
 from fencepost.testing.random_faults.argument import FaultChoice
 from fencepost.testing.random_faults.shrinking import failure_signature
 from fencepost.testing.schedules.selection import IDLE_KILL, INPUT_GAPS, LONG_SCHEDULES, LONG_WAIT_S
 from fencepost.testing.simulated_run import SimulatedRun
 
 _DRAWS_MAX = 5
+_CONTROL_MARGIN_S = 300
 
 _ENDED = (
     "A failed send ended the application, so its recovery was not tested. "
@@ -70,9 +75,9 @@ _START_BY_NAME = (
     'Start it by name, as in sim.client("worker", "shop.worker:main"), and pass state that should survive with '
     "args=[...]."
 )
-_MODULE_STATE = "The test fails ({}) without what an ended process added to {}. A real process would lose that. "
+_MODULE_STATE = "The test fails ({}) without what another process added to {}. A real process would not see that. "
 _NOT_REPEATABLE = (
-    "The result may depend on what an ended process left in {1}. Another run would show that, but the test fails when "
+    "The result may depend on what another process left in {1}. Another run would show that, but the test fails when "
     "it is repeated with the same fixtures ({0}). Create the application's database in the test. Otherwise: "
 )
 _STALE_METADATA = (
@@ -91,8 +96,16 @@ _BROKEN_PRODUCER = (
 class NewRun(Protocol):
     """Creates a run of one test."""
 
-    def __call__(self, seed: int, faults: FaultChoice | None, /, *, forgotten: Suspect | None = None) -> SimulatedRun:
-        """`forgotten` is the module state that a process loses when it ends."""
+    def __call__(
+        self,
+        seed: int,
+        faults: FaultChoice | None,
+        /,
+        *,
+        control: Suspect | Isolation | None = None,
+        timeout_s: float | None = None,
+    ) -> SimulatedRun:
+        """`control` is the module state that processes do not share."""
 
 
 class SeedOutcome(NamedTuple):
@@ -104,8 +117,11 @@ class SeedOutcome(NamedTuple):
     warnings: list[str]
 
 
-def execute_seed(new_run: NewRun, seed: int, choice: FaultChoice | None) -> SeedOutcome:
-    """Run one seed until it passes, or has a failure that stands."""
+def execute_seed(new_run: NewRun, seed: int, choice: FaultChoice | None, databases: set[str]) -> SeedOutcome:
+    """Run one seed until it passes, or has a failure that stands.
+
+    `databases` are the module variables that other seeds have shown to be fake databases. This seed may add some.
+    """
     warnings, doubt = [], None
     while True:
         run = new_run(seed, choice)
@@ -156,23 +172,41 @@ def execute_seed(new_run: NewRun, seed: int, choice: FaultChoice | None) -> Seed
         if playback is not None:
             choice = replace(choice, schedule="", abandoned=((playback.schedule.name, reason),))
     if error is None and doubt is None:
-        doubt = _reliance_on_module_state(run, new_run, seed, choice)
+        doubt = _reliance_on_module_state(run, new_run, seed, choice, databases)
     return SeedOutcome(run, error, doubt, [*warnings, *run.warnings])
 
 
 def _reliance_on_module_state(
-    run: SimulatedRun, new_run: NewRun, seed: int, choice: FaultChoice | None
+    run: SimulatedRun, new_run: NewRun, seed: int, choice: FaultChoice | None, databases: set[str]
 ) -> Inconclusive | None:
-    """Return a doubt if a test passed only because of what an ended process left in a module variable."""
+    """Return a doubt if a test passed only because of what one process left for another in a module variable."""
+    timeout_s = 2 * run.test_s + _CONTROL_MARGIN_S  # a test may wait forever for what a control run withholds
 
-    def failure(forgotten: Suspect | None) -> BaseException | None:
+    def failure(control: Suspect | Isolation | None) -> BaseException | None:
         with run.initial_state():
-            return new_run(seed, choice, forgotten=forgotten).execute()
+            return new_run(seed, choice, control=control, timeout_s=timeout_s).execute()
 
+    is_repeatable = cache(lambda: failure(None) is None)
+
+    def doubt(error: BaseException, variables: str) -> Inconclusive:
+        text = _MODULE_STATE if is_repeatable() else _NOT_REPEATABLE
+        return Inconclusive(text.format(_headline(error), variables) + _START_BY_NAME)
+
+    memory = sorted(run.shared_variables - databases)
+    error = failure(run.isolation(memory)) if memory else None
+    if error is not None and is_repeatable():
+        used = {variable for variable in memory if failure(run.isolation([variable], by_program=True))}
+        databases |= used
+        if used:
+            memory = [variable for variable in memory if variable not in used]
+            error = failure(run.isolation(memory)) if memory else None
+    if error is not None:
+        needed = (variable for variable in memory if is_repeatable() and failure(run.isolation([variable])))
+        return doubt(error, next(needed, listed(memory)))
     for suspect in run.suspects:
-        if error := failure(suspect):
-            text = _MODULE_STATE if failure(None) is None else _NOT_REPEATABLE
-            return Inconclusive(text.format(_headline(error), suspect.path) + _START_BY_NAME)
+        is_cleared = any(is_within(suspect.path, variable) for variable in memory)
+        if not is_cleared and (error := failure(suspect)):
+            return doubt(error, suspect.path)
     return None
 
 
