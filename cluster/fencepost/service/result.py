@@ -106,11 +106,14 @@ class ServiceFinding:
     histories: tuple[InputTimeline, ...] = ()
     """The timelines of the first inputs. JSON results and recordings have this name."""
 
+    doubt: str = ""
+    """What a warning may mean, if it breaks the contract in a way that only the user can accept."""
+
     def to_json(self) -> dict[str, Any]:
         """Return the finding's object in a JSON result."""
         fields = SERVICE_FIELDS.object_of(self)
         fields["cause"]["look_for"] = self.cause.look_for
-        return fields
+        return fields | ({"doubt": self.doubt} if self.doubt else {})
 
 
 class CheckAnswer(NamedTuple):
@@ -272,8 +275,9 @@ class ServiceResult:
     @property
     def possible_failure(self) -> str:
         """If the result only has warnings, what one of them may mean for the guarantee. Otherwise an empty string."""
-        warnings = [(finding.kind, finding.cause.code) for finding in self.findings if finding.severity == "warn"]
-        return next(filter(None, map(_POSSIBLE_FAILURES.get, warnings)), "") if self.status == "warn" else ""
+        warnings = (finding for finding in self.findings if finding.severity == "warn")
+        doubts = (_POSSIBLE_FAILURES.get((warning.kind, warning.cause.code), warning.doubt) for warning in warnings)
+        return next(filter(None, doubts), "") if self.status == "warn" else ""
 
     @property
     def summary(self) -> str:

@@ -12,6 +12,7 @@ from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.output_numbers import named_numbers
 from fencepost.service.recording.records import RecordFormat, ServiceRecord, choose_first_id
 from fencepost.service.recording.tracker import InputTracker, TrackedInput
+from fencepost.service.result import ServiceResult
 from fencepost.service.verdict.like_baseline.running_totals import total_findings
 from fencepost.service.verdict.like_baseline.total_learning import TotalLearner
 
@@ -176,6 +177,13 @@ def test_drop_without_a_cause_or_of_a_total_of_whole_partitions_is_a_warning(gro
     tracker = processed([*range(50), RESET, *range(50, 100)], groups=groups)
     assert check(tracker, {"groups": groups}, events) == [("warn", cause)]
     assert check(tracker, {"groups": groups}, events, compare="ids") == []
+
+
+@pytest.mark.parametrize(("guarantee", "doubt"), [("at-least-once", "may have wrong values"), ("at-most-once", "")])
+def test_total_that_may_reset_by_design_is_no_pass_unless_input_may_be_lost(guarantee, doubt):
+    tracker = processed([*range(50), RESET, *range(50, 100)], groups=1)
+    result = ServiceResult(tuple(findings(tracker, {"groups": 1}, RESTARTED, guarantee=guarantee)))
+    assert (result.status, result.possible_failure) == ("warn", doubt)
 
 
 def test_total_that_a_restart_resets_fails_for_a_service_with_a_feed():

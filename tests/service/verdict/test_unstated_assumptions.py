@@ -1,10 +1,14 @@
 """A service fails, or lacks a verdict, only for what its user has stated."""
 
+import msgspec
 import pytest
 from tests.service.simulated_services import simulate
 
 from fencepost.base.trace.clients import OffsetListed, ProduceCompleted
 from fencepost.base.trace.events import Traced
+from fencepost.scenario.language.programs.program import Verify
+from fencepost.service.result import Cause, ServiceFinding, ServiceResult
+from fencepost.service.suite.report import ScheduleOutcome, SuiteReport
 
 ABORTED = {"inject": "aborted", "may-read-aborted": True}
 
@@ -27,12 +31,32 @@ def test_reading_aborted_input_fails_only_on_request(shape, keys, status):
     assert (result.status, result.possible_failure) == (status, "")
 
 
-def test_phantom_and_stall_on_aborted_input_are_one_warning():
+def test_phantom_and_stall_on_aborted_input_are_one_warning_that_is_no_pass():
     run = simulate("copy", "dead-letters-for-ever")
     run.recording.inputs[30].injection, run.recording.inputs[30].offsets = "aborted", []
     result = run.result(**ABORTED)
     assert (result.status, len(result.findings), result.findings[0].cause.code) == ("warn", 1, "read-uncommitted")
     assert "did not recover" in result.summary
+    assert result.possible_failure and "--skip aborted-input" in result.findings[0].evidence
+
+
+def test_loss_of_committed_input_beside_aborted_input_is_no_pass_also_in_a_saved_run():
+    run = simulate("copy", "commit-first")
+    result = run.result(**ABORTED)
+    saved = msgspec.convert(ScheduleOutcome("aborted-input", "", result).to_json(), ServiceResult)
+    assert "lost" in result.summary
+    assert result.possible_failure == saved.possible_failure == "may fail on transactional input"
+
+
+@pytest.mark.parametrize("is_tolerant", [False, True])
+def test_printed_contract_excludes_the_skipped_and_lost_input_that_a_pass_tolerates(is_tolerant):
+    keys = {"input": "orders", "output": ["sums"], "contract": {"totals": {"output": "count"}}}
+    verify = Verify.model_validate(keys | {"guarantee": "at-most-once" if is_tolerant else "at-least-once"})
+    skipped = (ServiceFinding("skipped", "warn", 1, "", Cause("offset-reset", "")),) * is_tolerant
+    report = SuiteReport("app", verify, (), (), [ScheduleOutcome("baseline", "", ServiceResult(skipped))], 1.0)
+    assert ("from its first start on" in report.expectation) == is_tolerant
+    assert ("may lack the inputs that are lost" in report.expectation) == is_tolerant
+    assert ("input from before the first start" in report.contract_line) == is_tolerant
 
 
 @pytest.mark.parametrize(("via", "status"), [("retry", "pass"), ("misspelled", "inconclusive")])

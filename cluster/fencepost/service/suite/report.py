@@ -223,7 +223,13 @@ class SuiteReport:
         if self.contract is None and self.verify.has_input:
             return ""
         title = "Your contract" if self.verify.contract.is_complete else "Expected"
+        title += ", from its first start on" if self._has_skipped_backlog else ""
         return f"{title}: {contract_sentence(self.verify, Contract.model_validate(self.contract or {}))}"
+
+    @property
+    def _has_skipped_backlog(self) -> bool:
+        findings = (finding for outcome in self.outcomes for finding in outcome.result.findings)
+        return any(finding.kind == "skipped" and finding.severity == "warn" for finding in findings)
 
     @property
     def contract_line(self) -> str:
@@ -234,7 +240,8 @@ class SuiteReport:
         by_value = self.outcomes[0].result.profile.aggregates
         is_default = not contract.is_complete and not (by_value and by_value.is_all_output)
         text = ", ".join(filter(None, ["one output per input" if is_default else "", one_line(self.contract)]))
-        gaps = "; ".join(unchecked(self.verify, contract))
+        backlog = ["input from before the first start"] if self._has_skipped_backlog else []
+        gaps = "; ".join([*backlog, *unchecked(self.verify, contract)])
         line = f"{'Contract' if is_stated or is_default else 'Proposed contract'}: {text}."
         line += f" It does not check: {gaps}." if gaps else ""
         locations = ChainMap(*(outcome.result.id_locations for outcome in self.outcomes))

@@ -35,6 +35,8 @@ def contract_sentence(verify: Verify, contract: Contract) -> str:
     clauses += ["values are as in the baseline"] if contract.like_baseline else []
     clauses += ["the check command passes"] if contract.check else []
     exception = f" An input may go to {' or '.join(contract.dead_letter)} instead." if contract.dead_letter else ""
+    if verify.guarantee == "at-most-once" and (contract.latest or contract.totals or contract.like_baseline):
+        exception += " Values may lack the inputs that are lost."
     return f"{'; '.join(clauses)}.{exception}"
 
 

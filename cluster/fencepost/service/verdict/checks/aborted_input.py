@@ -2,6 +2,9 @@
 
 The transaction is such a run's only fault. It can show as a phantom record, as a wrong total or, in a client that takes
 its marker for a record, as a crash or a stall. So all findings become one.
+
+Aborted records are input to a consumer that reads them, so it keeps its contract by processing them. Any other failure
+breaks the contract, so that warning does not count as a pass.
 """
 
 from __future__ import annotations
@@ -12,6 +15,7 @@ from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.result import ServiceResult
 
 _CONDITION = "This matters only if the input is written in transactions. If it is, add --include aborted-input."
+_OTHERWISE = "Otherwise, add --skip aborted-input."
 
 
 def excuse_aborted_input(result: ServiceResult, verify: Verify) -> ServiceResult:
@@ -23,5 +27,8 @@ def excuse_aborted_input(result: ServiceResult, verify: Verify) -> ServiceResult
     main = next(isolation_findings, result.findings[0])
     summary = "; ".join(finding.summary for finding in result.findings if finding.severity != "allowed")
     warning = replace(main, severity="warn", summary=summary, evidence=f"{main.evidence} {_CONDITION}".lstrip())
-    # A stall also leaves output unchecked, which must not make the warning inconclusive.
+    if all(finding.cause.code == "read-uncommitted" for finding in result.findings if finding.severity == "fail"):
+        return replace(result, findings=(warning,))
+    warning = replace(warning, evidence=f"{warning.evidence} {_OTHERWISE}", doubt="may fail on transactional input")
+    # A stall also leaves output unchecked, which must not hide the warning's remedy.
     return replace(result, findings=(warning,), inconclusive=result.inconclusive if result.is_error else "")

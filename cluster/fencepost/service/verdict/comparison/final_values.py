@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 
 from fencepost.base.plain_text import shown
 from fencepost.scenario.language.programs.program import Verify
@@ -54,6 +55,11 @@ def value_findings(verify: Verify, actual: Mapping[str, str], activity: Activity
     """Compare the final values with the baseline's."""
     expected = verify.learned.final_values
     return [] if expected is None else compare_values(verify, expected, actual, activity)
+
+
+def as_doubt(finding: ServiceFinding) -> ServiceFinding:
+    """Turn a failure into a warning that is no pass, for a value whose meaning was only guessed from the baseline."""
+    return replace(finding, severity="warn", doubt="may have wrong values") if finding.severity == "fail" else finding
 
 
 def compare_values(
