@@ -106,10 +106,19 @@ def test_input_that_was_written_twice_may_count_twice():
 
 
 @pytest.mark.parametrize(("values", "doubt"), [("1211", "counted records twice"), ("1212", "wrong values")])
-def test_count_or_version_that_changes_does_not_count_as_passed(values, doubt):
-    verify = Verify.model_validate({**KEYS, "learned": {"contents": ["placed|1"]}})
+def test_count_or_version_that_breaks_a_stated_comparison_does_not_count_as_passed(values, doubt):
+    keys = {"learned": {"contents": ["placed|1"]}, "contract": {"like-baseline": "outputs"}}
+    verify = Verify.model_validate(KEYS | keys)
     found = content_findings(verify, versioned(values), RECORDS, activity_of(FETCHED_TWICE), healed_us=2)
     report = SuiteReport("app", verify, (), (), [ScheduleOutcome("sigkill", "", ServiceResult(tuple(found)))], 1.0)
     assert report.exit_code == 3
     assert report.headline.startswith(f"0 of 1 schedule passed, 1 may have {doubt}")
     assert "<error" in report.to_junit()
+
+
+@pytest.mark.parametrize(("values", "exit_code"), [("1211", 3), ("1212", 0)])
+def test_count_or_version_passes_a_proposal_if_it_also_changes_after_the_faults(values, exit_code):
+    verify = Verify.model_validate({**KEYS, "learned": {"contents": ["placed|1"]}})
+    found = content_findings(verify, versioned(values), RECORDS, activity_of(FETCHED_TWICE), healed_us=2)
+    report = SuiteReport("app", verify, (), (), [ScheduleOutcome("sigkill", "", ServiceResult(tuple(found)))], 1.0)
+    assert report.exit_code == exit_code

@@ -12,7 +12,8 @@ from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.output_numbers import named_numbers
 from fencepost.service.recording.records import RecordFormat, ServiceRecord, choose_first_id
 from fencepost.service.recording.tracker import InputTracker, TrackedInput
-from fencepost.service.result import ServiceResult
+from fencepost.service.result import Profile, ServiceResult
+from fencepost.service.suite.report import ScheduleOutcome, SuiteReport
 from fencepost.service.verdict.like_baseline.running_totals import total_findings
 from fencepost.service.verdict.like_baseline.total_learning import TotalLearner
 
@@ -180,10 +181,24 @@ def test_drop_without_a_cause_or_of_a_total_of_whole_partitions_is_a_warning(gro
 
 
 @pytest.mark.parametrize(("guarantee", "doubt"), [("at-least-once", "may have wrong values"), ("at-most-once", "")])
-def test_total_that_may_reset_by_design_is_no_pass_unless_input_may_be_lost(guarantee, doubt):
+def test_stated_total_that_may_reset_by_design_is_no_pass_unless_input_may_be_lost(guarantee, doubt):
     tracker = processed([*range(50), RESET, *range(50, 100)], groups=1)
-    result = ServiceResult(tuple(findings(tracker, {"groups": 1}, RESTARTED, guarantee=guarantee)))
+    keys = {"guarantee": guarantee, "contract": {"like-baseline": "running-totals"}}
+    result = ServiceResult(tuple(findings(tracker, {"groups": 1}, RESTARTED, **keys)))
     assert (result.status, result.possible_failure) == ("warn", doubt)
+
+
+@pytest.mark.parametrize(("groups", "restart", "exit_code"), [(1, [], 0), (1, [RESET], 0), (5, [RESET], 1)])
+def test_statistic_of_a_process_passes_and_is_left_out_of_the_proposed_contract(groups, restart, exit_code):
+    tracker = processed([*range(50), *restart, *range(50, 100)], groups=groups)
+    baseline = ServiceResult((), profile=Profile(contract={"expect": {"out": 1}, "like-baseline": "running-totals"}))
+    restarted = ServiceResult(tuple(findings(tracker, {"groups": groups}, RESTARTED)))
+    outcomes = [ScheduleOutcome("baseline", "", baseline), ScheduleOutcome("sigkill", "", restarted)]
+    report = SuiteReport("app", Verify.model_validate(KEYS), (), (), outcomes, 1.0)
+    assert report.exit_code == exit_code
+    is_statistic = restarted.status == "warn"
+    assert ("as in the baseline" not in report.expectation) == is_statistic
+    assert ("It does not check: the values in the output" in report.contract_line) == is_statistic
 
 
 def test_total_that_a_restart_resets_fails_for_a_service_with_a_feed():

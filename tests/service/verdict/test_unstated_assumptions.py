@@ -7,7 +7,7 @@ from tests.service.simulated_services import simulate
 from fencepost.base.trace.clients import OffsetListed, ProduceCompleted
 from fencepost.base.trace.events import Traced
 from fencepost.scenario.language.programs.program import Verify
-from fencepost.service.result import Cause, ServiceFinding, ServiceResult
+from fencepost.service.result import Cause, CheckAnswer, ServiceFinding, ServiceResult
 from fencepost.service.suite.report import ScheduleOutcome, SuiteReport
 
 ABORTED = {"inject": "aborted", "may-read-aborted": True}
@@ -29,6 +29,15 @@ def test_reading_aborted_input_fails_only_on_request(shape, keys, status):
     result = run.result(**ABORTED | keys)
     assert [finding.severity for finding in result.findings] == [status]
     assert (result.status, result.possible_failure) == (status, "")
+
+
+def test_check_command_that_finds_the_rows_of_aborted_input_is_a_warning_that_passes():
+    run = simulate("copy")
+    run.recording.inputs[30].injection, run.recording.inputs[30].offsets = "aborted", []
+    answer = CheckAnswer(failures=("41 rows for 40 orders",))
+    result = run.result(answer=answer, contract={"check": ["count-rows"]}, **ABORTED)
+    assert "check command" in result.summary
+    assert (result.status, result.possible_failure) == ("warn", "")
 
 
 def test_phantom_and_stall_on_aborted_input_are_one_warning_that_is_no_pass():

@@ -68,7 +68,8 @@ def evaluate_assessed(recording: Recording, assessment: Assessment, answer: Chec
     """Like `evaluate`, if the outputs are already matched. What a baseline teaches is applied to the assessment."""
     verify = assessment.verify
     assert answer is not None or verify.contract.check is None, "the caller runs the check command"
-    return excuse_aborted_input(_Evaluation(recording, assessment, answer or CheckAnswer()).result(), verify)
+    result = _Evaluation(recording, assessment, answer or CheckAnswer()).result()
+    return excuse_aborted_input(result, verify, assessment.activity)
 
 
 class _Evaluation:

@@ -57,9 +57,10 @@ def value_findings(verify: Verify, actual: Mapping[str, str], activity: Activity
     return [] if expected is None else compare_values(verify, expected, actual, activity)
 
 
-def as_doubt(finding: ServiceFinding) -> ServiceFinding:
-    """Turn a failure into a warning that is no pass, for a value whose meaning was only guessed from the baseline."""
-    return replace(finding, severity="warn", doubt="may have wrong values") if finding.severity == "fail" else finding
+def as_warning(finding: ServiceFinding, verify: Verify) -> ServiceFinding:
+    """Turn the failure of a value whose meaning was guessed into a warning. It is no pass if the user stated it."""
+    breaks_contract = finding.severity == "fail" and bool(verify.contract.like_baseline)
+    return replace(finding, severity="warn", doubt="may have wrong values" if breaks_contract else "")
 
 
 def compare_values(

@@ -9,8 +9,8 @@ as a process ID or a number of attempts, so a difference fails only if both of t
 
 One that is explained but lasts is a warning: it may be state that a restart has broken, or a number of restarts.
 A number that is always 1 without faults, beside other data, may be a count or the version of that data. Only the user
-knows which. At-least-once delivery lets a version grow, so there a difference is a warning. The other guarantees forbid
-the second write in both cases. Neither warning counts as a pass, because the values are not as in the baseline.
+knows which. At-least-once delivery lets a version grow, so there a difference is a warning that keeps the test from
+passing. The other guarantees forbid the second write in both cases.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from fencepost.service.recording.output_numbers import numbers_in, without_numbe
 from fencepost.service.recording.records import MASK, RecordFormat
 from fencepost.service.recording.tracker import InputTracker, TrackedInput
 from fencepost.service.result import COUNT_OR_VERSION, ServiceFinding, counted
-from fencepost.service.verdict.comparison.final_values import IDS_HINT, as_doubt, compare_values
+from fencepost.service.verdict.comparison.final_values import IDS_HINT, as_warning, compare_values
 
 _LENGTH_MAX = 1_000
 _COUNT_HINT = "If that number is a count, state `totals`. If it is a row version, state only `expect`."
@@ -92,9 +92,9 @@ def content_findings(
         summary = counted(len(wrong), "changed value")
         cause = replace(finding.cause, code=COUNT_OR_VERSION) if is_temporary else finding.cause
         evidence = f"{finding.evidence} {_COUNT_HINT}"
-        return [as_doubt(replace(finding, summary=summary, cause=cause, evidence=evidence))]
+        return [as_warning(replace(finding, summary=summary, cause=cause, evidence=evidence), verify)]
     finding = replace(finding, evidence=f"{finding.evidence} {IDS_HINT}")
-    return [finding if is_temporary else as_doubt(finding)]
+    return [finding if is_temporary else as_warning(finding, verify)]
 
 
 def _final_outputs(verify: Verify, tracker: InputTracker, records: RecordFormat) -> Iterator[tuple[TrackedInput, str]]:

@@ -1,6 +1,6 @@
 """Check that each running total that the baseline found reaches the sum of its inputs, in whichever order they came.
 
-A difference neither fails nor counts as a pass if the number may not be a total after all:
+A difference is only a warning if the number may not be a total after all:
 
     It keeps deviating after the faults, as with a limit or a bonus.
     It is too low, and either no restart explains that, or it covers whole partitions, as a process's statistics do.
@@ -22,7 +22,7 @@ from fencepost.service.recording.output_numbers import magnitudes, output_text
 from fencepost.service.recording.records import RecordFormat, ServiceRecord
 from fencepost.service.recording.tracker import InputTracker, TrackedInput
 from fencepost.service.result import ServiceFinding
-from fencepost.service.verdict.comparison.final_values import IDS_HINT, as_doubt
+from fencepost.service.verdict.comparison.final_values import IDS_HINT, as_warning
 from fencepost.service.verdict.comparison.findings import wrong_values
 
 _QUOTED_MAX = 200
@@ -108,7 +108,7 @@ class _TotalCheck:
         # covers whole partitions, as a process's own statistics do.
         may_reset_by_design = surplus < 0 and (finding.cause.code == "unknown" or self._covers_whole_partitions())
         may_be_no_total = may_reset_by_design or self._keeps_deviating(groups)
-        yield as_doubt(finding) if may_be_no_total else finding
+        yield as_warning(finding, self._verify) if may_be_no_total else finding
 
     def _wrong_totals(self, groups: list[_Group]) -> list[_WrongTotal]:
         """Return the highest value of each group's total, if the group's inputs cannot add up to it.
