@@ -26,6 +26,9 @@ NO_EPOCH = -1
 NO_OFFSET = -1
 """An unknown or nonexistent offset."""
 
+IDENTITY_PATH = "meta.properties"
+"""The file in a data directory that has the IDs of its cluster and its node."""
+
 LEGAL_NAME = re.compile(r"[a-zA-Z0-9._-]+")
 """The characters of a topic's name."""
 

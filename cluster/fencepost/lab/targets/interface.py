@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
 from contextlib import AbstractContextManager
-from typing import Any, Protocol, TypeVar, runtime_checkable
+from typing import TYPE_CHECKING, Any, Protocol, TypeVar, runtime_checkable
 
 from fencepost.base.fault_hits import HitCounter
 from fencepost.base.ids import NodeId, TopicPartition
@@ -12,9 +12,11 @@ from fencepost.base.own_clients import LAB as LAB  # noqa: PLC0414
 from fencepost.base.trace.events import Traced, TraceEvent
 from fencepost.lab.spec import ClusterSpec
 from fencepost.lab.targets.damage import NodeFiles
-from fencepost.lab.targets.stored_replica import StoredReplica
 from fencepost.runtime.links import LinkRule
 from fencepost.runtime.node_rules import NodeRule
+
+if TYPE_CHECKING:
+    from fencepost.lab.targets.stored_replica import StoredReplica
 
 _Result = TypeVar("_Result")
 

@@ -10,13 +10,13 @@ from uuid import UUID
 
 from fencepost.base.config.configs import SAFEGUARDS, Configs
 from fencepost.base.errors import ErrorCode, LogUnreadable
-from fencepost.base.ids import METADATA_TOPIC, NO_EPOCH, NodeId, TopicId, TopicPartition, id_text
+from fencepost.base.ids import IDENTITY_PATH, METADATA_TOPIC, NO_EPOCH, NodeId, TopicId, TopicPartition, id_text
 from fencepost.base.log_dirs import FUTURE_SUFFIX
 from fencepost.base.ports import Disk, DiskError
 from fencepost.server.metadata import MetadataImage
 from fencepost.server.replication.high_watermark_checkpoint import read_high_watermarks, write_high_watermarks
 from fencepost.server.replication.stray_logs import partition_of, rename_to_stray
-from fencepost.server.storage import DELETED_SUFFIX, IDENTITY_PATH, DeletedFiles, Log, mark_deleted, read_topic_id
+from fencepost.server.storage import DELETED_SUFFIX, DeletedFiles, Log, mark_deleted, read_topic_id
 
 CLEAN_SHUTDOWN_FILE = ".kafka_cleanshutdown"
 """Exists while a broker is down after a clean shutdown, and holds its last broker epoch. Kafka uses the same name."""

@@ -7,7 +7,7 @@ from fencepost.server.storage.compaction import KeptOffsets, compact, dirty_rang
 from fencepost.server.storage.deleted_files import DELETED_SUFFIX, DeletedFiles, mark_deleted
 from fencepost.server.storage.disk_views import FolderDisk
 from fencepost.server.storage.epochs import EpochEndOffset, EpochStart
-from fencepost.server.storage.identity import IDENTITY_PATH, check_identity, claim_directory
+from fencepost.server.storage.identity import check_identity, claim_directory
 from fencepost.server.storage.log import Appended, Log
 from fencepost.server.storage.log_checkpoints import read_log_start, read_topic_id, was_compacted, write_topic_id
 from fencepost.server.storage.losses import DataLoss
@@ -17,7 +17,6 @@ from fencepost.server.storage.timestamps import TimestampOffset
 
 __all__ = [
     "DELETED_SUFFIX",
-    "IDENTITY_PATH",
     "NO_SEQUENCE",
     "Admitted",
     "Appended",

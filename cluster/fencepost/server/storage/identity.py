@@ -6,11 +6,9 @@ from base64 import urlsafe_b64decode
 from uuid import UUID
 
 from fencepost.base.errors import DamageDetected, ErrorCode
-from fencepost.base.ids import NodeId, id_text
+from fencepost.base.ids import IDENTITY_PATH, NodeId, id_text
 from fencepost.base.ports import Disk, Rng
 from fencepost.server.storage.checkpoints import read_properties, write_properties
-
-IDENTITY_PATH = "meta.properties"
 
 
 def check_identity(disk: Disk, cluster_id: str, node_id: NodeId) -> None:

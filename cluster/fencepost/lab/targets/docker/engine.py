@@ -11,7 +11,6 @@ from contextlib import contextmanager, suppress
 from typing import Any
 
 from fencepost.lab.errors import LabError
-from fencepost.lab.http_proxy import is_local, loopback_exemptions
 from fencepost.lab.installation import install_advice
 
 IMAGE = "fencepost"
@@ -26,6 +25,8 @@ ALIVE = ("running", "paused")
 
 def open_engine() -> Any:
     """Connect to the engine at DOCKER_HOST, or at the default address. Raises LabError."""
+    from fencepost.lab.http_proxy import is_local, loopback_exemptions  # loads urllib, which a local `up` does not need
+
     try:
         import docker
     except ImportError:

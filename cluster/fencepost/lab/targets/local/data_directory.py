@@ -14,6 +14,7 @@ from typing import Any
 
 from filelock import FileLock, Timeout
 
+from fencepost.base.ids import IDENTITY_PATH
 from fencepost.base.security.listeners import PLAINTEXT
 from fencepost.lab.errors import LabError
 from fencepost.lab.home import SCHEMAS_FILE, SETTINGS_FILE, last_data_directory, remove_if_empty
@@ -22,7 +23,6 @@ from fencepost.lab.output_signatures import recognized_files
 from fencepost.lab.spec import BrokerSpec, ClusterSpec
 from fencepost.runtime.atomic_files import write_atomically
 from fencepost.runtime.desktop_files import is_desktop_file
-from fencepost.server.storage.identity import IDENTITY_PATH
 
 _FILE = "cluster.json"
 _REMOVED = "removed_brokers"

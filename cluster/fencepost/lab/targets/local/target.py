@@ -14,7 +14,7 @@ from collections.abc import Callable, Coroutine, Mapping, Sequence
 from contextlib import AbstractContextManager, suppress
 from dataclasses import replace
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from fencepost.base.fault_hits import HitCounter
 from fencepost.base.features import DEFAULT_VERSION, VERSION_CONFIG
@@ -54,8 +54,6 @@ from fencepost.lab.targets.node_layout import (
     with_version,
     without_start_delays,
 )
-from fencepost.lab.targets.replica_files import read_stored_batches
-from fencepost.lab.targets.stored_replica import StoredReplica
 from fencepost.lab.targets.topology import apply_topology
 from fencepost.runtime.links import LinkRule
 from fencepost.runtime.live.processes.launch_spec import HALTS, LOG_UNREADABLE, LaunchSpec
@@ -64,6 +62,9 @@ from fencepost.runtime.live.processes.zygote_start import NODE, StartedZygote, s
 from fencepost.runtime.node_rules import NodeRule
 from fencepost.server.metadata import MetadataImage
 from fencepost.server.restart_times import SHUTDOWN_TIME
+
+if TYPE_CHECKING:
+    from fencepost.lab.targets.stored_replica import StoredReplica
 
 START_S = 60.0
 """The timeout for a starting cluster to accept acks=all writes."""
@@ -538,6 +539,8 @@ class LocalTarget:
 
     async def read_replica(self, name: str, topic_partition: TopicPartition, from_offset: int = 0) -> StoredReplica:
         """Read a replica straight from the node's disk. Batches before `from_offset` may be left out."""
+        from fencepost.lab.targets.replica_files import read_stored_batches  # `up` does not need the storage code
+
         return read_stored_batches(self.directory(name), topic_partition, from_offset)
 
     async def settle(self) -> None:
