@@ -2,12 +2,14 @@
 
 import asyncio
 import os
+import sqlite3
 import sys
 import uuid
 import warnings
-from contextlib import nullcontext
+from contextlib import closing, nullcontext
 from importlib import import_module
 from textwrap import dedent
+from unittest.mock import Mock
 
 import pytest
 from aiokafka import AIOKafkaProducer
@@ -15,6 +17,7 @@ from tests.testing.test_random_faults import SMALL
 
 from fencepost import CheckFailed, Inconclusive, PartialPass, simulated
 from fencepost.testing.processes.module_state import ModuleState, SavedVariables
+from fencepost.testing.processes.saved_files import SavedFiles
 
 
 @pytest.fixture
@@ -547,3 +550,68 @@ def test_saved_variables_restore_data_that_is_in_no_plain_collection(write, defi
     assert state.changed_variables() == []
     changed.restore()
     assert state.changed_variables() == ["sibling.state"]
+
+
+SQLITE_WORKER = """
+    import sqlite3
+    from aiokafka import AIOKafkaConsumer
+
+    HANDLED, BUFFER, DATABASE = 0, [], None
+
+    async def main(path, buffers):
+        global HANDLED, DATABASE
+        DATABASE = DATABASE or sqlite3.connect(path, isolation_level=None)
+        options = {"enable_auto_commit": False, "auto_offset_reset": "earliest", "session_timeout_ms": 6000}
+        async with AIOKafkaConsumer("orders", group_id="billing", **options) as orders:
+            async for order in orders:
+                HANDLED += 1
+                BUFFER.append([order.key])
+                if len(BUFFER) == 2 or not buffers:
+                    DATABASE.executemany("insert or ignore into orders values (?)", BUFFER)
+                    BUFFER.clear()
+                await orders.commit({key: order.offset + 1 for key in orders.assignment()})
+"""
+
+
+@pytest.mark.thorough
+@pytest.mark.filterwarnings("ignore::fencepost.PartialPass", "ignore::ResourceWarning")
+@pytest.mark.parametrize("buffers", [False, True])
+def test_control_run_starts_with_the_files_and_mocks_of_the_first_run(write, tmp_path, buffers):
+    write(store__worker=SQLITE_WORKER)
+    main, path, mock = import_module("store.worker").main, tmp_path / "data" / "shop.db", Mock()
+
+    @simulated(1, {"orders": 1}, seeds=1, profile="fast", faults=[{"kill": "worker", **AFTER_COMMIT}], **SMALL)
+    async def test(sim, mail):
+        path.parent.mkdir()
+        with closing(sqlite3.connect(path)) as database:
+            database.execute("create table orders (id primary key)")
+            mail.connect()
+            start(sim, main=main, args=[path, buffers], restart=True)
+            async with AIOKafkaProducer() as shop:
+                for key in b"1", b"2", b"3", b"4":
+                    await shop.send_and_wait("orders", b"tea", key)
+            await asyncio.sleep(25)
+            assert len(database.execute("select * from orders").fetchall()) == 4
+        mail.connect.assert_called_once()
+
+    test.fencepost_setup.folder = tmp_path
+    with pytest.raises(Inconclusive, match=r"added to store\.worker\.BUFFER") if buffers else nullcontext():
+        test(mail=mock)
+    with closing(sqlite3.connect(path)) as database:
+        assert len(database.execute("select * from orders").fetchall()) == 4
+
+
+def test_saved_files_rewrite_an_open_file_and_leave_links_alone(tmp_path):
+    folder, outside = tmp_path / "test", tmp_path / "outside"
+    for directory in folder, outside:
+        directory.mkdir()
+    (folder / "link").symlink_to(outside)
+    (folder / "rows").write_text("1")
+    saved = SavedFiles(folder)
+    for path in folder / "rows", folder / "new", outside / "kept":
+        path.write_text("2")
+    with (folder / "rows").open() as rows:
+        saved.restore()
+        assert rows.read() == "1"
+    assert sorted(path.name for path in folder.iterdir()) == ["link", "rows"]
+    assert (outside / "kept").exists()

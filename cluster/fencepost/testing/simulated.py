@@ -13,6 +13,7 @@ import sys
 from collections import defaultdict
 from collections.abc import Callable, Coroutine, Mapping, Sequence
 from dataclasses import dataclass, field
+from pathlib import Path
 from typing import Any, Literal, cast
 
 import fencepost.server.node.node  # noqa: F401
@@ -62,6 +63,8 @@ class Setup:
     has_report: bool = False
     case: str = ""
     """Which parameters pytest is running the test with."""
+    folder: Path | None = None
+    """The `tmp_path` that pytest has made for the test."""
     tallies: dict[str, FaultTally] = field(default_factory=dict)
     """The hits of `faults=` in each case, over its seeds so far."""
     databases: defaultdict[str, set[str]] = field(default_factory=lambda: defaultdict(set))
@@ -128,7 +131,7 @@ def _run_seed(
     A doubt about a discarded run is returned, so that it does not hide the failure of a later seed.
     """
     __tracebackhide__ = True
-    new_run = functools.partial(SimulatedRun, test, document)
+    new_run = functools.partial(SimulatedRun, test, document, folder=setup.folder)
     run, error, doubt, warnings = execute_seed(new_run, seed, choice, setup.databases[setup.case])
     if run.has_only_missed_violations and "timer-phases" not in document:
         # As in a scenario, an expected violation may need an exact race. A test states it only while it runs.

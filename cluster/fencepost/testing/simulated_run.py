@@ -44,6 +44,7 @@ from fencepost.testing.processes.held_records import HeldRecords
 from fencepost.testing.processes.isolation import Isolation
 from fencepost.testing.processes.localhost import route_localhost
 from fencepost.testing.processes.module_state import SavedVariables
+from fencepost.testing.processes.saved_files import SavedFiles
 from fencepost.testing.processes.supervisor import ClientSupervisor
 from fencepost.testing.random_faults.argument import FaultChoice
 from fencepost.testing.random_faults.player import FaultPlayer
@@ -69,6 +70,7 @@ class SimulatedRun:
         seed: int,
         faults: FaultChoice | None = None,
         *,
+        folder: Path | None = None,
         control: Suspect | Isolation | None = None,
         timeout_s: float | None = None,
     ) -> None:
@@ -77,13 +79,13 @@ class SimulatedRun:
         """The virtual time that the test took."""
         self.shared_variables: set[str] = set()
         """The module variables in which one process could see what another had written."""
-        self._initial_fixtures = self._saved_fixtures(test)
+        self._test, self._folder = test, folder
+        self._initial = self._saved_state()
         self._histories = SimulatedHistories(self._emit)
         self._work = WorkTracker(self._histories.options)
         self._winding_down = asyncio.Lock()
         self.faults = None if faults is None else FaultPlayer(faults, seed, self._histories.options, self._work)
         self.headline = self.summary = ""
-        self._test = test
         self._document = document
         self._seed = seed
         self._tasks = BackgroundTasks()
@@ -148,19 +150,17 @@ class SimulatedRun:
         assert self._supervisor is not None
         modules = self._supervisor.initial_variables
         assert modules is not None
-        final = SavedVariables(modules.entry_modules), self._saved_fixtures(self._test)
-        modules.restore()
-        self._initial_fixtures.restore()
+        final = SavedVariables(modules.entry_modules), *self._saved_state()
+        for saved in modules, *self._initial:  # `modules` also has those that the run has imported
+            saved.restore()
         try:
             yield
         finally:
             for saved in final:
                 saved.restore()
 
-    @staticmethod
-    def _saved_fixtures(test: Test) -> SavedVariables:
-        module = test.__module__
-        return SavedVariables([module], lambda name: name.rpartition(".")[0] == module, added=test)
+    def _saved_state(self) -> tuple[SavedVariables, SavedFiles]:
+        return SavedVariables([self._test.__module__], added=self._test), SavedFiles(self._folder)
 
     @property
     def has_checks(self) -> bool:

@@ -10,5 +10,6 @@ They all run in the test's interpreter. These modules give each one what an oper
     localhost       the default address of Kafka
 
 Two others examine a process when it ends: `held_records` and `module_state`. In control runs, `isolation` and
-`forgetting` take module state away from a program that is given as a function.
+`forgetting` take module state away from a program that is given as a function, and `saved_files` resets
+the test's files.
 """

@@ -152,6 +152,10 @@ class SavedVariables(_Modules):
         for _, value in self._values:
             self._save(value, _DEPTH_MAX)
 
+    def _has_own_attributes(self, value: object) -> bool:
+        """A mock's calls are saved too, because a test may count them."""
+        return type(value).__module__ == "unittest.mock" or super()._has_own_attributes(value)
+
     def _save(self, value: Any, depth: int) -> None:
         if not depth or id(value) in self._visited:
             return

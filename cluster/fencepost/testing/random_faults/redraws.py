@@ -78,7 +78,8 @@ _START_BY_NAME = (
 _MODULE_STATE = "The test fails ({}) without what another process added to {}. A real process would not see that. "
 _NOT_REPEATABLE = (
     "The result may depend on what another process left in {1}. Another run would show that, but the test fails when "
-    "it is repeated with the same fixtures ({0}). Create the application's database in the test. Otherwise: "
+    "it is repeated with the same fixtures ({0}). Create the application's database in the test or in "
+    "tmp_path. Otherwise: "
 )
 _STALE_METADATA = (
     "The test timed out while aiokafka retried ListOffsets on a former leader, so the seed was repeated with other "
