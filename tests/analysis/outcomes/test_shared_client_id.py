@@ -126,6 +126,22 @@ def test_connection_that_chose_its_own_offset_is_the_members_once_the_group_comm
     assert passes([*start, *reads(2, 10, 2), *([committed(10)] if has_committed else [])])[1] == has_committed
 
 
+@pytest.mark.parametrize(
+    ("start", "end", "is_member"),
+    [
+        ([fetch(2, 4, 2)], [], True),
+        ([fetch(0, 4, 2)], [], False),
+        ([lookup(-1, 4, 2), fetch(2, 4, 2)], [], False),
+        ([*map(connect, range(3, 8)), fetch(2, 4, 2)], [], False),
+        ([fetch(2, 4, 2)], [connect(3), fetch(4, 12, 3)], False),
+    ],
+    ids=["rewinds", "from the start", "tail", "starts later", "member starts later"],
+)
+def test_new_owner_may_rewind_from_its_committed_offset_and_never_commit(start, end, is_member):
+    steps = [*stored(0, 4), committed(4), connect(2), *join(4), *start, *reads(4, 12, 2), *end]
+    assert passes(steps)[1] == is_member
+
+
 def test_member_that_rejoins_resumes_on_its_connection():
     assert passes([*STARTED, *join(4, "m2"), *reads(4, 12, 1)])[1]
 

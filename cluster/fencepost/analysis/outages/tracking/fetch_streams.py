@@ -104,6 +104,11 @@ class _Takeover(Struct):
     doubted_since_us: int | None = None
     """Since when the group has waited, if the fetches from then on were another reader's."""
 
+    def is_rewound_by(self, connection: ObservedConnection, offset: int, now_us: int) -> bool:
+        """Whether a fetch shows a member that seeks back on assignment. Another reader would begin at an end."""
+        is_prompt = now_us - self.time_us <= OUTAGE_US
+        return is_prompt and 0 < offset < self.offset and not connection.has_looked_up
+
     def doubt(self, records: ReadyRecords) -> None:
         if (ready_us := records.since_us(self.offset)) is not None:
             self.doubted_since_us = max(ready_us, self.time_us)
@@ -249,10 +254,11 @@ class FetchStreams:
         if takeover is None:
             return
         reads_on = stream is not None and stream.end == offsets.start
+        resumes = offsets.start == takeover.offset and not self._is_reset(connection, offsets.start)
         if takeover.is_fetched:
             if self._commits.have_stopped(offsets.stop, takeover.time_us, now_us):
                 takeover.doubt(records)
-        elif offsets.start == takeover.offset and not reads_on and not self._is_reset(connection, offsets.start):
+        elif not reads_on and (resumes or takeover.is_rewound_by(connection, offsets.start, now_us)):
             self._replace_takeover(_Takeover(takeover.offset, now_us), now_us)
         elif connection not in self._former_owners:
             takeover.doubt(records)
