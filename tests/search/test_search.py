@@ -29,7 +29,7 @@ def try_without_overtime(seed: int) -> Trial:
     return try_scenario(scenario_of(seed) | {"overtime": False}, seed)
 
 
-@pytest.mark.parametrize("seed", SEEDS[:40])
+@pytest.mark.parametrize("seed", [*SEEDS[:12], *(pytest.param(seed, marks=pytest.mark.soak) for seed in SEEDS[12:40])])
 def test_seed_passes(seed: int) -> None:
     trial = try_seed(seed)
     assert trial.failure is None, trial.text

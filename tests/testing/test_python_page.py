@@ -21,7 +21,8 @@ def test_example_with_real_brokers_runs() -> None:
 
 
 @pytest.mark.thorough
-def test_goal_example_passes_until_it_requires_exactly_once(tmp_path: Path, monkeypatch) -> None:
+@pytest.mark.parametrize("seeds", [5, pytest.param(40, marks=pytest.mark.soak)])
+def test_goal_example_passes_until_it_requires_exactly_once(tmp_path: Path, monkeypatch, seeds: int) -> None:
     (tmp_path / "billing.py").write_text(WORKER)
     monkeypatch.syspath_prepend(tmp_path)
 
@@ -30,10 +31,12 @@ def test_goal_example_passes_until_it_requires_exactly_once(tmp_path: Path, monk
         exec(example, names)
         names["test_billing_survives_faults"]()
 
-    run(GOAL)
-    exactly_once = GOAL.replace('output="invoices"', 'output="invoices", guarantee="exactly-once"')
+    assert "seeds=40" in GOAL
+    goal = GOAL.replace("seeds=40", f"seeds={seeds}")
+    run(goal)
+    exactly_once = goal.replace('output="invoices"', 'output="invoices", guarantee="exactly-once"')
     with pytest.raises(CheckFailed, match="duplicate"):
-        run(exactly_once.replace("seeds=40", "seeds=5"))  # one of these fails, so the others add nothing
+        run(exactly_once)
 
 
 @pytest.mark.live

@@ -91,7 +91,10 @@ def recomputed(state):
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize(("seed", "share_applied", "share_read"), [(1, 1, 1), (2, 0.9, 0.1)])
+@pytest.mark.parametrize(
+    ("seed", "share_applied", "share_read"),
+    [(1, 1, 0.2), (2, 0.9, 0.1), pytest.param(1, 1, 1, marks=pytest.mark.soak)],
+)
 def test_tallies_equal_a_full_recomputation(seed, share_applied, share_read):
     plan = make_plan(yaml.safe_load(SCENARIO))
     trace, setting = run_in_simulation(plan, seed, "", is_hashing=False).trace, setting_of(plan)

@@ -104,7 +104,7 @@ def compare(seed):
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("seed", [0, 1])
+@pytest.mark.parametrize("seed", [0, pytest.param(1, marks=pytest.mark.soak)])
 def test_findings_name_the_clients_that_stop(seed):
     found, observed = compare(seed)
     assert found == observed

@@ -11,7 +11,7 @@ from fencepost.scenario import make_plan
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("seed", [2, 5])
+@pytest.mark.parametrize("seed", [2, pytest.param(5, marks=pytest.mark.soak)])
 def test_findings_equal_those_of_the_full_cluster(seed):
     reduced, full = compare(seed)
     assert reduced == full != set()

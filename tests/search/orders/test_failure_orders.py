@@ -16,8 +16,9 @@ PROMISE = "invariants/safeguards-keep-records"
 
 
 @pytest.mark.parametrize("space", SPACES)
-def test_sample_passes(space):
-    for number in SPACES[space].shuffled()[:15]:
+@pytest.mark.parametrize("cases", [5, pytest.param(15, marks=pytest.mark.soak)])
+def test_sample_passes(space, cases):
+    for number in SPACES[space].shuffled()[:cases]:
         _, trial = try_case(space, number)
         assert trial.failure is None, trial.text
 
