@@ -48,7 +48,7 @@ EXTENDED = (
     "tests/testing/test_installed.py::test_fresh_install_runs_plugin_scenario_lesson_and_ui[git]",
     "tests/testing/test_pytest_fixtures.py::test_suite_shares_cluster_and_failure_report_shows_cluster_events[xdist]",
     "tests/pictures/test_replication_page.py::test_commands_produce_every_picture_of_the_terminal",
-    "tests/scenario/api/test_python_experiments.py::test_notebook_runs_in_a_kernel",
+    "tests/api/test_python_experiments.py::test_notebook_runs_in_a_kernel",
     "tests/ui/test_http_api.py::test_go_example_passes",
     "tests/ui/test_http_api.py::test_junit_example_passes",
     # Further visits in a browser

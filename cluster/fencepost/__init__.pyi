@@ -1,9 +1,9 @@
+from .api.calls import run as run
+from .api.calls import sweep as sweep
+from .api.results import ScenarioRun as ScenarioRun
+from .api.results import Sweep as Sweep
 from .base.release import __version__ as __version__
 from .lab.errors import LabError as LabError
-from .scenario.api.calls import run as run
-from .scenario.api.calls import sweep as sweep
-from .scenario.api.results import ScenarioRun as ScenarioRun
-from .scenario.api.results import Sweep as Sweep
 from .scenario.errors import ScenarioError as ScenarioError
 from .testing.cluster import AioCluster as AioCluster
 from .testing.cluster import Cluster as Cluster

@@ -20,8 +20,8 @@ from fencepost.analysis.report.junit import junit_xml
 from fencepost.analysis.report.remarks import Kind, Remark
 from fencepost.analysis.report.summary.of_run import run_summary
 from fencepost.analysis.report.summary.of_table import comparison_summary
+from fencepost.api.results import Sweep
 from fencepost.scenario import make_plan, read_document, run_in_simulation
-from fencepost.scenario.api.results import Sweep
 from fencepost.scenario.explore.trial import try_document, warnings_of
 from fencepost.scenario.sweep.combinations import Combination, SweepPlan
 from fencepost.scenario.sweep.results import SweepResults

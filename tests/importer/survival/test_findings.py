@@ -12,6 +12,7 @@ from tests.ui.exported_site import CHROMIUM
 
 from fencepost.analysis.report.player import saved_messages
 from fencepost.analysis.verdicts import FAIL, PASS
+from fencepost.api import calls
 from fencepost.importer.inventory import ImportedNode, Inventory
 from fencepost.importer.survival.exports import reassignment_json
 from fencepost.importer.survival.summary import summarize
@@ -292,6 +293,14 @@ def test_sweep_of_a_failure_that_topics_do_not_survive_fails(saved):
     sweep = fencepost("run", saved[0] / "cluster.yaml", *options)
     assert sweep.returncode == FAIL.exit_code
     assert "survival" in sweep.stdout
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("variant", "verdict"), [("lose-b1", FAIL), ("fixed-lose-rack-a", PASS)])
+def test_python_gets_the_verdict_of_the_command(saved, variant, verdict):
+    file = saved[0] / "cluster.yaml"
+    assert calls.run(file, variant=variant).verdict == verdict.run
+    assert calls.sweep(file, variant=variant, seeds=1, jobs=1).verdict == verdict.run
 
 
 @pytest.mark.thorough

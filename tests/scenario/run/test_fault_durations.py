@@ -29,7 +29,7 @@ OVER = ", because the run's duration was over"
 def shared_worker():
     """Each sweep would start its own worker, which takes longer than its runs."""
     with Worker() as worker, pytest.MonkeyPatch.context() as patch:
-        patch.setattr("fencepost.scenario.api.calls.Worker", lambda: nullcontext(worker))
+        patch.setattr("fencepost.api.calls.Worker", lambda: nullcontext(worker))
         yield
 
 

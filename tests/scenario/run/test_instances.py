@@ -6,12 +6,12 @@ from fencepost.analysis.report.figures.measurement import figures_of
 from fencepost.analysis.report.lanes import lane_lines
 from fencepost.analysis.report.player import workloads_of
 from fencepost.analysis.report.variants import compare
+from fencepost.api.results import ScenarioRun
 from fencepost.base.trace.events import StepFired
 from fencepost.base.trace.faults import ClientFaulted
 from fencepost.base.trace.waits import WorkloadStarted
 from fencepost.lab.faults.instances import Application, Instances
 from fencepost.scenario import ScenarioError, make_plan, read_document, run_in_simulation
-from fencepost.scenario.api.results import ScenarioRun
 from fencepost.scenario.sweep.combinations import stated_sweep
 from fencepost.scenario.why.changes import runnable
 from fencepost.scenario.why.harm import harm_of

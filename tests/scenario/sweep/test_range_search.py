@@ -11,8 +11,8 @@ from tests.scenario.sweep.test_sweeps import DOCUMENT, command, planned  # noqa:
 
 from fencepost.analysis.report.figures.definitions import LOST, Figure
 from fencepost.analysis.report.figures.measurement import Figures
+from fencepost.api.results import Sweep
 from fencepost.scenario import ScenarioError, make_plan
-from fencepost.scenario.api.results import Sweep
 from fencepost.scenario.sweep.combinations import check_stated_sweep, stated_sweep
 from fencepost.scenario.sweep.missing_check import missing_check_problem
 from fencepost.scenario.sweep.page import save_sweep

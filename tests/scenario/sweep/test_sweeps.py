@@ -15,11 +15,11 @@ from fencepost.analysis.report.figures.definitions import LOST, READ_WAIT, WRITE
 from fencepost.analysis.report.figures.measurement import Figures
 from fencepost.analysis.report.figures.text import table_lines
 from fencepost.analysis.report.remarks import remarks_of
+from fencepost.api.results import Sweep
 from fencepost.cli.experiments import run as run_command
 from fencepost.cli.runs import sweep_output
 from fencepost.cli.runs.single_run import run_and_save
 from fencepost.scenario import ScenarioError, make_plan, read_document
-from fencepost.scenario.api.results import Sweep
 from fencepost.scenario.explore import process_pool
 from fencepost.scenario.language.setting_names import full_paths
 from fencepost.scenario.sweep import plots, runs

@@ -15,10 +15,12 @@ from pathlib import Path
 from typing import Any, TypeAlias
 
 from fencepost.analysis.report.figures.measurement import figures_of
+from fencepost.api.results import ScenarioRun, Sweep
+from fencepost.importer.survival.repeats import observe_across_phases
+from fencepost.importer.survival.verdict import review_survival, with_survival
 from fencepost.lab.errors import LabError
 from fencepost.lab.text_files import read_text
 from fencepost.runtime.worker import Worker, report_progress
-from fencepost.scenario.api.results import ScenarioRun, Sweep
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.explore.pools import open_pool
 from fencepost.scenario.explore.process_pool import worker_count
@@ -150,11 +152,15 @@ def _replay(file: Path | None, on: World, combination: Combination, seed: int) -
 
 
 def _run(document: Document, combination: Combination, seed: int, on: World, replay: str) -> ScenarioRun:
-    done = run_in(on, make_plan(document, combination.variant, combination.overrides), seed, replay)
-    return ScenarioRun(done.result, figures_of(done.result, done.trace), list(records_of(done)))
+    plan = make_plan(document, combination.variant, combination.overrides)
+    done = run_in(on, plan, seed, replay)
+    result = done.result
+    if plan.scenario.imported is not None:
+        result = with_survival(result, plan, observe_across_phases(plan, done))
+    return ScenarioRun(result, figures_of(result, done.trace), list(records_of(done)))
 
 
 def _sweep(planned: SweepPlan, jobs: int | None, scheduler: str) -> None:
     with open_pool(worker_count(planned.run_count, jobs), scheduler) as pool:
-        for measured in simulate_all(planned, pool):
+        for measured in simulate_all(planned, pool, review_survival):
             report_progress(measured)
