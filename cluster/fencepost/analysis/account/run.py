@@ -60,8 +60,13 @@ class Run:
     def all(self, *kinds: type[TraceEvent]) -> Events:
         """Return the events of some kinds, in the order of time."""
         if kinds not in self._indexes:
-            self._indexes[kinds] = defaultdict(list, {"": sorted(select(self.trace, *kinds), key=time_of)})
+            self._indexes[kinds] = defaultdict(list, {"": self._in_order(kinds)})
         return self._indexes[kinds][""]
+
+    def _in_order(self, kinds: tuple[type[TraceEvent], ...]) -> Events:
+        """Share the events of a single kind, because each selection from a long trace makes new objects."""
+        present = tuple(kind for kind in kinds if any(select(self.trace, kind))) if len(kinds) > 1 else kinds
+        return sorted(select(self.trace, *kinds), key=time_of) if present == kinds else self.all(*present)
 
     def of(self, *kinds: type[TraceEvent], **wanted: object) -> Events:
         """Return those with one `node`, one `partition`, or one value of any other field."""
