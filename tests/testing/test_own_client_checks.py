@@ -180,20 +180,21 @@ def test_processed_rejects_an_unknown_partition_and_accepts_a_new_one(fencepost_
 
 
 def test_missed_fault_at_the_end_of_a_block_fails_a_test_but_only_warns_a_script(monkeypatch) -> None:
-    def miss(_cluster):
+    def miss():
         raise FaultMissed("slow f1 hit nothing")
 
-    monkeypatch.setattr(Cluster, "raise_if_missed", miss)
+    cluster = Cluster()
+    monkeypatch.setattr(cluster, "raise_if_missed", miss)  # not the class, because the plugin checks its own clusters
     with pytest.raises(FaultMissed):
-        Cluster().__exit__(None)
+        cluster.__exit__(None)
     with pytest.raises(FaultMissed):
-        asyncio.run(asyncio.to_thread(Cluster().__exit__, None))
+        asyncio.run(asyncio.to_thread(cluster.__exit__, None))
     # unittest is imported, as by many libraries, but runs no test.
     monkeypatch.setattr("fencepost.testing.cluster._TEST_RUNNERS", ("unittest.case",))
     with pytest.raises(FaultMissed):
-        unittest.FunctionTestCase(lambda: Cluster().__exit__(None)).debug()
+        unittest.FunctionTestCase(lambda: cluster.__exit__(None)).debug()
     with pytest.warns(FaultMissed, match="hit nothing"):
-        Cluster().__exit__(None)
+        cluster.__exit__(None)
 
 
 @pytest.mark.parametrize(("evidence_count", "printed"), [(10, ["worked holds. g fetched all"]), (None, [])])
