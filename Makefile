@@ -9,7 +9,7 @@ LOCK := tests/requirements.lock
 # Python images often disable the bytecode cache, which makes every process recompile its imports.
 export PYTHONDONTWRITEBYTECODE :=
 
-.PHONY: demo help install test again times axe-core thorough thorough-simulated thorough-real-time thorough-live thorough-exclusive extended containers lowest newest wheels release-interface check parity upstream library-bugs bench explore oracle pinned soak lessons lessons-on-kafka format generate coverage lock docs pictures clean
+.PHONY: demo help install test again times axe-core thorough thorough-simulated thorough-live thorough-exclusive extended containers lowest newest wheels release-interface check parity upstream library-bugs bench explore oracle pinned soak lessons lessons-on-kafka format generate coverage lock docs pictures clean
 
 ##@ Start here
 
@@ -53,7 +53,7 @@ test: $(READY) ## The quick tests, in one pytest process for each core
 	seq $(SHARDS) | xargs -P $(SHARDS) -I {} $(BIN)/python -m pytest -m "not thorough" -o console_output_style=classic --shard {}/$(SHARDS)
 
 thorough: ## Slower tests: whole simulated runs, other clients, real processes
-	@$(MAKE) --no-print-directory --keep-going --jobs 1 $(addprefix thorough-,simulated real-time live exclusive)
+	@$(MAKE) --no-print-directory --keep-going --jobs 1 $(addprefix thorough-,simulated live exclusive)
 
 again: $(READY) ## Repeat only the tests, and the stages of .ci/run, whose latest result is a failure
 	@$(BIN)/python -m tests.suite again
@@ -61,36 +61,23 @@ again: $(READY) ## Repeat only the tests, and the stages of .ci/run, whose lates
 times: $(READY) ## The costliest test files of the latest runs; ARGS=--store stores the times that divide them among processes
 	@$(BIN)/python -m tests.suite times $(ARGS)
 
-# Unless they are live, these tests have no limit in real time. So CI can run them on idle cores only.
-SIMULATED := $(addprefix tests/,pinned oracle mutants search parity protocol client runtime/sim lab/faults lab/operations \
-	analysis/causes analysis/invariants analysis/outages analysis/outcomes analysis/views \
-	scenario/twins scenario/why scenario/workloads \
-	server/controller server/groups server/raft server/replication server/share server/storage server/transactions \
-	course/assignments/test_assignment_grading.py course/test_exercises.py lab/supervisor/test_trace_snapshot.py \
-	scenario/explore/test_shrinking.py) \
-	$(patsubst %,tests/importer/survival/test_%.py,coordinator_findings reduced_imports) \
-	$(patsubst %,tests/scenario/run/test_%.py,call_counts evidence one_run unfinished_waits) \
-	$(patsubst %,tests/testing/test_%.py,aimed_kills goals python_page random_fault_coverage random_faults schedules)
-IN_PROCESS := -m "thorough and not live and not extended and not soak" -n auto --dist worksteal
+# Only live tests have a limit in real time, so CI can run these on idle cores.
 # With exec, the signal that ends make also reaches pytest.
-thorough-simulated: $(READY) ## Part 1 of `thorough`: the tests that have no limit in real time
-	exec $(BIN)/python -m pytest $(IN_PROCESS) $(SIMULATED) $(ARGS)
+thorough-simulated: $(READY) ## Part 1 of `thorough`: the tests that are not live
+	exec $(BIN)/python -m pytest -m "thorough and not live and not extended and not soak" -n auto --dist worksteal $(ARGS)
 
 # Without Node, the accessibility tests are skipped.
 axe-core:
 	@if command -v npm >/dev/null; then tests/frontend/install; fi
 
-thorough-real-time: $(READY) ## Part 2: the other tests that start no cluster
-	$(BIN)/python -m pytest $(IN_PROCESS) $(addprefix --ignore=,$(SIMULATED))
-
 # Live tests spend much of their time waiting for timeouts, so they get more workers than a small machine has cores.
 LIVE_WORKERS ?= 3
 BY_FILE := -n $(LIVE_WORKERS) --dist loadfile --no-loadscope-reorder --slowest-first
-thorough-live: $(READY) axe-core ## Part 3: the tests on real processes that can run in parallel
+thorough-live: $(READY) axe-core ## Part 2: the live tests that can run in parallel
 	$(BIN)/python -m pytest -m "thorough and live and not exclusive and not extended and not soak" $(BY_FILE) $(ARGS)
 
 EXCLUSIVE_FILES = $$(grep -rl mark.exclusive tests --include='test_*.py')
-thorough-exclusive: $(READY) ## Part 4: the tests that need the machine to themselves
+thorough-exclusive: $(READY) ## Part 3: the tests that need the machine to themselves
 	$(BIN)/python -m pytest -m "exclusive and not extended and not soak" $(EXCLUSIVE_FILES)
 
 pinned: $(READY) ## Compare whole results with the stored ones; ARGS=--rewrite-pinned stores the current ones
@@ -100,7 +87,7 @@ coverage: $(READY) ## Branch coverage of the quick tests that start no cluster p
 	$(BIN)/python -m pytest -m "not live and not thorough" -n auto --dist worksteal \
 		--cov --cov-report=term:skip-covered --cov-report=html:build/coverage
 
-extended: $(READY) axe-core ## Further slow cases on real processes, which .ci/run omits
+extended: $(READY) axe-core ## Further slow cases, which .ci/run omits
 	$(BIN)/python -m pytest -m "extended and not exclusive and not soak" $(BY_FILE)
 	$(BIN)/python -m pytest -m "extended and exclusive and not soak" $(EXCLUSIVE_FILES)
 

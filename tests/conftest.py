@@ -102,7 +102,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
                 item.add_marker(pytest.mark.skip(reason=reason))
         if "fencepost_cluster" in getattr(item, "fixturenames", ()):
             item.add_marker(pytest.mark.live)
-        for suite in ("thorough", "soak"):
+        for suite in ("thorough", "extended", "soak"):
             exception = item.get_closest_marker(f"{suite}_except")
             if exception and not re.search(exception.args[0], item.name.removeprefix(item.originalname)):
                 item.add_marker(suite)
