@@ -3,6 +3,5 @@
 It is kept thin because the simulator never exercises it. Import its modules directly, so that the launcher starts
 without loading what only nodes need.
 
-`runtime.py` assembles a node's runtime from these packages. `standalone_node.py` must keep its path, because the lab
-runs it by name in images that may be from an earlier release.
+`runtime.py` assembles a node's runtime from these packages. The lab runs `standalone_node.py` by name in a container.
 """

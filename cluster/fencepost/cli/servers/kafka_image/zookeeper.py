@@ -40,8 +40,6 @@ _PROBE_S = 1.0
 _POLL_S = 0.5
 _LISTEN_S = 2.5
 """Nodes reconnect to a peer about once a second."""
-_LEGACY_LISTEN_S = 12.0
-"""If calls are the only evidence, wait for a connection attempt to an outdated IP address to fail."""
 _SETTLE_S = 20.0
 """How long brokers that start together may take to register."""
 _UNHEALTHY_S = 8.0
@@ -144,8 +142,7 @@ class ZooKeeper:
                 if roster and is_replaced and (not members or waited_s > _SETTLE_S):
                     if is_uncalled and self._claim(roster, own):
                         return _membership(founded, ())
-                    listen_s = _LEGACY_LISTEN_S if roster.is_legacy else _LISTEN_S
-                    if not is_uncalled and (is_uncalled := not asyncio.run(is_called_by_nodes(rpc, key, listen_s))):
+                    if not is_uncalled and (is_uncalled := not asyncio.run(is_called_by_nodes(rpc, key, _LISTEN_S))):
                         continue  # a survivor may have registered meanwhile
                 if absent := ", ".join(str(member.address) for member in members if member not in running):
                     last_absence_s = time.monotonic()

@@ -140,13 +140,12 @@ class NodeProcesses:
         await self._launcher.signal(name, signal.SIGCONT)
         self._trace.emit(LAB, NodeFaulted(name, "resumed"))
 
-    async def stop_cluster(self, spec: ClusterSpec, *, notify_brokers: bool) -> None:
-        """Stop the brokers, then the controllers. `notify_brokers` signals first that the whole cluster is stopping."""
+    async def stop_cluster(self, spec: ClusterSpec) -> None:
+        """Signal that the whole cluster is stopping. Then stop the brokers, and then the controllers."""
         brokers = [broker.name for broker in spec.brokers if self.is_running(broker.name)]
         self._expected_exits.update(dict.fromkeys(brokers))
-        if notify_brokers:
-            for name in brokers:
-                await self._launcher.signal(name, signal.SIGUSR1)
+        for name in brokers:
+            await self._launcher.signal(name, signal.SIGUSR1)
         await self._stop_brokers(brokers, spec.controllers)
         voters = [name for name in spec.controllers if self.is_running(name)]
         self._expected_exits.update(dict.fromkeys(voters))

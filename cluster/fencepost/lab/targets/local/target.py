@@ -235,8 +235,7 @@ class LocalTarget:
         with suppress(LabError, TimeoutError):
             async with asyncio.timeout(_CLEAR_RULES_S):
                 await self._rules.clear()  # a node that is cut off could not shut down gracefully
-        # An older image may not handle the notification.
-        await self._processes.stop_cluster(self.spec, notify_brokers=self.kind == "local")
+        await self._processes.stop_cluster(self.spec)
 
     async def close(self) -> None:
         """Kill all processes, and delete temporary data. Raises the error if the trace could not be read."""

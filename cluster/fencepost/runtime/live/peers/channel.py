@@ -19,7 +19,7 @@ from fencepost.runtime.live.faults.link_table import LinkTable, Outbox
 from fencepost.runtime.live.peers.connecting import CONNECT_MS, connecting_options
 from fencepost.runtime.live.peers.identity import open_link
 from fencepost.runtime.live.peers.raft_stream import RaftStream
-from fencepost.server.node.waiting.shared_future import result_of
+from fencepost.server.node.waiting.shared_future import result_of, retrieve_exception
 
 USER_AGENT = "fencepost/"
 """Prefix of a client's user agent. The node's name follows, which identifies the caller at no cost per call."""
@@ -179,7 +179,7 @@ class HeldCall:
 
     def __init__(self, carried: asyncio.Task[Any]) -> None:
         self._carried = carried
-        carried.add_done_callback(_retrieve_exception)
+        carried.add_done_callback(retrieve_exception)
 
     def __await__(self) -> Generator[Any, None, Any]:
         return self._reply().__await__()
@@ -219,12 +219,6 @@ class HeldCall:
 
     async def _reply(self) -> Any:
         return await (await self._carried)
-
-
-def _retrieve_exception(task: asyncio.Task[Any]) -> None:
-    """Retrieve the exception, so that asyncio does not log it for a call that was never awaited."""
-    if not task.cancelled():
-        task.exception()
 
 
 class _RequestStream:
