@@ -1,4 +1,4 @@
-"""The two clusters that all conversations share. The tests are skipped without Java or Kafka's jars."""
+"""The two clusters that all conversations share. A test that runs Kafka is skipped without Java or its jars."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def kafka(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFacto
 
 
 @pytest.fixture(scope="module")
-def fencepost(kafka: Any, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Any]:
+def fencepost(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Any]:
     """Fencepost."""
     if addresses := os.environ.get("PARITY_FENCEPOST"):
         yield spent_first_id(RunningCluster("fencepost", addresses))

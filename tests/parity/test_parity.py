@@ -1,4 +1,8 @@
-"""Sends the same requests to Apache Kafka and Fencepost. Every difference must be in kafka_differences.yaml."""
+"""Sends the same requests to Apache Kafka and Fencepost. Every difference must be in kafka_differences.yaml.
+
+Kafka's responses come from `responses/`. With PARITY=all or PARITY_KAFKA, Kafka runs instead. After a change to a
+conversation, --rewrite-pinned runs Kafka and stores its responses.
+"""
 
 from __future__ import annotations
 
@@ -6,6 +10,7 @@ import importlib
 import os
 import re
 import time
+import zlib
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from itertools import zip_longest
@@ -13,6 +18,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+import stored_responses
 from conversation import CONVERSATIONS, Conversation, Probe, Step
 from normal_form import ABSENT, Difference, NormalForm, differences
 from two_clusters import RunningCluster
@@ -28,7 +34,8 @@ ALL = os.environ.get("PARITY", "") == "all"
 HELD = [each for each in CONVERSATIONS.values() if ALL or each.is_quick]
 _CANNOT_CONTINUE = "cannot continue"
 _NUMBER = re.compile(r"\d+")
-_RUN = f"{int(time.time()) & 0xFFFFFF:06x}"
+_RUN = int(time.time()) if os.environ.keys() & {"PARITY_KAFKA", "PARITY_FENCEPOST"} else 0
+"""Varies the names on an external cluster, which still has the topics and groups of earlier runs."""
 
 _held: set[str] = set()
 _seen: set[int] = set()
@@ -36,19 +43,19 @@ _seen: set[int] = set()
 
 @pytest.mark.parametrize("held", HELD, ids=[each.name for each in HELD])
 def test_kafka_and_fencepost_responses_match(held: Conversation, request: pytest.FixtureRequest) -> None:
-    get = request.getfixturevalue
-    kafka, fencepost = get("clusters_with_acls") if held.uses_acls else (get("kafka"), get("fencepost"))
-    if held.breaks and isinstance(kafka, RunningCluster):
-        pytest.skip("it kills brokers, and this cluster is external")
-    own = f"-{_RUN}-{list(CONVERSATIONS).index(held.name)}"
-    with ThreadPoolExecutor(2) as both:
-        theirs, ours = both.map(lambda cluster: _hold(held, cluster, own), (kafka, fencepost))
+    is_storing = request.config.getoption("--rewrite-pinned")
+    if ALL or is_storing or "PARITY_KAFKA" in os.environ:
+        theirs, ours = _hold_on_both(held, request)
+    else:
+        theirs, ours = stored_responses.load(held.name), _hold(held, request.getfixturevalue("fencepost"))
     broken_off = [step.name for step, _ in (theirs[-1], ours[-1]) if _CANNOT_CONTINUE in step.name]
     assert len(broken_off) < 2, f"neither cluster completed the conversation: {broken_off}"
     unlisted = [each for each in _compare(held.name, theirs, ours) if not _is_listed(each)]
     _held.add(held.name)
     if unlisted:
         pytest.fail(f"{held.name}\n{_describe(unlisted)}", pytrace=False)
+    if is_storing and held.is_quick:
+        stored_responses.save(held.name, theirs)
 
 
 def test_every_listed_difference_is_observed() -> None:
@@ -58,7 +65,17 @@ def test_every_listed_difference_is_observed() -> None:
     assert not gone, "kafka_differences.yaml lists what is no longer so:\n" + "\n".join(gone)
 
 
-def _hold(held: Conversation, cluster: Any, own: str) -> Sequence[tuple[Step, Any]]:
+def _hold_on_both(held: Conversation, request: pytest.FixtureRequest) -> list[Sequence[tuple[Step, Any]]]:
+    get = request.getfixturevalue
+    kafka, fencepost = get("clusters_with_acls") if held.uses_acls else (get("kafka"), get("fencepost"))
+    if held.breaks and isinstance(kafka, RunningCluster):
+        pytest.skip("it kills brokers, and this cluster is external")
+    with ThreadPoolExecutor(2) as both:
+        return list(both.map(lambda cluster: _hold(held, cluster), (kafka, fencepost)))
+
+
+def _hold(held: Conversation, cluster: Any) -> Sequence[tuple[Step, Any]]:
+    own = f"-{zlib.crc32(held.name.encode(), _RUN):08x}"
     probe = Probe(cluster, own)
     try:
         held.hold(probe)

@@ -117,7 +117,10 @@ class Fencepost:
             self.start(broker)
 
     def close(self) -> None:
-        self._run("down", "--purge")
+        try:
+            self._run("break", "kill", "nodes")  # a graceful stop would first hand over hundreds of partitions
+        finally:
+            self._run("down", "--purge")
 
     def _run(self, *words: str) -> str:
         environment = {**os.environ, "FENCEPOST_HOME": str(self.home)}
