@@ -30,9 +30,9 @@ class Guide:
         return self._tools.run(tool, *arguments, lines=lines, exit_code=exit_code)
 
 
-@pytest.fixture(scope="module")
-def tools() -> Iterator[SharedJvm]:
-    with tools_in_one_jvm("4.0.0") as run:
+@pytest.fixture(scope="module", params=["4.2.0", pytest.param("4.0.0", marks=pytest.mark.extended)])
+def tools(request: pytest.FixtureRequest) -> Iterator[SharedJvm]:
+    with tools_in_one_jvm(request.param) as run:
         yield SharedJvm(run)
 
 

@@ -6,6 +6,7 @@ import random
 import socket
 import struct
 from collections.abc import Iterator
+from contextlib import contextmanager
 
 import pytest
 from client_adapters import BEGINNING, Confluent
@@ -87,17 +88,23 @@ class RawConnection:
         return content
 
 
-@pytest.fixture
-def leader(cluster: ThreeBrokers) -> Iterator[tuple[str, TopicPartition]]:
-    """Yield a leader's address and its partition. Afterwards, check that no broker restarted or stopped serving."""
-    partition = TopicPartition(cluster.new_topic(), 0)
-    processes = cluster.process_ids()
-    address = cluster.bootstrap_of(cluster.leader(partition))
-    yield address, partition
+@contextmanager
+def surviving(cluster: ThreeBrokers, name: str) -> Iterator[str]:
+    """Yield a broker's address. Afterwards, check that it still serves, and that no broker restarted."""
+    processes, address = cluster.process_ids(), cluster.bootstrap_of(name)
+    yield address
     assert cluster.process_ids() == processes
     with RawConnection(address) as connection:
         connection.send(frame(API_VERSIONS, 0, 7, b""))
         assert connection.reply()[0] == 7
+
+
+@pytest.fixture
+def leader(cluster: ThreeBrokers) -> Iterator[tuple[str, TopicPartition]]:
+    """Yield a new partition, after the address of its leader."""
+    partition = TopicPartition(cluster.new_topic(), 0)
+    with surviving(cluster, cluster.leader(partition)) as address:
+        yield address, partition
 
 
 def test_pipelined_responses_keep_request_order(leader: tuple[str, TopicPartition]) -> None:
@@ -166,14 +173,14 @@ MALFORMED = {
 
 
 @pytest.mark.parametrize("data", MALFORMED.values(), ids=[name.replace(" ", "-") for name in MALFORMED])
-def test_malformed_request_closes_the_connection(leader: tuple[str, TopicPartition], data: bytes) -> None:
-    with RawConnection(leader[0]) as connection:
+def test_malformed_request_closes_the_connection(cluster: ThreeBrokers, data: bytes) -> None:
+    with surviving(cluster, "b1") as address, RawConnection(address) as connection:
         connection.send(data)
         assert connection.is_closed_by_the_broker()
 
 
-def test_unsupported_api_versions_request_gets_the_supported_range(leader: tuple[str, TopicPartition]) -> None:
-    with RawConnection(leader[0]) as connection:
+def test_unsupported_api_versions_request_gets_the_supported_range(cluster: ThreeBrokers) -> None:
+    with surviving(cluster, "b1") as address, RawConnection(address) as connection:
         connection.send(frame(API_VERSIONS, 99, 1, b"\x00" * 10))
         correlation_id, body = connection.reply()
         assert (correlation_id, struct.unpack_from(">hih", body)) == (1, (UNSUPPORTED_VERSION, 1, API_VERSIONS))

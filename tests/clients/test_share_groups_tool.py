@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-import subprocess
-import sys
-
 import pytest
 from confluent_kafka import Producer, ShareConsumer
 from tests.cli.in_process import run_in_process
@@ -29,12 +26,10 @@ def groups(cluster: ThreeBrokers, *arguments: str) -> list[list[str]]:
 
 
 def read(cluster: ThreeBrokers, topic: str, group: str, *arguments: str) -> list[str]:
-    """Return the lines that `console-share-consumer` prints, in a process of its own."""
-    command = [sys.executable, "-m", "fencepost", "console-share-consumer", "--bootstrap-server", cluster.bootstrap]
-    command += ["--topic", topic, "--group", group, *arguments]
-    done = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
-    assert done.returncode == 0 and "Traceback" not in done.stderr, done.stderr
-    return done.stdout.splitlines()
+    """Return the lines that `console-share-consumer` prints."""
+    code, printed, stderr = run(cluster, "console-share-consumer", "--topic", topic, "--group", group, *arguments)
+    assert code == 0, stderr
+    return printed.splitlines()
 
 
 def new_group(cluster: ThreeBrokers) -> str:

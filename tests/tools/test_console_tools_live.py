@@ -13,6 +13,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from tests.cli.in_process import run_in_process
 from tests.doubles.waiting import eventually
 
 from dead_port import DEAD_ADDRESS
@@ -74,8 +75,8 @@ class Tools:
 def tools(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Tools]:
     tools = Tools(tmp_path_factory.mktemp("console"))
     # Not the fast profile: it deposes a controller that stalls for 0.3 s, and a repeated change can then be rejected.
-    no_delay = "--config=group.initial.rebalance.delay.ms=0"
-    ready = tools.run("up", "-n", "3", "--combined", "-d", "--port", "0", no_delay, "--topic", "orders:1:3")
+    configs = "--config=group.initial.rebalance.delay.ms=0", "--config=offsets.topic.num.partitions=3"
+    ready = tools.run("up", "-n", "3", "--combined", "-d", "--port", "0", *configs, "--topic", "orders:1:3")
     tools.servers = ready.stdout.strip().partition("=")[2]
     lines = "source:a\tk1\tfirst\nsource:b,x:y\tk2\tNULL\n"
     properties = ["parse.key=true", "parse.headers=true", "null.marker=NULL"]
@@ -306,13 +307,12 @@ def test_performance_and_dump_log_output_matches_kafka(tools: Tools) -> None:
     ],
 )  # fmt: skip
 def test_an_error_has_a_remedy_and_an_exit_code(
-    tmp_path: Path, words: list[str], exit_code: int, expected_text: str
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, words: list[str], exit_code: int, expected_text: str
 ) -> None:
-    tools = Tools(tmp_path)
-    tools.environment.pop("BOOTSTRAP_SERVERS", None)
-    done = tools.run(*words, exit_code=exit_code)
-    assert expected_text in done.stderr
-    assert done.stdout == ""
+    monkeypatch.setenv("FENCEPOST_HOME", str(tmp_path))
+    done = run_in_process(*words)
+    assert (done.returncode, done.stdout) == (exit_code, ""), done.stderr
+    assert expected_text in done.stderr and "Traceback" not in done.stderr
 
 
 def test_ctrl_c_discards_buffered_records_if_no_broker_is_reachable(tmp_path: Path) -> None:
