@@ -70,6 +70,7 @@ finally:
 """
 
 
+@pytest.mark.live
 @pytest.mark.thorough
 def test_close_interrupts_the_call_and_lets_it_clean_up(worker, tmp_path):
     started = threading.Event()
@@ -80,6 +81,7 @@ def test_close_interrupts_the_call_and_lets_it_clean_up(worker, tmp_path):
     assert isinstance(future.exception(), WorkerExited)
 
 
+@pytest.mark.live
 @pytest.mark.thorough
 def test_worker_cleans_up_and_exits_when_parent_is_killed(tmp_path):
     program = (
@@ -94,6 +96,7 @@ def test_worker_cleans_up_and_exits_when_parent_is_killed(tmp_path):
     assert (tmp_path / "cleaned").exists()
 
 
+@pytest.mark.live
 @pytest.mark.thorough
 @pytest.mark.parametrize("position", ["site-packages", "script directory"])
 def test_module_named_like_a_standard_one_does_not_replace_it(tmp_path, monkeypatch, position):

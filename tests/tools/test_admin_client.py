@@ -269,6 +269,7 @@ def test_retried_deletion_of_a_password_succeeds_only_if_it_existed(broker, clie
         alter_passwords(client, "u", {}, ["SCRAM-SHA-256"])
 
 
+@pytest.mark.live
 @pytest.mark.thorough
 @pytest.mark.parametrize("moving", [0, 1])
 def test_retried_cancellation_succeeds_only_if_the_partition_was_moving(broker, client, moving):

@@ -282,6 +282,7 @@ def test_number_too_large_for_the_request_is_a_usage_error(
     assert "too large for the request" in capsys.readouterr().err
 
 
+@pytest.mark.live
 @pytest.mark.thorough
 def test_silent_bootstrap_server_is_skipped_without_waiting_for_the_timeout() -> None:
     body = encode_response(18, 0, {"api_keys": [{"api_key": 57, "min_version": 0, "max_version": 2}]})
@@ -304,6 +305,7 @@ def test_unreachable_server_is_reported(capsys: pytest.CaptureFixture[str]) -> N
     assert f"No response from a broker at {DEAD_ADDRESS}" in capsys.readouterr().err
 
 
+@pytest.mark.live
 @pytest.mark.thorough
 def test_bootstrap_server_accepts_listener_prefix(capsys: pytest.CaptureFixture[str]) -> None:
     servers = f"PLAINTEXT://{DEAD_ADDRESS},SSL://{DEAD_ADDRESS}"

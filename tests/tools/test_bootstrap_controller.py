@@ -19,6 +19,7 @@ from scripted_broker import DISCONNECT, ScriptedBroker
 LIST = ["reassign-partitions", "--list", "--timeout", "60000", "--bootstrap-controller"]
 
 
+@pytest.mark.live
 @pytest.mark.thorough
 def test_request_waits_for_an_election_and_follows_the_active_controller(monkeypatch, capsys):
     monkeypatch.setenv("BOOTSTRAP_SERVERS", "not an address")

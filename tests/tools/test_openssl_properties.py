@@ -13,7 +13,7 @@ from fencepost.lab.security.certificates import make_identity
 from fencepost.tools.client.openssl_config import openssl_config
 from scripted_broker import ScriptedBroker
 
-pytestmark = pytest.mark.thorough
+pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
 
 @pytest.fixture

@@ -15,7 +15,7 @@ from fencepost.tools.admin.quorum_text import QuorumInfo, QuorumReplica, status_
 from fencepost.tools.admin.release_levels import levels_of_release
 from scripted_broker import ScriptedBroker
 
-pytestmark = pytest.mark.thorough
+pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
 
 @pytest.fixture

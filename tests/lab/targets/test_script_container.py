@@ -17,6 +17,7 @@ def frame(stream, content):
     return struct.pack(">BxxxL", stream, len(content)) + content
 
 
+@pytest.mark.live
 @pytest.mark.thorough
 def test_frames_are_read_whether_they_share_a_tls_record_or_span_several(tmp_path):
     make_authority(tmp_path, [])

@@ -26,6 +26,7 @@ COMMITTED = HighWatermarkAdvanced("orders", 0, "leader", 6, 1)
 DESCHEDULED_S = 0.2  # longer than the lab waits for late events
 
 
+@pytest.mark.live
 @pytest.mark.thorough
 def test_leader_never_counts_records_before_the_follower_appends_them(tmp_path: Path) -> None:
     """The follower's process is descheduled right after sending its fetch, before its loop iteration ends."""
@@ -116,6 +117,7 @@ def test_events_lost_to_a_full_disk_are_an_error(tmp_path, monkeypatch, room_byt
         asyncio.run(merge.close())
 
 
+@pytest.mark.live
 @pytest.mark.thorough
 def test_unwritten_events_leave_a_gap_and_later_events_are_read(tmp_path, monkeypatch):
     path = tmp_path / "trace.jsonl"

@@ -36,6 +36,7 @@ def test_containers_use_the_same_ports_and_their_node_names_as_hosts() -> None:
     )
 
 
+@pytest.mark.live
 @pytest.mark.thorough
 def test_unreachable_engine_is_reported_and_leaves_no_files(tmp_path: Path) -> None:
     shell = Shell(tmp_path)

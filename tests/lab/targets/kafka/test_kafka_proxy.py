@@ -14,7 +14,7 @@ from fencepost.runtime.live.faults.link_table import LinkTable
 from fencepost.server.request_faults import RequestFaults, RequestRule
 from reserved_ports import reserved_port
 
-pytestmark = pytest.mark.thorough
+pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
 HOST = "127.0.0.1"
 PRODUCE, FETCH = 0, 1
