@@ -88,6 +88,7 @@ def delivery_error(bootstrap: str, to: TopicPartition, records: list[Given], **p
     return code
 
 
+@pytest.mark.extended
 def test_isr_below_min_insync_replicas_rejects_only_acks_all(cluster: ThreeBrokers) -> None:
     topic = cluster.new_topic(min_insync_replicas="3")
     partition = TopicPartition(topic, 0)
@@ -106,6 +107,7 @@ def test_isr_below_min_insync_replicas_rejects_only_acks_all(cluster: ThreeBroke
     assert values == [b"three", b"one", b"three again"]
 
 
+@pytest.mark.extended_except("confluent-kafka|kafka-python")
 @pytest.mark.parametrize("client", CLIENTS)
 def test_produce_auto_creates_the_topic(cluster: ThreeBrokers, client: Client) -> None:
     partition = TopicPartition(cluster.new_name(), 1)

@@ -152,6 +152,7 @@ def kill_and_fence(cluster: ThreeBrokers, name: str) -> None:
     cluster.until(f"{name} is fenced", is_fenced_everywhere)
 
 
+@pytest.mark.extended
 def test_reassignment_to_a_dead_broker_can_be_cancelled_or_completes_on_restart(cluster: ThreeBrokers) -> None:
     partition = TopicPartition(cluster.new_topic(), 0)
     key = kafka.TopicPartition(*partition)
@@ -186,6 +187,7 @@ def test_reassignment_to_a_dead_broker_can_be_cancelled_or_completes_on_restart(
     assert len(cluster.stored_batches(partition)) > 0
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("admin", ADMINS)
 def test_preferred_election_restores_a_restarted_leader(cluster: ThreeBrokers, admin: Admin) -> None:
     partition = TopicPartition(cluster.new_topic(), 0)
@@ -199,6 +201,7 @@ def test_preferred_election_restores_a_restarted_leader(cluster: ThreeBrokers, a
     assert [record.value for record in Confluent().read(cluster.bootstrap, partition, BEGINNING, 1)] == [b"without it"]
 
 
+@pytest.mark.extended_except("kafka-python")
 @pytest.mark.parametrize("admin", ADMINS)
 def test_config_changes_during_an_outage_apply_after_restart(cluster: ThreeBrokers, admin: Admin) -> None:
     topic = cluster.new_topic()
@@ -214,6 +217,7 @@ def test_config_changes_during_an_outage_apply_after_restart(cluster: ThreeBroke
     admin.set_configs(cluster.bootstrap_of("b1"), "BROKER", "1", {"log.retention.ms": "-1"})
 
 
+@pytest.mark.extended_except("kafka-python")
 @pytest.mark.parametrize("admin", ADMINS)
 def test_offsets_are_the_same_before_and_after_a_leader_is_killed(cluster: ThreeBrokers, admin: Admin) -> None:
     partition = TopicPartition(cluster.new_topic(), 0)
@@ -228,6 +232,7 @@ def test_offsets_are_the_same_before_and_after_a_leader_is_killed(cluster: Three
     assert admin.offsets(cluster.bootstrap_without(old), partition) == [0, 4, 2]
 
 
+@pytest.mark.extended_except("confluent-kafka")
 @pytest.mark.parametrize("admin", ADMINS)
 def test_delete_records_applies_to_a_replica_that_was_down(cluster: ThreeBrokers, admin: Admin) -> None:
     partition = TopicPartition(cluster.new_topic(), 0)
@@ -254,6 +259,7 @@ def test_delete_records_applies_to_a_replica_that_was_down(cluster: ThreeBrokers
     assert [record.given for record in read] == records[6:]
 
 
+@pytest.mark.extended
 def test_quorum_features_topics_and_resources_are_described_after_a_broker_crash(cluster: ThreeBrokers) -> None:
     topic = cluster.new_topic(partitions=3)
     others = cluster.bootstrap_without("b1")

@@ -38,6 +38,7 @@ def codecs_on_disk(cluster: ThreeBrokers, partition: TopicPartition, node: str) 
     return {CODECS[header.compression] for _, header in iterate_headers(memoryview(segment.read_bytes()))}
 
 
+@pytest.mark.extended_except("confluent-kafka-(snappy|zstd)|kcat-lz4|aiokafka-gzip|kafka-python-snappy")
 @pytest.mark.parametrize("codec", CODECS)
 @pytest.mark.parametrize("client", CLIENTS)
 def test_each_codec_is_replicated_unchanged_and_consumed(cluster: ThreeBrokers, client: Client, codec: str) -> None:
@@ -65,6 +66,7 @@ AWKWARD = [
 ]
 
 
+@pytest.mark.extended_except("confluent-kafka-none|kafka-python-zstd")
 @pytest.mark.parametrize("codec", ["none", "zstd"])
 @pytest.mark.parametrize("client", [param for param in CLIENTS if param.id != "kcat"])
 def test_null_empty_and_large_values_round_trip_with_every_client(
@@ -78,6 +80,7 @@ def test_null_empty_and_large_values_round_trip_with_every_client(
             assert [record.given for record in got] == AWKWARD, reader.id
 
 
+@pytest.mark.extended_except("kcat|aiokafka")
 @pytest.mark.parametrize("client", CLIENTS)
 def test_a_client_reads_from_a_timestamp(cluster: ThreeBrokers, client: Client) -> None:
     partition = TopicPartition(cluster.new_topic(), 0)
@@ -91,6 +94,7 @@ def test_a_client_reads_from_a_timestamp(cluster: ThreeBrokers, client: Client) 
         assert [record.timestamp_ms for record in got] == [record.timestamp_ms for record in records[expected:]]
 
 
+@pytest.mark.extended_except("aiokafka")
 @pytest.mark.parametrize("client", CLIENTS)
 def test_consumer_starting_at_the_end_reads_only_later_records(cluster: ThreeBrokers, client: Client) -> None:
     partition = TopicPartition(cluster.new_topic(), 0)
@@ -108,6 +112,7 @@ def assert_consecutive(got: list[Got], not_before: int) -> None:
     assert [record.offset for record in got] == list(range(first, first + len(got)))
 
 
+@pytest.mark.extended_except("confluent-kafka-0|kafka-python-1|aiokafka-all")
 @pytest.mark.parametrize("acks", ["0", "1", "all"])
 @pytest.mark.parametrize("client", CLIENTS)
 def test_records_are_delivered_with_every_acks_setting(cluster: ThreeBrokers, client: Client, acks: Acks) -> None:

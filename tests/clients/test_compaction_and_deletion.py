@@ -109,6 +109,7 @@ def test_compacted_topic_rejects_record_without_key(cluster: ThreeBrokers) -> No
     assert produce(cluster, topic, [("key", "value")]) == []
 
 
+@pytest.mark.extended_except("kafka-python")
 @pytest.mark.parametrize("client", ["confluent", "kafka-python"])
 def test_deleted_records_are_gone_from_every_replica(cluster: ThreeBrokers, client: str) -> None:
     partition = TopicPartition(cluster.new_topic(), 0)

@@ -149,6 +149,7 @@ def client(cluster: ThreeBrokers) -> RetryingClient:
     return RetryingClient(cluster, TopicPartition(cluster.new_topic(), 0))
 
 
+@pytest.mark.extended_except(r"\[-1")
 @pytest.mark.parametrize("acks", [-1, 1])
 def test_interrupted_produce_is_written_once(client: RetryingClient, acks: int) -> None:
     client.become_producer()
@@ -168,6 +169,7 @@ def _deleted(response: Any) -> int:
     return response.topics[0].partitions[0].low_watermark
 
 
+@pytest.mark.extended_except("list-offsets")
 @pytest.mark.parametrize(
     ("api", "version", "values", "reported"),
     [
@@ -201,6 +203,7 @@ def test_interrupted_offset_commit_succeeds_on_retry(client: RetryingClient) -> 
     assert client.committed() == 7
 
 
+@pytest.mark.extended_except("EndTxn")
 @pytest.mark.parametrize("cut", ["TxnOffsetCommit", "EndTxn"])
 def test_interrupted_transaction_commits_its_record_and_offset(client: RetryingClient, cut: str) -> None:
     client.become_producer(transactional=True)

@@ -50,6 +50,7 @@ def write(cluster: ThreeBrokers, topic: str, first: int) -> None:
     assert producer.flush(SOON_S) == 0
 
 
+@pytest.mark.extended_except("consumer")
 @pytest.mark.parametrize("protocol", ["classic", "consumer"])
 def test_consumer_survives_coordinator_and_leader_crashes(kafka: Tools, protocol: str) -> None:
     topic, group = kafka.cluster.new_topic(), kafka.cluster.new_name()

@@ -64,6 +64,7 @@ def kill_the_leader_while_writing(cluster: ThreeBrokers, writer: SteadyWriter, p
     cluster.heal()
 
 
+@pytest.mark.extended_except("kcat")
 @pytest.mark.parametrize("make_writer", AT_LEAST_ONCE_WRITERS)
 def test_no_acknowledged_record_is_lost_when_the_leader_is_killed(
     cluster: ThreeBrokers, make_writer: Callable[[str, TopicPartition], SteadyWriter]
@@ -100,6 +101,7 @@ def partition_led_by(cluster: ThreeBrokers, active_controller: bool) -> tuple[To
     return next((where, name) for where, name in leaders.items() if (name == controller) is active_controller)
 
 
+@pytest.mark.extended_except("(stop|pause)-True")
 @pytest.mark.parametrize(
     ("how", "active_controller"),
     [("kill", True), ("stop", False), ("stop", True), ("pause", True)],
@@ -121,6 +123,7 @@ def test_no_loss_or_duplicates_when_leader_is_killed_stopped_or_paused(
     assert written(cluster, partition) == writer.sent
 
 
+@pytest.mark.extended_except("False")
 @pytest.mark.parametrize("active_controller", [False, True])
 def test_isolated_leader_acknowledges_nothing_and_truncates_its_uncommitted_records(
     cluster: ThreeBrokers, active_controller: bool
@@ -154,6 +157,7 @@ def test_isolated_leader_acknowledges_nothing_and_truncates_its_uncommitted_reco
     assert [value for value in found if value.startswith(b"other")] == others
 
 
+@pytest.mark.extended
 def test_idempotent_producer_survives_two_consecutive_leader_crashes(cluster: ThreeBrokers) -> None:
     partition = TopicPartition(cluster.new_topic(), 0)
     with IdempotentConfluentWriter(cluster.bootstrap, partition) as writer:

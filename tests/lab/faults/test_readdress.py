@@ -37,6 +37,7 @@ def run(backend, target, *, is_stable=False):
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("sim|local-True")
 @pytest.mark.parametrize("is_stable", [False, True])
 @pytest.mark.parametrize("backend", ["sim", pytest.param("local", marks=pytest.mark.live)])
 def test_clients_learn_the_new_address_from_the_other_brokers(backend, is_stable):
