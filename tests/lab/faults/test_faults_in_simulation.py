@@ -222,6 +222,7 @@ def test_leader_detects_corrupt_read_and_gives_up_leadership() -> None:
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("options[134]")
 @pytest.mark.parametrize(
     ("options", "least_ms", "most_ms"),
     [

@@ -94,6 +94,7 @@ def test_check_from_a_snapshot_finds_only_the_losses_since_its_mark(share, is_lo
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except(r"0\.4")
 @pytest.mark.parametrize("name", ["exactly-once-under-kills", "group-survives-its-coordinator"])
 @pytest.mark.parametrize("share", [0.4, 0.8])
 def test_check_from_a_snapshot_equals_a_replay_of_the_whole_trace(name, share, tmp_path):

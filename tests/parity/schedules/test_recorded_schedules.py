@@ -25,6 +25,9 @@ A follower that fetches before the leader is ready backs off for a second. In th
 whose JVM had just started came later, and joined after 0.4 s.
 """
 
+EACH_FAULT = "generated-(001|002|003|008|015|016|035|047|053|066|077|095)"
+"""Schedules that together have each kind of fault, and each kind of operator step."""
+
 AGREEING_SEEDS = {
     f"generated-{number:03}": seed
     for number, seed in {34: 8, 51: 4, 56: 4, 60: 4, 79: 6, 94: 4, 102: 9, 107: 12}.items()
@@ -33,6 +36,7 @@ AGREEING_SEEDS = {
 
 
 @pytest.mark.thorough_except("generated-00[12]")
+@pytest.mark.extended_except(rf"\[(?!generated|restart)|{EACH_FAULT}")  # test_recorded_restarts.py has the restarts
 @pytest.mark.parametrize("name", sorted({*fixtures.recorded_names()} - {*RACES, CONTROLLER_SEARCH, RESUMED_LEADER}))
 def test_simulator_agrees_with_kafka(name):
     found, _ = closest_run(fixtures.load(name), first_seed=AGREEING_SEEDS.get(name, 1))
@@ -50,6 +54,7 @@ def test_simulator_reproduces_leaders_and_loss_after_a_leader_resumes():
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("027|074")
 @pytest.mark.parametrize("name", RACES)
 def test_simulator_reproduces_loss_and_duplicates_of_a_race(name):
     fixture = fixtures.load(name)
@@ -59,6 +64,7 @@ def test_simulator_reproduces_loss_and_duplicates_of_a_race(name):
 
 
 @pytest.mark.thorough
+@pytest.mark.soak_except(r"\[1")
 @pytest.mark.parametrize("seed", [1, 2, 3])
 def test_every_seed_has_kafkas_loss_if_brokers_reach_the_controller_in_the_same_order(seed):
     fixture = fixtures.load(CONTROLLER_SEARCH)

@@ -34,7 +34,7 @@ def test_scenario_can_run_on_kafka_and_has_stored_runs(name):
     assert len(sampling.load(name)) == sampling.KAFKA_RUNS
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_seeds_cover_kafkas_runs_with_a_stalled_follower():
     comparisons = compare(sampling.simulate("stalled-follower"), sampling.load("stalled-follower"))
     assert {comparison.inside for comparison in comparisons} == {sampling.KAFKA_RUNS}

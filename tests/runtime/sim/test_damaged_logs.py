@@ -28,6 +28,7 @@ DAMAGES: dict[str, Callable[[SimDisk], None]] = {
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("(stop-cut-1|kill-emptied-2|kill-missing-1|stop-directory missing-2)-b")
 @pytest.mark.parametrize("victim", ["b1", "b2", "b3"])
 @pytest.mark.parametrize("min_isr", ["1", "2"])
 @pytest.mark.parametrize("damage", DAMAGES)
@@ -57,6 +58,7 @@ def test_acknowledged_records_survive_one_corrupt_log(end: str, damage: str, min
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("kill-true|stop-false")
 @pytest.mark.parametrize(("end", "has_elr"), [("stop", "true"), ("kill", "true"), ("stop", "false")])
 def test_only_replica_leads_without_its_oldest_segment(
     end: str, has_elr: str, caplog: pytest.LogCaptureFixture

@@ -29,6 +29,7 @@ def run(what: str, seed: int, directory: Path, **environment: str) -> str:
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("groups")
 @pytest.mark.parametrize("what", ["toy", "cluster", "groups"])
 def test_seed_is_reproducible_across_processes_and_environments(what: str, tmp_path: Path) -> None:
     one = run(what, 1, ROOT, PYTHONHASHSEED="7", LANG="C", COLUMNS="80")
