@@ -15,7 +15,7 @@ from fencepost.cli import _run
 
 
 def run_in_process(*arguments: object, directory: Path = Path(), typed: str = "") -> CompletedProcess[str]:
-    """A command that starts workers or a cluster needs a process of its own instead."""
+    """A command that supervises a cluster or starts a pool of simulations needs a process of its own instead."""
     words = list(map(str, arguments))
     stdin, out, err = (
         io.TextIOWrapper(io.BytesIO(data), encoding="utf-8", write_through=True) for data in (typed.encode(), b"", b"")

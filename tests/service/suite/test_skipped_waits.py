@@ -1,11 +1,11 @@
 """Schedules wait neither for the session of a killed member, nor for a partition that cannot get a leader."""
 
 import json
-import subprocess
 import sys
 from pathlib import Path
 
 import pytest
+from tests.cli.in_process import run_in_process
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
@@ -14,8 +14,8 @@ COPY = ["--input", "orders", "--output", "invoices", "--report", "saved"]
 
 
 def report_of(directory, *arguments):
-    command = [sys.executable, "-m", "fencepost", "test", "--json", *arguments]
-    done = subprocess.run(command, cwd=directory, stdout=subprocess.PIPE, check=False)
+    done = run_in_process("test", "--json", *arguments, directory=directory)
+    assert done.stdout, done.stderr
     return json.loads(done.stdout)
 
 

@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import shlex
 import shutil
 import subprocess
 import sys
@@ -16,18 +17,29 @@ pytestmark = [pytest.mark.live, pytest.mark.thorough, pytest.mark.timeout(900)]
 
 GUIDE = (Path(__file__).parents[3] / "docs/testing-a-service.md").read_text()
 COPY, EXAMPLE, FIXED, _, SQLITE, RUN = re.findall(r"^\$ (.*)", GUIDE, re.MULTILINE)
-TEST = "fencepost test --input orders --output invoices"
+TOPICS = "--input orders --output invoices"
+
+
+@pytest.fixture(autouse=True)
+def _environment(monkeypatch):
+    monkeypatch.setenv("PATH", str(Path(sys.executable).parent), prepend=os.pathsep)
+    monkeypatch.setenv("SERVICES", str(SERVICES))
+
+
+@pytest.fixture
+def fencepost_test(tmp_path):
+    def run(arguments, exit_code=0):
+        done = run_in_process("test", *shlex.split(arguments), directory=tmp_path)
+        assert done.returncode == exit_code, done.stdout + done.stderr
+        return done
+
+    return run
 
 
 @pytest.fixture
 def shell(tmp_path):
-    path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
-    environment = {**os.environ, "PATH": path, "SERVICES": str(SERVICES)}
-
     def run(command, exit_code=0):
-        done = subprocess.run(
-            command, shell=True, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False
-        )
+        done = subprocess.run(command, shell=True, cwd=tmp_path, capture_output=True, text=True, check=False)
         assert done.returncode == exit_code, done.stdout + done.stderr
         return done
 
@@ -39,12 +51,17 @@ def causes(done, schedule):
     return {(finding["kind"], finding["cause"]["code"]) for finding in result["findings"]}
 
 
-def test_the_example_fails_and_passes_after_one_change(shell, tmp_path):
+def test_the_example_fails_with_its_fix(shell):
     shell(COPY)
     assert "Fix: set acks=all." in shell(EXAMPLE, 1).stdout
+    assert "already exists" in shell(COPY, 2).stderr
+
+
+@pytest.mark.extended
+def test_the_example_passes_after_one_change(shell, tmp_path):
+    shell(COPY)
     example = tmp_path / "billing.py"
     example.write_text(example.read_text().replace('ACKS = "1"', 'ACKS = "all"'))
-    assert "already exists" in shell(COPY, 2).stderr
     (tmp_path / "fencepost-test.yaml").write_text(re.search(r"```yaml\n(.*?)```", GUIDE, re.DOTALL)[1])
     assert "PASS  leader-loss" in shell(FIXED).stdout
 
@@ -55,6 +72,7 @@ def test_the_sqlite_example_is_exactly_once(shell):
     assert "PASS  sigkill-committing" in shell(SQLITE).stdout
 
 
+@pytest.mark.extended
 def test_the_guide_scenario_runs(shell, tmp_path):
     shell(COPY)
     (tmp_path / "billing-failover.yaml").write_text(re.search(r"```yaml\n(lab: .*?)```", GUIDE, re.DOTALL)[1])
@@ -84,12 +102,12 @@ def test_program_is_not_executed_without_allow_exec(tmp_path):
     ],
     ids=["avro", "protobuf", "join", "totals", "final-values"],
 )
-def test_baseline_runs_with_each_kind_of_input_and_output(shell, tmp_path, arguments, contract):
+def test_baseline_runs_with_each_kind_of_input_and_output(fencepost_test, tmp_path, arguments, contract):
     """Their verdicts under faults are in test_recorded_runs."""
     shutil.copytree(SERVICES, tmp_path, dirs_exist_ok=True)
     (tmp_path / "fencepost-test.yaml").write_text(contract)
-    done = shell(f"fencepost test --json --report saved --only baseline {arguments}")
-    assert json.loads(shell("fencepost test --json --recheck saved").stdout) == json.loads(done.stdout)
+    done = fencepost_test(f"--json --report saved --only baseline {arguments}")
+    assert json.loads(fencepost_test("--json --recheck saved").stdout) == json.loads(done.stdout)
 
 
 @pytest.mark.extended
@@ -106,18 +124,20 @@ def test_background_commit_ahead_of_a_database_write_is_caught(shell, tmp_path):
         ("-- ./missing", "Cannot execute './missing'"),
         ("-- sh -c 'echo no config; exit 3'", "status 3 before it connected. The end of its log:\n  | no config"),
         ("--start-timeout 1s -- sleep 600", "did not connect"),
-        ("-- sh -c 'echo trying kafka:9092; sleep 600'", "its log names kafka:9092"),
+        pytest.param(
+            "-- sh -c 'echo trying kafka:9092; sleep 600'", "its log names kafka:9092", marks=pytest.mark.extended
+        ),
     ],
 )
-def test_a_program_that_does_not_start_gets_a_specific_error(shell, arguments, message):
-    error = shell(f"{TEST} {arguments}", 4).stderr
+def test_a_program_that_does_not_start_gets_a_specific_error(fencepost_test, arguments, message):
+    error = fencepost_test(f"{TOPICS} {arguments}", 4).stderr
     assert message in error
     assert "missing" in arguments or "Committed no offsets." in error
 
 
 @pytest.mark.extended
 def test_crash_loop_and_missing_topic_are_named_although_the_program_commits(shell):
-    error = shell(f'{TEST} --start-timeout 10s -- python "$SERVICES/crasher.py"', 4).stderr
+    error = shell(f'fencepost test {TOPICS} --start-timeout 10s -- python "$SERVICES/crasher.py"', 4).stderr
     assert "exited with status 1" in error
     assert "Asked in vain for rates (UNKNOWN_TOPIC_OR_PARTITION)" in error
 

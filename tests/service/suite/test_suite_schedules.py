@@ -13,10 +13,10 @@ from fencepost.cli.experiments.test import _list, _Screen
 from fencepost.lab.errors import LabError
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.planning.planner import make_plan
-from fencepost.scenario.language.programs.program import Verify
+from fencepost.scenario.language.programs.program import Program, Verify
 from fencepost.scenario.run.backends.launch import run_in
 from fencepost.service.result import Aggregates, Cause, Profile, RunningTotal, ServiceFinding, ServiceResult, Span
-from fencepost.service.running.startup import foreign_address
+from fencepost.service.running.startup import address_error, foreign_address
 from fencepost.service.running.steps import StepProgress
 from fencepost.service.suite.catalogue import STANDARD_SUITE, schedule_text
 from fencepost.service.suite.naming import service_name
@@ -140,6 +140,17 @@ def test_broken_json_is_not_read_as_lines(tmp_path, text):
 )
 def test_a_wrong_broker_address_is_found_in_the_log(log, address):
     assert foreign_address(log, "127.0.0.1:21000,127.0.0.1:21001") == address
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("keys", "waited_s", "is_error"), [({}, 9, False), ({}, 10, True), ({"start-timeout": "1m"}, 10, False)]
+)
+def test_a_wrong_broker_address_ends_the_start_early_unless_it_has_a_timeout(keys, waited_s, is_error):
+    instance = Mock(log_tail=lambda: ["trying kafka:9092"])
+    deployment = Mock(instances=[instance], program=Program(run=["app"]), error=LabError)
+    error = address_error(Verify.model_validate({"output": "out", **keys}), deployment, "127.0.0.1:21000", waited_s)
+    assert "its log names kafka:9092" in error.cause if is_error else error is None
 
 
 def test_the_service_starts_only_after_the_first_topics_exist(suite):
