@@ -108,6 +108,7 @@ def test_help_shows_no_python_type_names(tmp_path: Path) -> None:
 
 
 @pytest.mark.thorough
+@pytest.mark.live
 def test_unencodable_characters_are_escaped(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PYTHONIOENCODING", "ascii")
     shown = Shell(tmp_path).run("learn", "1")
@@ -118,6 +119,7 @@ def test_unencodable_characters_are_escaped(tmp_path: Path, monkeypatch: pytest.
 
 
 @pytest.mark.thorough
+@pytest.mark.live
 @pytest.mark.parametrize(("arguments", "code"), [(["scenarios"], 0), (["run", "demo", "--no-report"], 141)])
 def test_closed_output_pipe_is_an_error_only_before_a_verdict(tmp_path: Path, arguments: list[str], code: int) -> None:
     reader, writer = os.pipe()

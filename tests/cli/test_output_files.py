@@ -158,6 +158,7 @@ def path_parameters():
 
 
 @pytest.mark.thorough
+@pytest.mark.live
 def test_assignment_creates_its_file_but_never_changes_it(project):
     name = ASSIGNMENTS[0].name
     assert run(project, f"assignment {name}").returncode == 0

@@ -73,6 +73,7 @@ def test_client_files_have_sasl_settings_when_first_listener_is_plaintext(tmp_pa
 
 
 @pytest.mark.thorough
+@pytest.mark.live
 @pytest.mark.parametrize(
     ("options", "expected_error", "code"),
     [

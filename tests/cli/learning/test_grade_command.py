@@ -40,6 +40,7 @@ def document_of(name):
 
 
 @pytest.mark.thorough
+@pytest.mark.live
 def test_folder_is_regraded_and_a_bad_file_affects_only_its_row(tmp_path):
     folder = tmp_path / "class"
     folder.mkdir()
@@ -134,6 +135,7 @@ def test_answer_that_is_slow_to_parse_is_stopped_with_its_worker():
 
 
 @pytest.mark.thorough
+@pytest.mark.live
 def test_answer_that_exceeds_the_timeout_is_an_error_in_its_cell():
     with Gradebook({"each-order-once": document_of("each-order-once")}, timeout_s=0) as gradebook:
         row = gradebook.row(Submission(format="fencepost-progress", exercises={"each-order-once": RIGHT}))

@@ -11,6 +11,7 @@ import sys
 from pathlib import Path
 
 import pytest
+from tests.cli.in_process import run_in_process
 
 from fencepost.base.trace.events import PhaseBegan, RecordAcknowledged, StepEnded, StepFired, Traced
 from fencepost.cli.runs.screen import ProgressLine, shown
@@ -36,6 +37,7 @@ def test_progress_shows_time_faults_and_acknowledgements() -> None:
 
 
 @pytest.mark.thorough
+@pytest.mark.live
 def test_lines_are_coloured_and_wrapped_only_in_a_terminal(tmp_path: Path) -> None:
     (tmp_path / "short.yaml").write_text(SHORT)
     command = [sys.executable, "-m", "fencepost", "run", "short.yaml", "--no-report"]
@@ -71,7 +73,6 @@ def test_a_long_replay_command_fits_the_terminal_and_can_be_pasted(monkeypatch) 
 
 @pytest.mark.thorough
 def test_command_names_of_other_tools_get_a_suggestion() -> None:
-    command = [sys.executable, "-m", "fencepost", "stop"]
-    rejected = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60)
+    rejected = run_in_process("stop")
     assert rejected.returncode == 2
     assert "Did you mean 'down'?" in rejected.stderr

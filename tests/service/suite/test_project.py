@@ -183,6 +183,7 @@ def test_schemas_of_the_file_need_the_registry(tmp_path):
 
 
 @pytest.mark.thorough
+@pytest.mark.live
 @pytest.mark.parametrize("source", ["project file", "option", "option without a registry"])
 def test_avro_input_has_the_written_values_and_output_reads_alike(tmp_path, source):
     has_registry = source != "option without a registry"
