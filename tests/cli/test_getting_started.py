@@ -38,7 +38,7 @@ def run(tmp_path):
 
 def test_local_cluster_example_prints_the_documented_output(run):
     (up, _), *steps, (down, _) = session(CLUSTER)
-    bootstrap = json.loads(run(f"{up} --port 0 --json"))["bootstrap"]
+    bootstrap = json.loads(run(f"{up} --port 0 --profile steady --json"))["bootstrap"]
     try:
         for command, shown in steps:
             output = run(re.sub(r"localhost:\S+", bootstrap, command) + " 2>&1")
@@ -53,11 +53,22 @@ def test_service_example_is_an_excerpt_of_its_guide():
     assert_shows(session(SERVICE)[1][1], guide[1][1], FIGURES)
 
 
-def test_import_example_prints_the_documented_output(run, tmp_path):
+@pytest.fixture
+def import_example(tmp_path):
     guide = section("import.md", "Import it")
     shutil.copy(ROOT / re.search(r"`(tests/\S+/topics.txt)`", guide)[1], tmp_path)
-    (import_command, assumptions), (run_command, shown) = session(guide)
-    assert run(f"({import_command}) 2>&1") == assumptions
+    return session(guide)
+
+
+def test_import_example_prints_the_documented_assumptions(run, import_example):
+    (command, assumptions), _ = import_example
+    assert run(f"({command}) 2>&1") == assumptions
+
+
+@pytest.mark.extended
+def test_imported_example_prints_the_documented_findings(run, import_example):
+    (import_command, _), (run_command, shown) = import_example
+    run(import_command)
     assert_shows(shown, run(f"{run_command} --no-report; test $? = 1"))
 
 
@@ -65,6 +76,7 @@ def test_trace_example_is_the_generated_one_of_the_manual():
     assert TRACE in (ROOT / "docs/replication.md").read_text()
 
 
+@pytest.mark.extended
 def test_tune_example_prints_the_documented_output(run):
     ((command, shown),) = session(TUNE)
     assert_shows(shown, run(command))

@@ -41,6 +41,7 @@ def test_taken_port_is_reported(tmp_path: Path, detach: tuple[str, ...]) -> None
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("-5-attached|65536-detached")
 @ATTACHED_OR_NOT
 @pytest.mark.parametrize("port", ["-5", "65536"])
 def test_out_of_range_port_is_a_usage_error(tmp_path: Path, port: str, detach: tuple[str, ...]) -> None:
@@ -50,6 +51,7 @@ def test_out_of_range_port_is_a_usage_error(tmp_path: Path, port: str, detach: t
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("detached")
 @ATTACHED_OR_NOT
 def test_data_directory_with_unrelated_files_is_rejected(tmp_path: Path, detach: tuple[str, ...]) -> None:
     letters = tmp_path / "letters"
@@ -73,6 +75,7 @@ def test_data_of_another_stopped_cluster_is_rejected(tmp_path: Path) -> None:
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("data-attached|home-detached")
 @ATTACHED_OR_NOT
 @pytest.mark.parametrize("what", ["data", "home"])
 def test_unwritable_directory_is_reported(tmp_path: Path, what: str, detach: tuple[str, ...]) -> None:
@@ -88,6 +91,7 @@ def test_unwritable_directory_is_reported(tmp_path: Path, what: str, detach: tup
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("a b")
 @pytest.mark.parametrize("topic", ["a b:1:1", "..", "x" * 250, "or/ders"])
 def test_invalid_topic_name_is_a_usage_error(tmp_path: Path, topic: str) -> None:
     assert "Topic name is invalid" in failed_start(Shell(tmp_path), "--port", "0", "--topic", topic, exit_code=2)

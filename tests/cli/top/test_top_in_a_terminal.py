@@ -15,7 +15,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from tests.cli.command_line import COMMAND, Shell
+from tests.cli.command_line import COMMAND, QuickShell, Shell
 from tests.doubles.waiting import eventually
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
@@ -26,7 +26,7 @@ _TIMEOUT_S = 60.0
 
 @pytest.fixture(scope="module")
 def shell(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shell]:
-    shell = Shell(tmp_path_factory.mktemp("fencepost"))
+    shell = QuickShell(tmp_path_factory.mktemp("fencepost"))
     shell.run_json(
         "up", "-d", "-c", "1", "--port", "0", "--security", "both", "--config=group.initial.rebalance.delay.ms=0"
     )
@@ -80,6 +80,7 @@ def test_keys_show_why_writes_are_rejected_on_a_secured_cluster(shell: Shell) ->
         os.close(theirs)
 
 
+@pytest.mark.extended
 def test_one_frame_says_what_it_cannot_see(tmp_path: Path) -> None:
     shell = Shell(tmp_path)
     shell.run_json("up", "-d", "-c", "1", "--port", "0", "--profile", "fast", "--topic", "orders:1:3")
