@@ -18,6 +18,8 @@ from tests.doubles.waiting import SOON_S, eventually
 
 ROOT = Path(__file__).resolve().parents[2]
 COMMAND = [sys.executable, "-c", "from fencepost.cli import main; main()"]
+_SUPERVISOR_CALLS = ("break", "down", "faults", "heal", "logs", "ps", "sample", "topic")
+_TOOLS = ("configs", "consumer-groups", "get-offsets", "topics")
 
 
 class Shell:
@@ -42,10 +44,10 @@ class Shell:
 
 
 class QuickShell(Shell):
-    """Runs the commands that only call the supervisor in the test's process, which saves an interpreter's startup."""
+    """Runs the commands that only call the cluster in the test's process, which saves an interpreter's startup."""
 
     def run(self, *arguments: str) -> subprocess.CompletedProcess[str]:
-        if arguments[0] not in ("break", "down", "faults", "heal", "ps", "sample", "topic"):
+        if arguments[0] not in (*_SUPERVISOR_CALLS, *_TOOLS):
             return super().run(*arguments)
         return run_in_home(self.home, *arguments)
 

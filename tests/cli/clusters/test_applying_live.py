@@ -5,11 +5,11 @@ import json
 import pytest
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient
-from tests.cli.command_line import QuickShell
+from tests.cli.command_line import QuickShell, run_in_home
 from tests.doubles.waiting import SOON_S, eventually
 
 import fencepost
-from fencepost.lab.supervisor.client import send_command
+from fencepost.lab.supervisor.client import is_running, send_command
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
@@ -20,6 +20,7 @@ class Project:
     def __init__(self, folder):
         self.folder, self.shell = folder, QuickShell(folder / "home")
         self.shell.environment.pop("BOOTSTRAP_SERVERS", None)
+        self.up_command = "up", "-d", "--port", "0", "--json", "--from", str(folder / "dev.yaml")
 
     def write(self, name, content):
         (self.folder / name).write_text(json.dumps(content))
@@ -34,7 +35,9 @@ class Project:
         topics["orders"] = {"partitions": 1, "value-schema": "order.avsc", "records": "orders.jsonl", **orders}
         cluster = {"brokers": brokers, "controllers": 1, "config": config or {}, "topics": topics}
         self.write("dev.yaml", {"lab": "v2", "name": "dev", "cluster": cluster})
-        return self.shell.run("up", "-d", "--port", "0", "--json", "--from", str(self.folder / "dev.yaml"), *options)
+        if is_running("default"):  # then the command only calls the supervisor
+            return run_in_home(self.shell.home, *self.up_command, *options)
+        return self.shell.run(*self.up_command, *options)
 
     def changes(self, *arguments, **keys):
         done = self.up(*arguments, **keys)
@@ -44,8 +47,9 @@ class Project:
 
 
 @pytest.fixture
-def project(tmp_path):
+def project(tmp_path, monkeypatch):
     project = Project(tmp_path)
+    monkeypatch.setenv("FENCEPOST_HOME", str(project.shell.home))
     project.write_schema(FIELD)
     project.write_records(1, 1)
     yield project
@@ -70,7 +74,8 @@ def test_cluster_follows_its_file(project):
     )
     assert [len(row["isr"]) for row in shell.run_json("topic", "describe")] == [2, 2]
     assert project.changes(grown, 2, {"message.max.bytes": 5000}) == ([], {})
-    assert "other records" not in project.up(grown, 2, {"message.max.bytes": 5000}).stdout
+    again = shell.run(*project.up_command)
+    assert again.returncode == 0 and "other records" not in again.stdout
     project.write_records(1, 1, 2)
     assert "orders was created with other records" in project.up(grown, 2, {"message.max.bytes": 5000}).stdout
 
@@ -94,8 +99,7 @@ def test_cluster_follows_its_file(project):
     assert [row["replicas"][0]["log_end_offset"] for row in shell.run_json("topic", "describe", "orders")] == [3, 0]
 
 
-def test_python_cluster_starts_from_the_file(project, monkeypatch):
-    monkeypatch.setenv("FENCEPOST_HOME", str(project.shell.home))
+def test_python_cluster_starts_from_the_file(project):
     topics = {"orders": {"value-schema": "order.avsc", "records": "orders.jsonl"}}
     section = {"brokers": 1, "controllers": 1, "profile": "steady", "topics": topics}
     project.write("dev.yaml", {"lab": "v2", "name": "dev", "cluster": section})

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import psutil
 import pytest
-from tests.cli.command_line import Shell, produce, read_all
+from tests.cli.command_line import QuickShell, produce, read_all
 from tests.doubles.waiting import eventually
 
 from fencepost.base.addresses import parse_address
@@ -23,7 +23,7 @@ VALUES = [f"value-{number}" for number in range(100)]
 @pytest.mark.thorough
 @pytest.mark.parametrize("combined", [("--combined",), ()], ids=["combined", "separate"])
 def test_clean_restart_loses_nothing_and_needs_no_session_expiry(tmp_path: Path, combined: tuple[str, ...]) -> None:
-    shell = Shell(tmp_path)
+    shell = QuickShell(tmp_path)
     up = ("up", "-d", *combined, "--port", "0", "--topic", "orders:1:3", "--config", SESSION)
     started = shell.run(*up)
     assert started.returncode == 0, started.stderr
@@ -44,8 +44,8 @@ def test_clean_restart_loses_nothing_and_needs_no_session_expiry(tmp_path: Path,
 
 @pytest.mark.thorough
 def test_brokers_listen_when_up_returns_after_all_processes_were_killed(tmp_path: Path) -> None:
-    shell = Shell(tmp_path)
-    up = ("up", "-d", "-n", "2", "-c", "1", "--port", "0", "--topic", "orders:1:2")
+    shell = QuickShell(tmp_path)
+    up = ("up", "-d", "-n", "2", "-c", "1", "--port", "0", "--profile", "steady", "--topic", "orders:1:2")
     started = shell.run_json(*up)
     processes = [psutil.Process(pid) for pid in (started["supervisor_pid"], *(n["pid"] for n in started["nodes"]))]
     for process in processes:  # or they would notice each other's end

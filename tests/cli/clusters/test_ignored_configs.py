@@ -1,7 +1,7 @@
 """Each command that sets a config without effect says so, and so does the broker's log."""
 
 import pytest
-from tests.cli.command_line import Shell, bootstrap
+from tests.cli.command_line import QuickShell, bootstrap
 from tests.doubles.waiting import eventually
 
 DEAD_LETTERS = "errors.deadletterqueue.topic.name=dlq.jobs"
@@ -15,7 +15,7 @@ def ignored(done):
 @pytest.mark.thorough
 @pytest.mark.live
 def test_commands_name_the_configs_that_the_current_release_ignores(tmp_path):
-    shell = Shell(tmp_path)
+    shell = QuickShell(tmp_path)
     started = shell.run("up", "-d", "-n1", "--combined", "--port=0", "--config", "replica.fetch.min.bytes=9")
     try:
         assert ignored(started) == ["replica.fetch.min.bytes=9"]
@@ -28,6 +28,7 @@ def test_commands_name_the_configs_that_the_current_release_ignores(tmp_path):
         assert rejected.returncode == 1 and "Kafka 4.3 added it" in rejected.stderr
 
         shell.run_json("break", "restart", "b1", "--version", "4.4")
+        eventually(lambda: shell.run("topics", server, "--list").returncode == 0)
         step = "{group: g, set: {share.delivery.count.limit: 3, share.assignment.interval.ms: 9}}"
         assert ignored(shell.run(*alter)) == [DEAD_LETTERS]
         assert ignored(shell.run("break", "config", step)) == ["share.assignment.interval.ms=9"]

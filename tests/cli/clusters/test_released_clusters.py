@@ -35,6 +35,7 @@ def stored_records(data):
 def consume(servers, partitions, isolation):
     """Return the records of each partition, and the committed offset of the sample's group."""
     settings = {"group.id": "readers", "enable.auto.commit": False, "enable.partition.eof": True, "check.crcs": True}
+    settings["fetch.wait.max.ms"] = 10  # only an empty response shows the end of a partition
     consumer = Consumer({"bootstrap.servers": servers, "isolation.level": isolation, **settings})
     records, unfinished = {key: [] for key in partitions}, set(partitions)
     try:

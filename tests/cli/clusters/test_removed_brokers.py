@@ -1,7 +1,7 @@
 """A broker that was removed from a running cluster stays removed, until it is added again."""
 
 import pytest
-from tests.cli.command_line import Shell
+from tests.cli.command_line import QuickShell
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
@@ -10,7 +10,7 @@ UP = ("up", "-d", "--port=0", "--profile=steady")
 
 @pytest.fixture
 def shell(tmp_path):
-    shell = Shell(tmp_path)
+    shell = QuickShell(tmp_path)
     yield shell
     shell.run("down", "--purge")
 

@@ -12,7 +12,7 @@ pytestmark = [pytest.mark.live, pytest.mark.thorough]
 def test_loss_is_shown_and_saved(tmp_path):
     shell, file = QuickShell(tmp_path), tmp_path / "lost.yaml"
     options = "--topic", "orders:1:3", "--config", "replica.lag.time.max.ms=600000", "--rack", "3"
-    started = shell.run("up", "-d", "-c", "1", "--port", "0", *options)
+    started = shell.run("up", "-d", "-c", "1", "--port", "0", "--profile", "steady", *options)
     try:
         assert 'one rack named "3"' in started.stderr and "a,b,c" in started.stderr
         leader = shell.partition("orders")["leader"]

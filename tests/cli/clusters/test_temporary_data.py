@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from tests.cli.command_line import COMMAND, Shell
+from tests.cli.command_line import COMMAND, QuickShell, Shell
 
 import fencepost
 
@@ -20,7 +20,7 @@ NOTICE = "--rm keeps"
 
 @pytest.fixture
 def shell(tmp_path: Path) -> Iterator[Shell]:
-    shell = Shell(tmp_path)
+    shell = QuickShell(tmp_path)
     yield shell
     shell.run("down", "--name", "mine")
 

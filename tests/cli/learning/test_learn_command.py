@@ -99,7 +99,7 @@ def test_lesson_is_found_by_position_number_or_name(which: str) -> None:
 
 @pytest.mark.thorough
 def test_prediction_is_graded_and_saved_and_variant_runs(tmp_path: Path) -> None:
-    right = learn_in_new_process(tmp_path, "18", "--answer", ANSWER_18, "--variant", "more-time", "--report", "kept")
+    right = learn(tmp_path, "18", "--answer", ANSWER_18, "--variant", "more-time", "--report", "kept")
     assert right.returncode == 0, right.stderr
     assert "✔ Correct: None, and it processes the same 20 again and again." in right.stdout
     assert re.search(r"\d s  The worker is five records into a batch", right.stdout)

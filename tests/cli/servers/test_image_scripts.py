@@ -108,6 +108,7 @@ def test_every_script_has_a_command(name):
 
 
 @pytest.mark.thorough
+@pytest.mark.live
 @pytest.mark.parametrize("probe", PROBES)
 def test_probe_fails_without_a_broker(probe, capsys):
     os.environ["FENCEPOST_BROKER_WAIT_MS"] = "1"
@@ -116,6 +117,7 @@ def test_probe_fails_without_a_broker(probe, capsys):
 
 
 @pytest.mark.thorough
+@pytest.mark.live
 def test_tool_waits_until_the_cluster_has_a_live_broker(broker, capsys):
     broker.script[ApiKey.METADATA] = [DISCONNECT, {"brokers": [], "topics": []}, broker.metadata(orders=[1])]
     assert script(f"kafka-topics --list --bootstrap-server {broker.address}") == 0
@@ -123,6 +125,7 @@ def test_tool_waits_until_the_cluster_has_a_live_broker(broker, capsys):
 
 
 @pytest.mark.thorough
+@pytest.mark.live
 @pytest.mark.parametrize(("wait_ms", "exit_code"), [("60000", 0), ("0", 1)])
 def test_creation_waits_for_the_other_brokers(broker, wait_ms, exit_code):
     os.environ["FENCEPOST_BROKER_WAIT_MS"] = wait_ms
@@ -132,12 +135,14 @@ def test_creation_waits_for_the_other_brokers(broker, wait_ms, exit_code):
 
 
 @pytest.mark.thorough
+@pytest.mark.live
 def test_cub_fails_with_too_few_brokers(broker, capsys):
     assert script(f"cub kafka-ready 2 1 -b {broker.address}") == 1
     assert "Live brokers: 1; expected: 2" in capsys.readouterr().err
 
 
 @pytest.mark.thorough
+@pytest.mark.live
 def test_cub_waits_for_a_schema_registry(tmp_path):
     port = reserved_port()
     assert script(f"cub sr-ready 127.0.0.1 {port} 1") == 1
@@ -153,6 +158,7 @@ def test_options_may_be_abbreviated_but_values_stay_as_they_are(broker):
 
 
 @pytest.mark.thorough
+@pytest.mark.live
 def test_substitute_for_nc_only_tests_a_port():
     nc = ROOT / "cluster/image/nc"
     with socket.create_server(("127.0.0.1", 0)) as server:
@@ -281,7 +287,8 @@ class TestInstalled:
 
     def test_whole_cluster_is_healthy_while_a_broker_accepts_clients(self, root):
         port = str(reserved_port())
-        up = run("fencepost", "container", "up", "-d", "-n1", "-c1", "--port", port, f"--until-exit-of={os.getpid()}")
+        options = "--port", port, "--profile=steady", f"--until-exit-of={os.getpid()}"
+        up = run("fencepost", "container", "up", "-d", "-n1", "-c1", *options)
         assert (up.returncode, health()) == (0, 0), up.stderr
         run("fencepost", "break", "kill", "b1")
         assert health() == run("fencepost", "container", "health").returncode == 1

@@ -102,8 +102,9 @@ def test_every_acknowledged_record_survives_the_kill_of_its_leader(project):
     nodes = range(3)
     voters = ",".join(f"{node}@{project.rpc(node)}" for node in nodes)
     replication = {"DEFAULT_REPLICATION_FACTOR": 3, "MIN_INSYNC_REPLICAS": 2}
+    session = {"BROKER_SESSION_TIMEOUT_MS": 4000, "BROKER_HEARTBEAT_INTERVAL_MS": 200}  # as in the profile `steady`
     for node in nodes:
-        project.start(node, "broker,controller", CONTROLLER_QUORUM_VOTERS=voters, **replication)
+        project.start(node, "broker,controller", CONTROLLER_QUORUM_VOTERS=voters, **replication, **session)
     admin = project.wait_for_brokers(*nodes)
     admin.create_topics([NewTopic("orders", 1)])["orders"].result(SOON_S)
     errors, values = [], [b"%d" % number for number in range(600)]
