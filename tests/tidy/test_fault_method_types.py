@@ -42,7 +42,7 @@ def test_check_keywords_cover_the_scenario_keys():
     assert set(Check.model_fields) - {"id"} <= set(CheckKeys.__annotations__)
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_mypy_rejects_misspelled_methods_and_options(tmp_path):
     program = tmp_path / "program.py"
     program.write_text(PROGRAM)

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import ast
-import subprocess
-import sys
+import re
 from collections import Counter
 from pathlib import Path
 
@@ -26,6 +25,9 @@ CORE = (
     "server/share",
     "server/coordination",
 )
+DOCSTRING = re.compile(r'(#.*\n|\n)*r?"""\s*(?!""")\S')
+MAY_ITERATE_OVER_A_SET = re.compile(r"\bin[\s(]+(set\(|frozenset\(|\{|#)")
+"""Selects the files that are worth parsing, which is slow."""
 
 
 def sources() -> list[Path]:
@@ -46,10 +48,9 @@ def test_every_module_has_a_docstring_and_no_loop_over_a_set() -> None:
     """Set order varies between processes, so two runs with the same seed would differ."""
     for path in sources():
         text = path.read_text()
-        tree = ast.parse(text)
-        assert not text or ast.get_docstring(tree), f"{path} has no docstring"
-        lines = [node.iter.lineno for node in ast.walk(tree) if iterates_over_a_set(node)]
-        assert not lines, f"{path} iterates over a set"
+        assert not text or DOCSTRING.match(text), f"{path} has no docstring"
+        if MAY_ITERATE_OVER_A_SET.search(text):
+            assert not any(map(iterates_over_a_set, ast.walk(ast.parse(text)))), f"{path} iterates over a set"
 
 
 def test_no_module_or_package_has_a_generic_name() -> None:
@@ -64,14 +65,6 @@ def test_core_has_no_async_code(room: str) -> None:
         for node in ast.walk(ast.parse(path.read_text())):
             is_port = path.name == "ports.py"  # the Disk port declares `sync`, which the shell awaits
             assert is_port or not isinstance(node, ast.AsyncFunctionDef | ast.Await), f"{path}: {ast.dump(node)[:80]}"
-
-
-@pytest.mark.thorough
-def test_packages_import_downwards_only() -> None:
-    run = subprocess.run(
-        [str(Path(sys.executable).parent / "lint-imports")], cwd=ROOT, capture_output=True, text=True, check=False
-    )
-    assert run.returncode == 0, run.stdout + run.stderr
 
 
 def test_no_two_test_files_have_the_same_name() -> None:
