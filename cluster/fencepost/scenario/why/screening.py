@@ -6,7 +6,7 @@ that it stays as busy, and a batch and a backlog take as long.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from math import ceil
 
@@ -23,6 +23,8 @@ from fencepost.scenario.why.values import client_number
 _LOW_RATE = 10
 """Records per second that still measure a wait to a tenth of a second."""
 _LOW_RATE_PER_PARTITION = 3
+_WIDE_TOPIC_RATE = 30
+"""A fault usually stops several partitions of a wide topic, so each of them needs fewer records."""
 _SETTLING_S = 5
 _SAVING_MIN = 2
 """A rate or a duration must fall by this factor to repay the additional runs."""
@@ -60,7 +62,7 @@ class Screening:
 
 def lower_load(plan: Plan) -> Screening | None:
     """Return the scenario at a lower rate and its full length, unless that saves little or would change its waits."""
-    rates = {} if _limits_throughput(plan) else _lower_rates(plan)
+    rates = {} if _limits_throughput(plan) else _lower_rates(plan, _lowest_rate)
     return Screening(rates, None) if rates else None
 
 
@@ -70,7 +72,7 @@ def screenings(plan: Plan, result: RunResult, harms: Sequence[Figure]) -> Iterat
     if studies_check or _limits_throughput(plan):
         return
     duration_s = _shorter_duration_s(plan, result)
-    if all(harm.is_time for harm in harms) and (rates := _lower_rates(plan)):
+    if all(harm.is_time for harm in harms) and (rates := _lower_rates(plan, _low_rate)):
         yield Screening(rates, duration_s)
     if duration_s:
         yield Screening({}, duration_s)
@@ -86,12 +88,22 @@ def _limits_throughput(plan: Plan) -> bool:
     return states_limit or has_small_disk or plan.scenario.measures_throughput
 
 
-def _lower_rates(plan: Plan) -> dict[str, int]:
+def _low_rate(partitions: int) -> int:
+    return max(_LOW_RATE, _LOW_RATE_PER_PARTITION * partitions)
+
+
+def _lowest_rate(partitions: int) -> int:
+    """Return the rate for a search whose answer is confirmed at the full load. It measures a wait to a second."""
+    return min(_low_rate(partitions), max(_WIDE_TOPIC_RATE, partitions))
+
+
+def _lower_rates(plan: Plan, rate_of: Callable[[int], int]) -> dict[str, int]:
+    """`rate_of` takes the number of a topic's partitions."""
     partitions = {topic.name: topic.partitions for topic in plan.cluster.topics}
     fixed = {topic for client in plan.stated_clients.values() for topic in _topics_with_fixed_work(plan, client)}
     rates = {}
     for name, client in plan.stated_clients.items():
-        rate = max(_LOW_RATE, _LOW_RATE_PER_PARTITION * partitions.get(client.topic, 1))
+        rate = rate_of(partitions.get(client.topic, 1))
         if client.produce and not client.count and client.topic not in fixed and _SAVING_MIN * rate <= client.rate:
             rates[name] = rate
     return rates

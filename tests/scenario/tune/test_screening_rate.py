@@ -1,0 +1,26 @@
+"""`tune` screens a wide topic with fewer records for each partition."""
+
+import pytest
+
+from fencepost.scenario import make_plan, read_document
+from fencepost.scenario.why.screening import lower_load
+
+DOCUMENT = read_document("""
+lab: v2
+name: wide
+cluster: {topics: {orders: {}}}
+clients: {shop: {produce: orders, rate: 200/s}}
+""")
+
+
+def screening_of(partitions):
+    return lower_load(make_plan(DOCUMENT, None, (f"cluster/topics/orders/partitions={partitions}",)))
+
+
+@pytest.mark.parametrize(("partitions", "rate"), [(1, 10), (6, 18), (24, 30), (100, 100)])
+def test_each_partition_gets_a_record_every_second(partitions, rate):
+    assert screening_of(partitions).rates == {"shop": rate}
+
+
+def test_rate_that_cannot_be_halved_is_not_screened():
+    assert screening_of(101) is None
