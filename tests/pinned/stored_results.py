@@ -51,11 +51,17 @@ class Pins:
         pairs[self.checksums.name] = "\n".join(stored_checksums), "\n".join(output.checksums() for output in outputs)
         stored_fields = read_index(self.fields)
         pairs[self.fields.name] = _index_text(stored_fields), _index_text(_with_fields(stored_fields, case, outputs))
-        return "\n".join(
-            line
-            for name, (stored, current) in pairs.items()
-            for line in difflib.unified_diff(stored.splitlines(), current.splitlines(), name, "now", n=1, lineterm="")
-        )
+        return _diff(pairs)
+
+    def differences_of_runs(self, case, outputs_by_position, summarize):
+        """Return a diff of the summaries and checksums of only some runs of a case."""
+        summaries = self.text_paths(case)[0].read_text(encoding="utf-8").split("\n\n")
+        checksums = read_index(self.checksums)[case]
+        pairs = {}
+        for position, output in outputs_by_position.items():
+            pairs[f"{case}.txt, run {position + 1}"] = summaries[position], summarize(output.document)
+            pairs[f"{self.checksums.name}, run {position + 1}"] = checksums[position], output.checksums()
+        return _diff(pairs)
 
     def store(self, case, outputs, summarize):
         for path, text in self._texts(case, outputs, summarize).items():
@@ -82,6 +88,14 @@ class Pins:
         summary = "\n".join(summarize(output.document) for output in outputs)
         wording = "\n".join(output.wording() for output in outputs)
         return dict(zip(self.text_paths(case), (summary, wording), strict=False))
+
+
+def _diff(pairs):
+    return "\n".join(
+        line
+        for name, (stored, current) in pairs.items()
+        for line in difflib.unified_diff(stored.splitlines(), current.splitlines(), name, "now", n=1, lineterm="")
+    )
 
 
 def _with_fields(index, case, outputs):

@@ -20,7 +20,7 @@ from tests.course.real_state import false_facts
 from tests.oracle.designs import draw_full
 from tests.oracle.trials import try_with_and_without_histories
 from tests.pinned.agreement import assert_outputs_agree
-from tests.pinned.bundled_runs import plans_of
+from tests.pinned.bundled_runs import about, plans_of
 from tests.pinned.outputs import Output
 from tests.pinned.run_errors import check_indexed_errors, errors_in
 from tests.pinned.stored_results import WITH_WORDING, Pins, read_index
@@ -39,6 +39,25 @@ CASES = {
     "oracle": range(1, 41),
     "outages": range(12),
 }
+
+MAIN_VARIANTS = {
+    "compaction-under-kills": ("compact-and-delete", "brief-tombstones"),
+    "controller-minority-partition": (),
+    "leader-crash-acks-all": (),
+    "power-loss-last-replica": (),
+    "rolling-deployment": ("cooperative",),
+}
+"""By long scenario: the variants that are compared in `.ci/run`, besides the scenario as written.
+
+The others have a setting or a fault that a lesson or an incident has too, in a much shorter run.
+"""
+
+FURTHER_ORACLE_SEEDS = (3, 5, 7, 10, 11, 12, 14, 19, 20, 22, 29, 31, 32, 34, 36, 37, 40)
+"""Every choice in their designs, and every cause and part of a wait in their results, also occurs with another seed."""
+
+
+def cases_of(kind, extended):
+    return [pytest.param(case, marks=pytest.mark.extended if case in extended else ()) for case in CASES[kind]]
 
 
 @pytest.fixture
@@ -75,7 +94,7 @@ def test_every_case_is_stored_and_nothing_else():
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("name", CASES["scenarios"])
+@pytest.mark.parametrize("name", cases_of("scenarios", extended=MAIN_VARIANTS))
 def test_scenarios(name, run_of, check_results, pytestconfig):
     known, lesson = known_scenario(name), plans_of(name)[None].scenario.lesson
     results, errors = [], {}
@@ -94,6 +113,20 @@ def test_scenarios(name, run_of, check_results, pytestconfig):
 
 
 @pytest.mark.thorough
+@about(*MAIN_VARIANTS)
+def test_main_variants_of_long_scenarios(name, run_of, pytestconfig):
+    outputs = {}
+    for variant in (None, *MAIN_VARIANTS[name]):
+        result = run_of(variant).result
+        assert result.verdict == "as-expected", terminal_text(result)
+        assert_outputs_agree(result)
+        outputs[list(plans_of(name)).index(variant)] = Output.of_run(result)
+    is_rewriting = pytestconfig.getoption("rewrite_pinned")  # test_scenarios stores all variants
+    if not is_rewriting and (changes := Pins().differences_of_runs(f"scenarios/{name}", outputs, run_summary)):
+        pytest.fail(f"{changes}\nIf this is correct, run `make pinned ARGS=--rewrite-pinned`.", pytrace=False)
+
+
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", CASES["services"])
 def test_services(name, check_outputs, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
@@ -108,7 +141,7 @@ def test_services(name, check_outputs, tmp_path, monkeypatch):
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("seed", CASES["oracle"])
+@pytest.mark.parametrize("seed", cases_of("oracle", extended=FURTHER_ORACLE_SEEDS))
 def test_oracle(seed, check_results):
     recorded, unwatched = try_with_and_without_histories(draw_full(seed))
     assert recorded.disagreements == [], recorded.text
@@ -116,7 +149,7 @@ def test_oracle(seed, check_results):
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("seed", CASES["outages"])
+@pytest.mark.parametrize("seed", cases_of("outages", extended=(3, 6, 8, 10)))  # each takes many seconds
 def test_outages(seed, check_results):
     result, problems = test_generated_outages.compare(seed)
     assert problems == [], terminal_text(result)

@@ -12,16 +12,23 @@ def verdict_of(document):
     return document["verdict"]
 
 
+def files_in(diff):
+    return [line.removeprefix("--- ") for line in diff.splitlines() if line.startswith("--- ")]
+
+
 @pytest.fixture
-def changed_files(tmp_path):
+def pins(tmp_path):
     pins = Pins(tmp_path)
     for index in (pins.checksums, pins.fields):
         index.write_text("{}")
+    return pins
 
+
+@pytest.fixture
+def changed_files(pins):
     def compare(output, case="scenarios/other"):
         pins.store(case, [Output(SENTENCE, DOCUMENT)], verdict_of)
-        lines = pins.differences(case, [output], verdict_of).splitlines()
-        return [line.removeprefix("--- ") for line in lines if line.startswith("--- ")]
+        return files_in(pins.differences(case, [output], verdict_of))
 
     return compare
 
@@ -65,3 +72,18 @@ def test_changed_fact_in_a_sentence_changes_a_checksum(changed_files, change):
 )
 def test_changed_field_is_reported(changed_files, document, files):
     assert changed_files(Output(SENTENCE, document)) == files
+
+
+@pytest.mark.thorough
+def test_single_run_is_compared_with_the_stored_one_at_its_position(pins):
+    def summarize(document):
+        return f"{verdict_of(document)}\n"
+
+    def changed(position, output):
+        return files_in(pins.differences_of_runs("scenarios/other", {position: output}, summarize))
+
+    first, second = Output(SENTENCE, DOCUMENT), Output(SENTENCE, DOCUMENT | {"verdict": "violated"})
+    pins.store("scenarios/other", [first, second], summarize)
+    assert changed(0, first) == changed(1, second) == []
+    assert changed(1, first) == ["scenarios/other.txt, run 2", "checksums.json, run 2"]
+    assert changed(0, Output(SENTENCE, DOCUMENT | {"trace_hash": "abd"})) == ["checksums.json, run 1"]
