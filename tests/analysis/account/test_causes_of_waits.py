@@ -17,7 +17,6 @@ from fencepost.analysis.account.reason import Now, Reason
 from fencepost.analysis.account.wording import with_configs
 
 SECOND = 1_000_000
-ONE_COORDINATOR = "offsets.topic.num.partitions: 1"
 
 
 def member(name, config="", keys=""):
@@ -76,7 +75,7 @@ def test_only_a_config_that_protects_records_is_marked(name, value, is_risky):
 @pytest.mark.parametrize(("session_ms", "is_member_last"), [(20000, True), (6000, False)])
 def test_lost_leader_and_consumer_wait_for_the_longer_session(session_ms, is_member_last):
     clients = members(f"session.timeout.ms: {session_ms}, heartbeat.interval.ms: 500")
-    account = wait_of(simulated(clients, "{at: 8s, kill: [w1, b1]}", cluster=f"config: {{{ONE_COORDINATOR}}}"))
+    account = wait_of(simulated(clients, "{at: 8s, kill: [w1, b1]}"))
     of_member = f"member-session session.timeout.ms={session_ms}"
     last, other = (of_member, SESSION) if is_member_last else (SESSION, of_member)
     assert (main_parts(account)[0], meanwhile(account)) == (last, [other])

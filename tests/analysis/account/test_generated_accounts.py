@@ -43,7 +43,7 @@ NEIGHBORHOOD_S = 0.7
 
 OTHER_PHASES = 4
 
-RESTART_SHIFTS_A_COMMIT, SLOW_FOLLOWER_RETURNS, FORMER_LEADER_WITHOUT_QUORUM = RARE_CASES = 241, 250, 320
+RESTART_SHIFTS_A_COMMIT, SLOW_FOLLOWER_RETURNS, FORMER_LEADER_WITHOUT_QUORUM = 241, 250, 320
 
 LEADER, FOLLOWER = "leader(orders-0)", "one(followers(orders-0))"
 FAULTS = [
@@ -172,13 +172,28 @@ def trial(seed):
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("seed", [*range(6), *RARE_CASES])
+@pytest.mark.parametrize(
+    "seed",
+    [
+        *(1, 3, 4, SLOW_FOLLOWER_RETURNS, FORMER_LEADER_WITHOUT_QUORUM),
+        pytest.param(RESTART_SHIFTS_A_COMMIT, marks=pytest.mark.extended),  # it needs other phases of the timers
+        *(pytest.param(seed, marks=pytest.mark.soak) for seed in (0, 2, 5)),
+    ],
+)
 def test_account_adds_up_and_names_the_steps_that_its_wait_needs(seed):
     tried = trial(seed)
     assert tried.problems == [], tried.text
 
 
 @pytest.mark.thorough
+def test_restart_that_only_shifts_a_commit_is_not_named():
+    run = run_with(generated(RESTART_SHIFTS_A_COMMIT), {"f11", "f19", "f20"}, RESTART_SHIFTS_A_COMMIT)
+    account = run.result.accounts[0]
+    assert account.steps == ("f19", "f20")
+    assert list(inconsistencies(run, account)) == []
+
+
+@pytest.mark.extended
 def test_account_without_a_needed_step_is_refuted():
     document = generated(RESTART_SHIFTS_A_COMMIT)
     run = run_with(document, {"f11", "f19", "f20"}, RESTART_SHIFTS_A_COMMIT)

@@ -45,8 +45,22 @@ MINIMA_MS = {
 """These must outlast a heartbeat, a batch or a fetch."""
 MINIMUM_MS = 50
 
-LEADER_RETURNS, COORDINATOR_IS_CUT_OFF, SHORT_ABSENCE, LOST_RACK, NO_SUCCESSOR = RARE_CASES = 2, 10, 31, 89, 208
-READ_AFTER_PAUSE, LATE_HEARTBEAT, STALE_LEADER, SLOW_READER = RARE_OVERLAPS = 248, 250, 283, 288
+LEADER_RETURNS, COORDINATOR_IS_CUT_OFF, SHORT_ABSENCE, LOST_RACK, NO_SUCCESSOR = 2, 10, 31, 89, 208
+READ_AFTER_PAUSE, LATE_HEARTBEAT, STALE_LEADER, SLOW_READER = 248, 250, 283, 288
+
+BROKER_SESSION, REQUEST, DELIVERY = "broker.session.timeout.ms", "request.timeout.ms", "delivery.timeout.ms"
+CONFIRMED_TIMERS = {
+    LEADER_RETURNS: ({BROKER_SESSION}, {REQUEST}, set()),
+    COORDINATOR_IS_CUT_OFF: ({REQUEST}, {BROKER_SESSION}, {REQUEST}),
+    SHORT_ABSENCE: (set(), set(), set()),
+    LOST_RACK: ({"max.poll.interval.ms"}, {BROKER_SESSION}, {DELIVERY}),
+    NO_SUCCESSOR: (set(), set(), set()),
+    READ_AFTER_PAUSE: ({"session.timeout.ms"}, {BROKER_SESSION}, {REQUEST}),
+    LATE_HEARTBEAT: ({"group.consumer.session.timeout.ms"}, set(), set()),
+    STALE_LEADER: ({REQUEST}, {BROKER_SESSION}, set()),
+    SLOW_READER: (set(), {BROKER_SESSION}, {DELIVERY}),
+}
+"""By rare seed: the main timers of its wait, those that ran meanwhile, and those on which a send failed."""
 
 RACKS = ["a", "b", "c"]
 BROKER_CONFIG = {
@@ -145,20 +159,33 @@ def wait_in_partition(run, harm):
     return max((wait_s for at_s, wait_s in waits if 0 <= at_s - harm.start_s + ROUNDING_S <= NEIGHBORHOOD_S), default=0)
 
 
-def idle_timers(document, seed, account):
-    """Yield the timers of a wait's main parts that do not shorten it."""
+def main_timers(account):
+    """Return the timers that are named for at least a fifth of a wait, with their seconds."""
     named_s = Counter()
     for part in account.parts:
         named_s.update(dict.fromkeys(timers_of(part), part.wait_s))
-    meanwhile = [timer for link in account.links if link.meanwhile_s for timer in timers_of(link)]
+    return {timer: time_s for timer, time_s in named_s.items() if time_s >= MAIN_SHARE * account.wait_s}
+
+
+def timers_meanwhile(account):
+    return [timer for link in account.links if link.meanwhile_s for timer in timers_of(link)]
+
+
+def expired_timers(account):
+    return [timer for link in account.links if link.kind == "gave-up" for timer in timers_of(link)]
+
+
+def idle_timers(document, seed, account):
+    """Yield the timers of a wait's main parts that do not shorten it."""
+    meanwhile = timers_meanwhile(account)
 
     def shortens(timers, by_s):
         trials = dict.fromkeys(zip(*map(lower_values, timers), strict=True))
         runs = (with_values(document, seed, dict(zip(timers, values, strict=True))) for values in trials)
         return any(wait_in_partition(run, account.harm) <= account.wait_s - by_s for run in runs)
 
-    for timer, time_s in named_s.items():
-        if time_s < MAIN_SHARE * account.wait_s or shortens([timer], SHRINKAGE * time_s):
+    for timer, time_s in main_timers(account).items():
+        if shortens([timer], SHRINKAGE * time_s):
             continue
         if not (meanwhile and shortens([timer, *meanwhile], SHRINKAGE * time_s)):
             yield f"idle: no lower value of {timer} shortens the wait"
@@ -173,7 +200,7 @@ def ending_of(run, value):
 
 def unexpired_timers(document, seed, run, account):
     """Yield the timers on which a send is said to have failed, and which do not affect it."""
-    for timer in (timer for link in account.links if link.kind == "gave-up" for timer in timers_of(link)):
+    for timer in expired_timers(account):
         kind, at_s = ending_of(run, account.harm.value)
         raised = ending_of(with_values(document, seed, {timer: 2 * int(timer.value)}), account.harm.value)
         if raised == (kind, pytest.approx(at_s, abs=ROUNDING_S)):
@@ -199,9 +226,20 @@ def problems_of(seed):
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("seed", [0, *RARE_CASES, *RARE_OVERLAPS])
+@pytest.mark.extended_except(r"\[0\]")
+@pytest.mark.parametrize("seed", [0, *CONFIRMED_TIMERS])
 def test_named_timers_decide_the_wait_or_the_failure(seed):
     assert problems_of(seed) == ""
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("seed", CONFIRMED_TIMERS)
+def test_rare_case_names_the_timers_that_the_experiment_confirms(seed):
+    run = simulated(generated(seed), seed)
+    wait, failure = first_account(run, "send-wait", "read-wait"), first_account(run, "failed-send")
+    assert list(inconsistencies(run, wait)) == []
+    named = main_timers(wait), timers_meanwhile(wait), expired_timers(failure) if failure else ()
+    assert tuple({timer.name for timer in timers} for timers in named) == CONFIRMED_TIMERS[seed]
 
 
 @pytest.mark.thorough

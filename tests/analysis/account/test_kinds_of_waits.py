@@ -28,7 +28,8 @@ def simulated(clients, steps, topic=ONE_PARTITION, cluster="", **options):
         cluster: {{topics: {{orders: {topic}}}, {cluster}}}
         clients: {{{clients}}}
         steps: [{steps}]"""
-    return run_in_simulation(make_plan(read_document(scenario)), 1, "", is_hashing=False, **options)
+    plan = make_plan(read_document(scenario), None, ("cluster/config/offsets.topic.num.partitions=1",))
+    return run_in_simulation(plan, 1, "", is_hashing=False, **options)
 
 
 def members(config, count=2, last=""):

@@ -18,7 +18,7 @@ from fencepost.base.trace.selection import select
 pytestmark = pytest.mark.thorough
 
 ONE_REPLICA = "{replicas: [[b1]]}"
-SMALL = "controllers: 1, config: {offsets.topic.num.partitions: 1}"
+SMALL = "controllers: 1"
 
 
 def shop(config, keys="rate: 1/s"):
