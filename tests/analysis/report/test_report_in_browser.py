@@ -18,6 +18,7 @@ from fencepost.scenario import RunFolder, read_document
 
 pytestmark = [
     pytest.mark.skipif(CHROMIUM is None, reason="chromium is not installed (apt-get install chromium)"),
+    pytest.mark.live,
     pytest.mark.thorough,
 ]
 
