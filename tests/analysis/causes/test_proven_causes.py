@@ -41,7 +41,7 @@ NOT_IDEMPOTENT = "clients/shop/config/enable.idempotence=false"
 
 def simulate(text, *overrides):
     plan = make_plan(read_document(HEADER + text), None, overrides)
-    return plan, run_in_simulation(plan, 1, "")
+    return plan, run_in_simulation(plan, 1, "", is_hashing=False)
 
 
 def reasons(result, anomaly):

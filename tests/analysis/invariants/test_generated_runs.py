@@ -20,7 +20,7 @@ def test_correct_brokers_raise_no_alarm_and_every_planted_anomaly_does(seeds: ra
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("seed", [12, 23, 52, 63, 154])
+@pytest.mark.parametrize("seed", [12, pytest.param(23, marks=pytest.mark.extended), 52, 63, 154])
 def test_seeds_that_exposed_checker_bugs_pass(seed: int) -> None:
     """They did so in runs without overtime, which would add minutes of waiting to some."""
     outcome = outcome_of(seed, lambda seed: scenario(seed) | {"overtime": False})

@@ -64,7 +64,8 @@ def test_record_that_still_waits_at_the_end_is_pending_and_counts_in_full():
     steps = "steps: [{id: s, at: 2s, add-partitions: {topic: orders, total: 2}}, {id: r, at: 3s, restart: shop}]"
     result = run(SHOP + WORKER + steps + expecting("delay(worker) < 1m", "delay(worker) < 2s"), "overtime=false")
     assert delay_of(result, "billing").pending > 0 and outcomes(result, 2) == ["unknown", "violated"]
-    result = run(SHOP + WORKER + steps + expecting("delay(worker) < 1m"))
+    refresh = "clients/worker/config/metadata.max.age.ms=70000"
+    result = run(SHOP + WORKER + steps + expecting("delay(worker) < 1m"), refresh)
     assert delay_of(result, "billing").pending == 0 and outcomes(result, 1) == ["violated"]
 
 

@@ -254,7 +254,7 @@ def test_outages_and_delays_agree_with_what_applications_measured(seed):
 
 
 @pytest.mark.thorough
-@pytest.mark.soak_except(r"\[([0-5]|10|26)\]")
+@pytest.mark.soak_except(r"\[([0-2]|10|26)\]")
 @pytest.mark.parametrize("seed", [*range(14), 26])
 def test_healthy_run_has_no_outage(seed):
     result = run_healthy(seed)

@@ -37,10 +37,10 @@ from fencepost.scenario.run.output.records import records_of
 pytestmark = pytest.mark.thorough
 
 ROUNDING_S = 0.002
-FIXED_SEEDS = (*range(10), 14, 60, 110, 455, 5199)
+FIXED_SEEDS = (*range(5), 14, 60, 110, 455, 5199)
 """In seed 14 a late broker serves a deleted topic. In 60, a reader pauses after it has read a replaced log. In 110 and
 455, an election brings back dropped records. In 5199, an unsent record has the longest wait."""
-LIMIT_SEEDS = (0, 1, 48, 231, 432)
+LIMIT_SEEDS = (0, 48, 231, 432)
 """In seeds 48 and 231, a reader with the group's client ID reconnects before the group does. In 432, a
 member returns that was replaced."""
 
@@ -182,12 +182,12 @@ def disagreements(seed):
     return found if document["name"] == "recreated" else [*found, *late_causes(run, rows)]
 
 
-@pytest.mark.parametrize("seed", FIXED_SEEDS)
+@pytest.mark.parametrize("seed", [*FIXED_SEEDS, *(pytest.param(seed, marks=pytest.mark.soak) for seed in range(5, 10))])
 def test_result_agrees_with_its_records(seed):
     assert disagreements(seed) == []
 
 
-@pytest.mark.parametrize("seed", LIMIT_SEEDS)
+@pytest.mark.parametrize("seed", [*LIMIT_SEEDS, pytest.param(1, marks=pytest.mark.soak)])
 def test_limit_passes_only_above_the_truth(seed):
     assert limit_runs.disagreements(seed) == []
 

@@ -33,8 +33,8 @@ TRANSACTION_S = 0.3
 LIMIT_S = 2
 ROUNDING_S = 0.002
 WORDS = Vocabulary((), ("p", "r"), {})
-FIXED_SEEDS = (*range(12), 33, 59, 77, 111, 257, 343, 1286, 1509, 2149, 2236, 2355, 2765, 2890)
-"""Seed 3 and those from 33 on each have a wait that is easy to get wrong."""
+FIXED_SEEDS = (11, *range(4), 33, 59, 77, 111, 257, 343, 1286, 1509, 2149, 2236, 2355, 2765, 2890)
+"""Seed 3 and those from 33 on each have a wait that is easy to get wrong. In 11, unsent records decide a percentile."""
 
 
 class Case(NamedTuple):
@@ -161,7 +161,7 @@ def disagreements(seed):
     return [comparison for comparison in comparisons(seed) if not comparison.agrees]
 
 
-@pytest.mark.parametrize("seed", FIXED_SEEDS)
+@pytest.mark.parametrize("seed", [*FIXED_SEEDS, *(pytest.param(seed, marks=pytest.mark.soak) for seed in range(4, 11))])
 def test_product_agrees_with_the_reference(seed):
     assert disagreements(seed) == []
 

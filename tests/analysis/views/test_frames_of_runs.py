@@ -205,8 +205,8 @@ steps:
 @pytest.mark.parametrize(
     "seed",
     [
-        12,
-        *(pytest.param(seed, marks=pytest.mark.thorough) for seed in (35, 155, 163, 228, 742, 812, 1591, 2412, 626890)),
+        *(12, 35, 155, 228, 742, 626890),
+        *(pytest.param(seed, marks=pytest.mark.extended) for seed in (163, 812, 1591, 2412)),  # further power losses
     ],
 )
 def test_page_condition_and_result_count_the_same_losses_of_an_application(seed):

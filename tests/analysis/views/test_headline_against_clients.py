@@ -54,7 +54,7 @@ def assert_agreement(sends, frames, overdue_us):
 
 
 @pytest.mark.thorough
-@pytest.mark.soak_except(r"\[(\d|18)\]")
+@pytest.mark.soak_except(r"\[(1|2|6|9|18)\]")
 @pytest.mark.parametrize("seed", range(200))
 def test_headline_agrees_with_a_producer_under_generated_faults(seed):
     rng = Random(seed)
