@@ -25,7 +25,7 @@ import org.springframework.kafka.core.KafkaTemplate;
 @TestClassOrder(ClassOrderer.OrderAnnotation.class)
 class CachedContextsTest {
     @SpringBootTest
-    @FencepostTest(topics = {"purchases:1:3", "invoices:1:3"}, profile = "steady")
+    @FencepostTest(brokers = 1, topics = {"purchases", "invoices"}, profile = "steady", arguments = "-c1")
     abstract static class Bills {
         @Autowired KafkaTemplate<String, String> kafka;
         @Autowired ConsumerFactory<?, ?> consumers;
@@ -51,12 +51,12 @@ class CachedContextsTest {
     @Nested
     @Order(2)
     @Import(BillingTest.ReportProcessing.class)
-    @FencepostTest(topics = {"purchases:1:3", "invoices:1:3"}, watch = true, profile = "steady")
+    @FencepostTest(brokers = 1, topics = {"purchases", "invoices"}, profile = "steady", arguments = "-c1", watch = true)
     class Watched extends Bills {}
 
     @Nested
     @Order(3)
-    @FencepostTest(topics = {"purchases:1:3", "invoices:1:3"}, profile = "steady")
+    @FencepostTest(brokers = 1, topics = {"purchases", "invoices"}, profile = "steady", arguments = "-c1")
     class WithoutSpring {
         @Test
         void hasNoListener(Cluster cluster) {

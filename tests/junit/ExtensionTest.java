@@ -33,6 +33,7 @@ import org.apache.kafka.common.serialization.StringSerializer;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.RepeatedTest;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -40,7 +41,7 @@ import org.junit.jupiter.api.io.TempDir;
 @FencepostTest(
         topics = "lossy:1:3",
         profile = "steady",
-        config = "offsets.topic.num.partitions=1",
+        config = {"offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0"},
         arguments = {"--controllers", "1"})
 class ExtensionTest {
     private final Cluster cluster;
@@ -140,6 +141,7 @@ class ExtensionTest {
         assertTrue(error.getMessage().startsWith("The fault `pause` was injected before"), error.getMessage());
     }
 
+    @Tag("extended")
     @RepeatedTest(2)
     void interruptedTestIsHealed() {
         cluster.kill("b3");
@@ -170,7 +172,9 @@ class ExtensionTest {
             cluster.processed(consumer.poll(Duration.ofSeconds(30)).iterator().next(), "audit");
             consumer.commitSync();
         }
-        String message = assertThrows(CheckFailed.class, () -> cluster.verify(Goal.of("audit", "watched"))).getMessage();
+        cluster.await("lag(group:audit) == 0");
+        Goal audited = Goal.of("audit", "watched");
+        String message = assertThrows(CheckFailed.class, () -> cluster.verify(audited, Duration.ofMillis(100))).getMessage();
         assertTrue(message.contains("watched-0@1"), message);
     }
 

@@ -8,7 +8,13 @@ import java.util.Map;
 import org.apache.kafka.clients.admin.Admin;
 import org.junit.jupiter.api.Test;
 
-@FencepostTest(brokers = 1, kafkaVersion = "3.9", config = "num.network.threads=9", schemaRegistry = true)
+@FencepostTest(
+        brokers = 1,
+        profile = "steady",
+        kafkaVersion = "3.9",
+        config = "num.network.threads=9",
+        schemaRegistry = true,
+        arguments = {"--controllers", "1"})
 class KafkaVersionTest {
     @Test
     void clusterHasTheFeatureLevelsOfItsRelease(Cluster cluster) throws Exception {

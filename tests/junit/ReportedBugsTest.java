@@ -25,6 +25,7 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -33,7 +34,11 @@ import org.junit.jupiter.params.provider.ValueSource;
         brokers = 1,
         profile = "steady",
         topics = "invoices:1:1",
-        config = {"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1"},
+        config = {
+            "offsets.topic.num.partitions=1",
+            "transaction.state.log.num.partitions=1",
+            "group.initial.rebalance.delay.ms=0"
+        },
         arguments = {"--controllers", "1"})
 class ReportedBugsTest {
     private static final int ORDERS = 6;
@@ -89,6 +94,7 @@ class ReportedBugsTest {
     }
 
     /** Report 986. */
+    @Tag("extended")
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void dropsTheRestOfAPollAfterRecoveringARecord(boolean isFixed) {

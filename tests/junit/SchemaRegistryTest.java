@@ -10,7 +10,13 @@ import java.net.URI;
 import org.junit.jupiter.api.Test;
 
 /** Has the settings of KafkaVersionTest, so that both use one cluster. */
-@FencepostTest(brokers = 1, kafkaVersion = "3.9", config = "num.network.threads=9", schemaRegistry = true)
+@FencepostTest(
+        brokers = 1,
+        profile = "steady",
+        kafkaVersion = "3.9",
+        config = "num.network.threads=9",
+        schemaRegistry = true,
+        arguments = {"--controllers", "1"})
 class SchemaRegistryTest {
     @Test
     void registryStartsWithTheCluster(Cluster cluster) throws Exception {

@@ -8,9 +8,11 @@ import fencepost.junit.FencepostTest;
 import java.nio.charset.StandardCharsets;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Stalls a broker without a fault, as a busy machine does. test_junit_extension.py expects a warning about it. */
+@Tag("extended")
 @FencepostTest(brokers = 2, topics = "stalled:1:2", arguments = {"--controllers", "1", "--name", "stalled"})
 class StalledBrokerTest {
     @Test

@@ -8,9 +8,11 @@ import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.StringSerializer;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Ends while a send waits, which the extension then awaits. */
+@Tag("extended")
 @FencepostTest(topics = "held:1:3", profile = "kafka", arguments = {"--controllers", "1"})
 class WaitingSendTest {
     private static KafkaProducer<String, String> producer;

@@ -14,6 +14,7 @@ from tests.tidy.generate_java_faults import SOURCE, source
 ROOT = Path(__file__).resolve().parents[2]
 EXTENSION = ROOT / "cluster/junit"
 EXAMPLES = "examples/src/test/java/shop"
+WITHOUT_EXAMPLES = ("-Dtest=*Test,!BillingTest,!OrdersTest", "-Dsurefire.failIfNoSpecifiedTests=false")
 BOTH_PROJECTS = """<project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>fencepost</groupId><artifactId>both</artifactId><version>1</version><packaging>pom</packaging>
@@ -35,11 +36,8 @@ def test_manual_shows_the_examples_and_the_version_that_are_tested():
     assert f"<version>{version}</version>" in page
 
 
-@pytest.mark.live
-@pytest.mark.thorough
-@pytest.mark.java
-@pytest.mark.timeout(1200)  # the first run downloads Spring
-def test_examples_pass_with_maven(tmp_path):
+def run_with_maven(tmp_path, *options):
+    """Run the examples and the classes in this folder. Return the number of tests, and what they printed."""
     if os.environ.get("FENCEPOST_JAVA_TESTS", "") in ("", "0") or not shutil.which("mvn"):
         pytest.skip("needs mvn, and FENCEPOST_JAVA_TESTS=1 to fetch dependencies")
     copy = shutil.copytree(EXTENSION, tmp_path / "junit", ignore=shutil.ignore_patterns("target"))
@@ -52,13 +50,30 @@ def test_examples_pass_with_maven(tmp_path):
         "PATH": f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}",
         "JAVA_TOOL_OPTIONS": f"{os.environ.get('JAVA_TOOL_OPTIONS', '')} -XX:TieredStopAtLevel=1 -XX:+UseSerialGC",
     }
-    command = ["mvn", "--batch-mode", "--quiet", "-Dmaven.test.redirectTestOutputToFile", "test"]
+    command = ["mvn", "--batch-mode", "--quiet", "-Dmaven.test.redirectTestOutputToFile", *options, "test"]
     done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
-    reports = (copy / "examples/target/surefire-reports").glob("TEST-*.xml")
-    assert sum(len(ElementTree.parse(report).findall("testcase")) for report in reports) == 29
-    outputs = (copy / "examples/target/surefire-reports").glob("*-output.txt")
-    printed = "".join(output.read_text() for output in outputs)
+    reports = copy / "examples/target/surefire-reports"
+    count = sum(len(ElementTree.parse(report).findall("testcase")) for report in reports.glob("TEST-*.xml"))
+    return count, "".join(output.read_text() for output in reports.glob("*-output.txt"))
+
+
+@pytest.mark.live
+@pytest.mark.thorough
+@pytest.mark.java
+@pytest.mark.timeout(1200)  # the first run downloads Spring
+def test_extension_passes_its_tests_with_maven(tmp_path):
+    count, printed = run_with_maven(tmp_path, *WITHOUT_EXAMPLES, "-DexcludedGroups=extended")
+    assert count == 20
     assert "num.network.threads=9 is ignored" in printed and "num.replica.fetchers=2 is ignored" in printed
     assert printed.count("[WARNING] Fencepost: segment.jitter.ms=7 is ignored") == 1
+
+
+@pytest.mark.live
+@pytest.mark.extended
+@pytest.mark.java
+@pytest.mark.timeout(1200)
+def test_examples_and_all_other_tests_pass_in_one_jvm(tmp_path):
+    count, printed = run_with_maven(tmp_path)
+    assert count == 29
     assert re.search(r"\[WARNING\] Fencepost: b1 was fenced .* no fault caused that.*steady", printed)
