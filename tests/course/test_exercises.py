@@ -30,11 +30,22 @@ def exercise_of(number):
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("each-order-once|keep-every-price")
 @pytest.mark.parametrize("path", EXERCISES, ids=lambda path: path.stem)
 def test_exercise_is_solved_only_by_its_solution(path):
     document, exercise = exercise_of(EXERCISES.index(path) + 1)
     document = patched(document, {"lesson": {"exercise": {"runs": max(exercise.runs, RUNS_MIN)}}})
     assert list(review(make_plan(document))) == []
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("path", EXERCISES, ids=lambda path: path.stem)
+def test_exercise_is_unsolved_as_given_and_solved_by_its_solution(path):
+    """Grading stops at the first counterexample. The verdict that needs every seed is checked with one."""
+    document, exercise = exercise_of(EXERCISES.index(path) + 1)
+    one_seed = exercise.model_copy(update={"runs": 1})
+    assert not grade(document, one_seed if exercise.breaks else exercise).solved
+    assert grade(solved(document, exercise), exercise if exercise.breaks else one_seed).solved
 
 
 @pytest.mark.thorough

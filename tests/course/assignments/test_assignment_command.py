@@ -13,7 +13,7 @@ from tests.cli.command_line import run_in_home
 from fencepost.course.assignments.catalogue import find_assignment
 from fencepost.course.assignments.subprocess_grading import grade_in_subprocess
 
-pytestmark = pytest.mark.thorough
+pytestmark = [pytest.mark.thorough, pytest.mark.live]  # the grader limits each test in real time
 
 
 def fencepost(folder, *arguments):
@@ -58,7 +58,6 @@ def test_subprocess_limits_fail_the_current_test(body, timeout_s, message):
 ADOPTS_ORPHANS = pytest.mark.skipif(sys.platform != "linux", reason="only Linux lets the grader adopt orphans")
 
 
-@pytest.mark.live
 @pytest.mark.parametrize(
     ("in_shell", "in_answer", "message"),
     [

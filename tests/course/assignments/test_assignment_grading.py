@@ -7,7 +7,7 @@ from assignment_answers import COMMIT, CORRECT, GUARD, WRONG, all_rules, source_
 
 from fencepost.course.assignments import grading, random_schedules
 from fencepost.course.assignments.answer import Answer
-from fencepost.course.assignments.catalogue import ASSIGNMENTS, WrittenSchedule, find_assignment
+from fencepost.course.assignments.catalogue import ASSIGNMENTS, SAFETY_TITLE, WrittenSchedule, find_assignment
 from fencepost.course.assignments.contracts import HIGH_WATERMARK, TRUNCATE
 from fencepost.course.assignments.grading import grade
 
@@ -27,12 +27,20 @@ def cases(answers):
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("hesitates|raft-vote-paper|previous-term")
 @pytest.mark.parametrize(("name", "answer"), cases(CORRECT))
 @pytest.mark.parametrize("random_runs", [1, pytest.param(3, marks=pytest.mark.soak)])
 def test_correct_rule_passes(name, answer, random_runs):
     assignment = find_assignment(name)
     results = outcomes(assignment, source_of(name, CORRECT[name][answer]), random_runs)
     assert [(one.title, one.verdict) for one in results] == [(title, "passed") for title in assignment.titles]
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("name", "answer"), cases(CORRECT))
+def test_correct_rule_passes_the_direct_calls(name, answer):
+    outcome = next(grade(only(find_assignment(name)), source_of(name, CORRECT[name][answer])))
+    assert (outcome.title, outcome.verdict) == (SAFETY_TITLE, "passed")
 
 
 @pytest.mark.thorough
@@ -48,9 +56,12 @@ def test_unusual_correct_rules_pass_together():
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(("name", "answer"), cases(WRONG))
-def test_wrong_rule_fails_at_its_decisive_call(name, answer):
+@pytest.mark.parametrize("schedules", ["decisive", pytest.param("all", marks=pytest.mark.extended)])
+def test_wrong_rule_fails_at_its_decisive_call(name, answer, schedules):
     body, where, kind = WRONG[name][answer]
     assignment = find_assignment(name)
+    if schedules == "decisive" and where not in (None, "safety"):
+        assignment = only(assignment, where)
     if where == "probes":  # the schedules would repeat the runs of the correct rule
         assignment, where = replace(assignment, schedules=()), "safety"
     results = outcomes(assignment, source_of(name, body))
