@@ -1,12 +1,21 @@
-"""A browser page that the tests of a module take turns on."""
+"""A browser page that the tests of a module take turns on, and a `fencepost ui` server that the modules share.
+
+A browser cannot outlast its module: Playwright keeps an event loop running, so later tests could not start their own.
+"""
 
 from __future__ import annotations
 
+import shutil
 from collections.abc import Iterator
+from contextlib import ExitStack
+from pathlib import Path
 
 import pytest
-from playwright.sync_api import Error, Page
-from tests.ui.exported_site import browser_page
+from playwright.sync_api import Error, Page, expect
+from tests.ui.exported_site import TIMEOUT_MS, browser_page
+from tests.ui.ui_server import served
+
+expect.set_options(timeout=TIMEOUT_MS)
 
 _CLEAR_STORAGE = """() => {
   if (location.protocol === "about:") return;
@@ -14,6 +23,36 @@ _CLEAR_STORAGE = """() => {
   localStorage.clear();
   sessionStorage.clear();
 }"""
+
+
+@pytest.fixture(scope="session")
+def _server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Path, str]]:
+    folder = tmp_path_factory.mktemp("home")
+    with ExitStack() as stack:
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setenv("FENCEPOST_HOME", str(folder))
+            address = stack.enter_context(served(folder))
+        yield folder, address
+
+
+@pytest.fixture(scope="module")
+def home(_server: tuple[Path, str]) -> Iterator[Path]:
+    """The server's working directory and FENCEPOST_HOME. Each module finds it empty."""
+    folder, _ = _server
+    for entry in folder.iterdir():
+        if entry.is_dir():
+            shutil.rmtree(entry)
+        else:
+            entry.unlink()
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("FENCEPOST_HOME", str(folder))
+        yield folder
+
+
+@pytest.fixture(scope="module")
+def url(_server: tuple[Path, str], home: Path) -> str:
+    """The URL of the server's home screen. It ends with the token, so append parameters with `&`."""
+    return _server[1]
 
 
 @pytest.fixture(scope="module")

@@ -277,6 +277,7 @@ def plain_url(cluster):
             server.terminate()
 
 
+@pytest.mark.extended
 def test_second_cluster_is_followed_through_a_restart_and_has_no_schemas(page, start_plain, plain_url):
     port = reserved_port()
     first = start_plain(f"--port={port}", "--topic=orders")

@@ -9,7 +9,7 @@ from tests.ui.legibility import illegible
 from tests.ui.test_assignment_page import run
 from tests.ui.test_lesson_views import advance, rendered, run_change
 from tests.ui.test_page_in_browser import click
-from tests.ui.test_progress_in_browser import home, pytestmark, reset, url, wait_until_saved  # noqa: F401
+from tests.ui.test_progress_in_browser import pytestmark, reset, wait_until_saved  # noqa: F401
 
 from fencepost.course.progress import load_progress, save_answer
 
@@ -17,7 +17,7 @@ CONFIG = "cluster/topics/orders/config"
 
 
 @pytest.fixture
-def visit(page, url):  # noqa: F811
+def visit(page, url):
     page.set_viewport_size({"width": 1280, "height": 720})
     page.emulate_media(reduced_motion="reduce")
     return lambda query: page.goto(f"{url}&{query}")
@@ -59,6 +59,7 @@ def test_different_keys_are_ticked_once_they_are_stored(page, visit):
     assert {"alice", "bob"} <= set(page.locator("#stage text").all_text_contents())
 
 
+@pytest.mark.extended
 def test_lag_that_is_ticked_stays_in_the_headline(page, visit):
     visit("playground=mission&scenario=fall-behind#t=2")
     act(page, "speed w1 1")
@@ -77,6 +78,7 @@ def test_uncommitted_order_is_ticked_with_its_headline(page, visit):
     assert "has committed every order" in page.locator("#headline").inner_text()
 
 
+@pytest.mark.extended
 def test_attempt_that_reaches_its_goal_gets_no_warning(page, visit):
     visit("playground=mission&scenario=lose-an-order#t=2.5")
     act(page, "acks p1 1", "kill b2")
@@ -89,6 +91,7 @@ def test_attempt_that_reaches_its_goal_gets_no_warning(page, visit):
         assert page.locator("#hint").count() == 0
 
 
+@pytest.mark.extended
 def test_producer_holds_its_batch_at_every_width(page, visit):
     def is_batch_in_producer():
         rendered(page)
@@ -136,6 +139,7 @@ def test_wrong_answer_opens_where_its_check_fails(page, visit):
     assert re.fullmatch(r"Leader b\d is still starting\.", page.locator("#headline").inner_text())
 
 
+@pytest.mark.extended_except("each-order-once")
 @pytest.mark.parametrize(
     ("exercise", "answer", "headline"),
     [("keep-writing", "min.insync.replicas=1", "records are lost"), ("each-order-once", "all", "3 duplicate records")],
@@ -177,6 +181,7 @@ def test_solved_exercise_reopens_with_its_run_and_verdict(page, visit):
     expect(page.locator("#grade")).to_contain_text("✓ Solved")
 
 
+@pytest.mark.extended
 def test_solution_is_not_called_unchecked_beside_the_run_of_a_wrong_answer(page, visit):
     save_answer("exercises", "keep-writing", {CONFIG: "min.insync.replicas=2"}, is_solved=True)
     visit(f'scenario=keep-writing&predict=1&answer={{"{CONFIG}":"min.insync.replicas: 3"}}')

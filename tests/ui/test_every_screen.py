@@ -17,7 +17,7 @@ from tests.ui.live_cluster import running_cluster
 from tests.ui.test_assignment_page import run
 from tests.ui.test_lesson_views import advance, rendered, run_change
 from tests.ui.test_page_in_browser import BUSY, LOSES, VARIANT, click
-from tests.ui.test_progress_in_browser import home, pytestmark, url  # noqa: F401
+from tests.ui.test_progress_in_browser import pytestmark  # noqa: F401
 
 SIZES = ((1440, 900), (1280, 720))
 MISSION_FOR_EACH_PICTURE = ("spread-keys", "charge-twice", "lose-an-order", "lose-the-quorum", "two-leaders")
@@ -26,7 +26,7 @@ MISSION_FOR_EACH_PICTURE = ("spread-keys", "charge-twice", "lose-an-order", "los
 class Tour:
     """Collects the problems of each screen. A screen is opened once, and resized."""
 
-    def __init__(self, page, url, folder):  # noqa: F811
+    def __init__(self, page, url, folder):
         self.page, self.problems, self._url, self._folder = page, {}, url, folder
 
     def open(self, query, selector):
@@ -68,7 +68,7 @@ class Tour:
 
 
 @pytest.fixture
-def tour(page, url, home):  # noqa: F811
+def tour(page, url, home):
     page.emulate_media(reduced_motion="reduce")
     return Tour(page, url, home)
 
@@ -91,6 +91,7 @@ def test_detectors_find_a_fault_and_accept_its_correct_twin(page, html, problems
     assert illegible(page) == problems
 
 
+@pytest.mark.extended
 def test_course(tour, page):
     tour.open("", ".chapters")
     tour.examine("home")
@@ -127,6 +128,7 @@ def test_course(tour, page):
     assert tour.problems == {}
 
 
+@pytest.mark.extended
 def test_missions_and_playground(tour):
     for name in MISSION_FOR_EACH_PICTURE:
         tour.open_playground(f"playground=mission&scenario={name}#t=2.5", "#goals")
@@ -140,6 +142,7 @@ def test_missions_and_playground(tour):
     assert tour.problems == {}
 
 
+@pytest.mark.extended
 def test_views_of_a_run(tour):
     tour.open_run("busy.yaml", BUSY, "#t=3.5")
     tour.examine_views("run")
@@ -147,6 +150,7 @@ def test_views_of_a_run(tour):
     assert tour.problems == {}
 
 
+@pytest.mark.extended
 def test_experiments_and_results(tour, page):
     user = Experimenter(page)
     tour.open_run("loses.yaml", LOSES + VARIANT)
@@ -178,6 +182,7 @@ def test_experiments_and_results(tour, page):
     assert tour.problems == {}
 
 
+@pytest.mark.extended
 def test_console_of_a_running_cluster(tour, page):
     with running_cluster("--sample"):
         tour.open("cluster=default#view=messages", ".messages tbody tr")

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 import shlex
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -14,7 +13,7 @@ from tests.cli.in_process import run_in_process
 from tests.ui.experiment_page import Experimenter, figures
 from tests.ui.exported_site import CHROMIUM
 from tests.ui.test_experiment_jobs import OWN
-from tests.ui.test_page_in_browser import AXE, served
+from tests.ui.test_page_in_browser import AXE
 
 from fencepost.ui.runs.sources import Source
 
@@ -46,17 +45,9 @@ _VIOLATIONS = """async () => (await axe.run({ resultTypes: ["violations"] })).vi
   .map(({ id, nodes }) => [id, nodes[0].html])"""
 
 
-@pytest.fixture(scope="module")
-def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    here = tmp_path_factory.mktemp("experiments")
-    (here / "own.yaml").write_text(OWN)
-    return here
-
-
-@pytest.fixture(scope="module")
-def home(folder: Path) -> Iterator[str]:
-    with served(folder) as url:
-        yield url
+@pytest.fixture(scope="module", autouse=True)
+def _own_scenario(home: Path) -> None:
+    (home / "own.yaml").write_text(OWN)
 
 
 @pytest.fixture
@@ -84,59 +75,59 @@ def opened(page: Page, url: str, link: str = "", *, has_mouse: bool = True) -> E
 
 
 @pytest.fixture(params=["keyboard", pytest.param("mouse", marks=pytest.mark.extended)])
-def user(page: Page, home: str, request: pytest.FixtureRequest) -> Experimenter:
+def user(page: Page, url: str, request: pytest.FixtureRequest) -> Experimenter:
     """A user with a new experiment. It is shortened, because the page and the command both run each combination."""
-    user = opened(page, home, "New experiment", has_mouse=request.param == "mouse")
-    user.enter("Run: duration", "16s")
-    return user
+    page.goto(url)
+    link = page.get_by_role("link", name="New experiment").evaluate("(link) => link.href")
+    return opened(page, f"{link}&set=duration=16s", has_mouse=request.param == "mouse")
 
 
-def answer(user: Experimenter, folder: Path) -> str:
+def answer(user: Experimenter, home: Path) -> str:
     """Run the experiment, and return its CSV, which must be that of the printed command."""
     user.run_sweep()
-    rows = user.download("CSV", folder)
-    assert rows == csv_of_command(user.command, folder)
+    rows = user.download("CSV", home)
+    assert rows == csv_of_command(user.command, home)
     return rows
 
 
-def test_question_what_each_acks_loses_in_a_crash(user: Experimenter, folder: Path) -> None:
+def test_question_what_each_acks_loses_in_a_crash(user: Experimenter, home: Path) -> None:
     user.add_fault("the followers", "Slow")
     user.add_fault("the leader", "Kill")
     user.enter("Producer shop: acks", "0")
     for value in ("1", "all"):
         user.enter("Producer shop: acks, another value", value)
     expect(user.page.locator("#run-experiment")).to_have_text("Run 3 combinations")
-    lost = figures(answer(user, folder), "lost")
+    lost = figures(answer(user, home), "lost")
     assert min(lost[:2]) > lost[2] == 0
     assert list(map(float, user.shown("Records lost"))) == lost
 
 
 @pytest.mark.extended
-def test_question_what_linger_does_to_throughput(user: Experimenter, folder: Path) -> None:
+def test_question_what_linger_does_to_throughput(user: Experimenter, home: Path) -> None:
     user.enter("Producer shop: linger.ms", "0, 100")
     user.enter("Run: duration", "8s")
     user.find_setting("buffer.memory")
     user.enter("Producer shop: buffer.memory", "16384")
-    at_once, lingering = rates = figures(answer(user, folder), "records_per_second")
+    at_once, lingering = rates = figures(answer(user, home), "records_per_second")
     assert lingering > at_once
     assert list(map(float, user.shown("Records per second"))) == pytest.approx(rates, rel=0.01)
 
 
 @pytest.mark.extended
-def test_question_whether_a_consumer_repeats_or_skips(user: Experimenter, folder: Path) -> None:
+def test_question_whether_a_consumer_repeats_or_skips(user: Experimenter, home: Path) -> None:
     user.add_fault("billing", "Kill")
     user.enter("Consumer billing: commit, another value", "before")
-    rows = answer(user, folder)
+    rows = answer(user, home)
     repeated, skipped = figures(rows, "repeated"), figures(rows, "skipped")
     assert repeated[0] > repeated[1] == 0 == skipped[0] < skipped[1]
     assert list(map(float, user.shown("Records skipped"))) == skipped
 
 
 @pytest.mark.extended
-def test_question_what_one_slow_broker_does(user: Experimenter, folder: Path) -> None:
+def test_question_what_one_slow_broker_does(user: Experimenter, home: Path) -> None:
     user.add_fault("one follower", "Slow")
     user.enter("slow one follower: latency", "1ms, 100ms")
-    rows = answer(user, folder)
+    rows = answer(user, home)
     usual_ms, slow_ms = figures(rows, "p50_ms")
     assert slow_ms > usual_ms + 200
     assert figures(rows, "lost") == [0, 0]
@@ -145,16 +136,17 @@ def test_question_what_one_slow_broker_does(user: Experimenter, folder: Path) ->
     assert user.shown("Median latency")[0] == f"{usual_ms:.0f} ms"
 
 
+@pytest.mark.extended_except("run")
 @pytest.mark.parametrize("options", ["", "&vary=p1/linger.ms=0,5"], ids=["run", "sweep"])
-def test_short_run_shows_its_whole_wait(page: Page, home: str, folder: Path, options: str) -> None:
-    (folder / "short.yaml").write_text(PAUSED_LEADER)
-    opened(page, f"{home}&scenario=short.yaml{options}")
+def test_short_run_shows_its_whole_wait(page: Page, url: str, home: Path, options: str) -> None:
+    (home / "short.yaml").write_text(PAUSED_LEADER)
+    opened(page, f"{url}&scenario=short.yaml{options}")
     expect(page.get_by_text("recovered by itself")).to_be_in_viewport()
 
 
-def test_timeline_gives_the_duration_two_thirds(page: Page, home: str, folder: Path) -> None:
-    (folder / "stalled.yaml").write_text(STALLED)
-    opened(page, f"{home}&scenario=stalled.yaml")
+def test_timeline_gives_the_duration_two_thirds(page: Page, url: str, home: Path) -> None:
+    (home / "stalled.yaml").write_text(STALLED)
+    opened(page, f"{url}&scenario=stalled.yaml")
     expect(page.get_by_text("Time is compressed in the striped part, after 4.0 s.")).to_be_visible()
     page.get_by_role("button", name="Overview").click()
     timeline = page.get_by_role("slider", name="Time")
@@ -165,8 +157,8 @@ def test_timeline_gives_the_duration_two_thirds(page: Page, home: str, folder: P
     expect(timeline).to_have_attribute("aria-valuenow", re.compile(r"^(2\.9|3\.0)"))
 
 
-def test_result_is_outdated_from_the_first_key_until_run(page: Page, home: str, folder: Path) -> None:
-    user = opened(page, home, "own.yaml")
+def test_result_is_outdated_from_the_first_key_until_run(page: Page, url: str, home: Path) -> None:
+    user = opened(page, url, "own.yaml")
     acks, outdated = page.get_by_label("Producer p1: acks", exact=True), page.locator("[inert] #result")
     acks.fill("2")
     expect(outdated).to_be_visible()
@@ -183,13 +175,13 @@ def test_result_is_outdated_from_the_first_key_until_run(page: Page, home: str, 
     user.press("Run")  # without Enter
     expect(page).to_have_url(re.compile("acks%3D1"))
     expect(outdated).to_have_count(0)
-    assert user.download("CSV", folder) == csv_of_command(f"{user.command} --seeds 1", folder)
+    assert user.download("CSV", home) == csv_of_command(f"{user.command} --seeds 1", home)
     page.go_back()
     expect(acks).to_have_value("all")
 
 
-def test_yaml_survives_a_mistake_and_a_reload_and_travels_in_a_link(page: Page, home: str, folder: Path) -> None:
-    user, editor = opened(page, home, "own.yaml"), page.get_by_label("Scenario", exact=True)
+def test_yaml_survives_a_mistake_and_a_reload_and_travels_in_a_link(page: Page, url: str, home: Path) -> None:
+    user, editor = opened(page, url, "own.yaml"), page.get_by_label("Scenario", exact=True)
     user.enter("seeds", "2")
     user.press("Edit as YAML")
     editor.fill(wrong := OWN.replace("profile", "profil"))
@@ -203,15 +195,16 @@ def test_yaml_survives_a_mistake_and_a_reload_and_travels_in_a_link(page: Page, 
     expect(page.locator("#mistakes")).to_contain_text(re.compile("The form cannot show this text.*not YAML"))
 
     editor.fill(OWN.replace("acks: all", "rate: 7/s"))
-    assert "rate: 7/s" in user.download("scenario", folder)
-    rows = answer(user, folder)
+    assert "rate: 7/s" in user.download("scenario", home)
+    rows = answer(user, home)
     expect(page.get_by_role("button", name="Copy link")).to_have_count(0)  # it would need the token
-    assert opened(page.context.new_page(), page.url).download("CSV", folder) == rows
+    assert opened(page.context.new_page(), page.url).download("CSV", home) == rows
 
 
-def test_large_sweep_waits_for_run_and_keeps_its_rows_when_cancelled(page: Page, home: str, folder: Path) -> None:
+@pytest.mark.extended
+def test_large_sweep_waits_for_run_and_keeps_its_rows_when_cancelled(page: Page, url: str, home: Path) -> None:
     user, status = Experimenter(page), page.locator("#experiment-status")
-    page.goto(f"{home}&scenario=own.yaml&vary=acks=1,all&seeds=5000")
+    page.goto(f"{url}&scenario=own.yaml&vary=acks=1,all&seeds=5000")
     expect(page.locator("#headline")).to_have_text("This experiment has not run yet.")
     user.activate(page.locator("#run-experiment"))
     expect(page.locator("#results")).to_contain_text("passed")
@@ -220,15 +213,15 @@ def test_large_sweep_waits_for_run_and_keeps_its_rows_when_cancelled(page: Page,
     expect(status).to_contain_text("Stopped")
     expect(page.locator(".verdict").first).to_contain_text("did not finish")
     expect(page.locator("#headline")).to_contain_text(re.compile(r"^After \d+ of 10,000 runs: "))
-    expect(status).to_contain_text(f"Stopped: {len(figures(user.download('CSV', folder), 'seed'))} of")
+    expect(status).to_contain_text(f"Stopped: {len(figures(user.download('CSV', home), 'seed'))} of")
     user.enter("seeds", "5001")
     expect(page.locator("#mistakes")).to_contain_text("the limit is")
     page.reload()
     expect(page.locator("#headline")).to_contain_text(re.compile(r"^After \d+ of 10,000 runs: "))
 
 
-def test_range_in_a_field_finds_and_marks_its_threshold(page: Page, home: str, folder: Path) -> None:
-    user = opened(page, f"{home}&{Source(text=LINGERING.partition('expect:')[0]).query}")
+def test_range_in_a_field_finds_and_marks_its_threshold(page: Page, url: str, home: Path) -> None:
+    user = opened(page, f"{url}&{Source(text=LINGERING.partition('expect:')[0]).query}")
     user.enter("Producer shop: linger.ms", "100..400")
     expect(page.locator("#mistakes")).to_contain_text("Select + Check")
     expect(page.locator("#run-experiment")).to_be_disabled()
@@ -249,15 +242,16 @@ def test_range_in_a_field_finds_and_marks_its_threshold(page: Page, home: str, f
 
     with page.expect_download() as saved:
         page.get_by_role("button", name="Download as HTML").click()
-    saved.value.save_as(report := folder / "range.html")
+    saved.value.save_as(report := home / "range.html")
     page.goto(report.as_uri())
     page.get_by_text("Scenario: lingering-edited.yaml").click()
-    assert "delay(shop) < 250ms" in user.saved(page.get_by_role("button", name="Save it"), folder)
-    assert (folder / "lingering-edited.yaml").exists()
+    assert "delay(shop) < 250ms" in user.saved(page.get_by_role("button", name="Save it"), home)
+    assert (home / "lingering-edited.yaml").exists()
 
 
-def test_each_mistake_marks_its_field_and_an_empty_field_stays(page: Page, home: str) -> None:
-    user, marked = opened(page, home, "own.yaml"), page.locator("[aria-invalid=true]")
+@pytest.mark.extended
+def test_each_mistake_marks_its_field_and_an_empty_field_stays(page: Page, url: str) -> None:
+    user, marked = opened(page, url, "own.yaml"), page.locator("[aria-invalid=true]")
     user.enter("Producer p1: acks", "2")
     user.enter("slow b1: latency", "25")
     expect(marked).to_have_count(2)
@@ -272,8 +266,9 @@ def test_each_mistake_marks_its_field_and_an_empty_field_stays(page: Page, home:
     expect(marked).to_have_count(0)
 
 
-def test_suggested_check_is_added_by_its_button(page: Page, home: str) -> None:
-    user = opened(page, f"{home}&{Source(text=STALLED).query}")
+@pytest.mark.extended
+def test_suggested_check_is_added_by_its_button(page: Page, url: str) -> None:
+    user = opened(page, f"{url}&{Source(text=STALLED).query}")
     user.press("Add this check")
     expect(page.get_by_label(re.compile("Outages of .* last less than: limit"))).to_be_in_viewport()
     user.press("Run")
@@ -281,21 +276,22 @@ def test_suggested_check_is_added_by_its_button(page: Page, home: str) -> None:
     expect(page.get_by_role("button", name="Find settings")).to_have_count(0)  # it has no variants
 
 
-def test_why_without_harm_offers_a_limit_as_a_button(page: Page, home: str) -> None:
+@pytest.mark.extended
+def test_why_without_harm_offers_a_limit_as_a_button(page: Page, url: str) -> None:
     text = LINGERING.partition("expect:")[0].replace("linger.ms: 5", "linger.ms: 1500").replace("1s", "5s")
-    user = opened(page, f"{home}&{Source(text=text).query}")
+    user = opened(page, f"{url}&{Source(text=text).query}")
     user.press("Why?")
     user.activate(page.locator("dialog").get_by_role("button", name="Add this check"))
     expect(page.get_by_label("Writes of shop wait less than: limit")).to_have_value("1s")
 
 
-def test_found_settings_are_those_of_the_command_and_can_be_applied(page: Page, home: str, folder: Path) -> None:
-    (folder / "tuned.yaml").write_text(LINGERING.replace("linger.ms: 5", "linger.ms: 900") + SLOW_LINK)
-    user = opened(page, f"{home}&scenario=tuned.yaml&vary=linger.ms=100,600")
+def test_found_settings_are_those_of_the_command_and_can_be_applied(page: Page, url: str, home: Path) -> None:
+    (home / "tuned.yaml").write_text(LINGERING.replace("linger.ms: 5", "linger.ms: 900") + SLOW_LINK)
+    user = opened(page, f"{url}&scenario=tuned.yaml&vary=linger.ms=100,600")
     user.press("Find settings")
     expect(page.get_by_role("button", name="Apply and run")).to_be_visible()
     _, *words = shlex.split(page.locator("dialog code").inner_text())
-    printed = run_in_process(*words, "--jobs", 1, directory=folder).stdout
+    printed = run_in_process(*words, "--jobs", 1, directory=home).stdout
     expect(page.locator("#tune-answer")).to_have_text(printed.partition("\n\n")[0])
     user.press("Apply and run")
     expect(page.locator("#results tbody th")).to_have_text(["as written", "far"])
@@ -303,8 +299,9 @@ def test_found_settings_are_those_of_the_command_and_can_be_applied(page: Page, 
     expect(page.get_by_label("Producer shop: linger.ms", exact=True)).to_have_value("100")
 
 
-def test_incidents_have_a_list_and_the_misplaced_record_is_marked(page: Page, home: str) -> None:
-    page.goto(home)
+@pytest.mark.extended
+def test_incidents_have_a_list_and_the_misplaced_record_is_marked(page: Page, url: str) -> None:
+    page.goto(url)
     page.get_by_role("button", name="Incidents").click()
     expect(page.locator("dialog").get_by_role("link", name="Poison record")).to_be_visible()
     page.keyboard.press("Escape")
@@ -316,37 +313,39 @@ def test_incidents_have_a_list_and_the_misplaced_record_is_marked(page: Page, ho
     expect(page.locator(".incident-panels .cell.danger")).to_have_count(1)
 
 
-def test_saved_sweep_opens_from_home_with_its_experiment(page: Page, home: str, folder: Path) -> None:
-    rows = csv_of_command("fencepost run own.yaml --seed 4 --set p2/rate=9/s --vary p1/acks=1,all", folder)
-    name = f"own: {max(folder.glob('runs/own/*')).name}"
-    page.goto(home)
+def test_saved_sweep_opens_from_home_with_its_experiment(page: Page, url: str, home: Path) -> None:
+    rows = csv_of_command("fencepost run own.yaml --seed 4 --set p2/rate=9/s --vary p1/acks=1,all", home)
+    name = f"own: {max(home.glob('runs/own/*')).name}"
+    page.goto(url)
     page.get_by_role("button", name="Open a run").click()
     expect(page.locator("dialog").get_by_role("link", name=name)).to_be_visible()
-    user = opened(page, home, name)
+    user = opened(page, url, name)
     expect(page.locator(".varied")).to_have_count(2)
-    assert user.download("CSV", folder) == rows
-    user.download("scenario", folder)
-    assert figures(csv_of_command(user.command, folder), "p99_ms") == figures(rows, "p99_ms")
+    assert user.download("CSV", home) == rows
+    user.download("scenario", home)
+    assert figures(csv_of_command(user.command, home), "p99_ms") == figures(rows, "p99_ms")
 
 
-def test_row_opens_the_run_of_its_sweep_after_the_file_has_changed(page: Page, home: str, folder: Path) -> None:
-    (file := folder / "changing.yaml").write_text(OWN)
-    user = opened(page, f"{home}&scenario={file.name}&vary=p1/acks=1,all#row=0")
+def test_row_opens_the_run_of_its_sweep_after_the_file_has_changed(page: Page, url: str, home: Path) -> None:
+    (file := home / "changing.yaml").write_text(OWN)
+    user = opened(page, f"{url}&scenario={file.name}&vary=p1/acks=1,all#row=0")
     file.write_text(OWN.replace("kill: b2", "pause: b3"))
     user.press("p1/acks=all")
     expect(page.locator("#selected-run")).to_contain_text("p1/acks=all")
     expect(page.locator("#result")).to_contain_text("kill b2")
 
 
-def test_editor_says_what_overrides_a_long_text(page: Page, home: str, folder: Path) -> None:
+@pytest.mark.extended
+def test_editor_says_what_overrides_a_long_text(page: Page, url: str, home: Path) -> None:
     variants = "variants: {acks-1: {patch: {clients: {p1: {acks: 1}}}}}\n"
-    (folder / "long.yaml").write_text(OWN + variants + "# more than fits on a screen\n" * 100)
-    opened(page, f"{home}&scenario=long.yaml&variant=acks-1").press("Edit as YAML")
+    (home / "long.yaml").write_text(OWN + variants + "# more than fits on a screen\n" * 100)
+    opened(page, f"{url}&scenario=long.yaml&variant=acks-1").press("Edit as YAML")
     expect(page.get_by_text("Applied on top of this text: variant acks-1")).to_be_in_viewport()
 
 
-def test_fault_survives_an_immediate_reload_and_an_outdated_tab(page: Page, home: str) -> None:
-    own = f"{home}&scenario=own.yaml"
+@pytest.mark.extended
+def test_fault_survives_an_immediate_reload_and_an_outdated_tab(page: Page, url: str) -> None:
+    own = f"{url}&scenario=own.yaml"
     user, outdated = opened(page, own), opened(page.context.new_page(), own)
     faults = page.locator("#experiment .remove:visible")
     count = faults.count()
@@ -364,8 +363,9 @@ def test_fault_survives_an_immediate_reload_and_an_outdated_tab(page: Page, home
     expect(outdated.page.get_by_label("seeds", exact=True)).to_have_value("1")
 
 
-def test_typed_text_stays_in_its_field_until_it_is_applied(page: Page, home: str) -> None:
-    user, mistakes = opened(page, f"{home}&scenario=own.yaml"), page.locator("#mistakes")
+@pytest.mark.extended
+def test_typed_text_stays_in_its_field_until_it_is_applied(page: Page, url: str) -> None:
+    user, mistakes = opened(page, f"{url}&scenario=own.yaml"), page.locator("#mistakes")
     acks, marked = page.get_by_label("Producer p1: acks", exact=True), page.locator("[aria-invalid=true]")
     user.enter("seeds", "1,000")
     acks.fill("0, 1, all")
@@ -391,8 +391,9 @@ def test_typed_text_stays_in_its_field_until_it_is_applied(page: Page, home: str
     expect(marked).to_have_count(0)
 
 
-def test_change_is_judged_by_its_harm(page: Page, home: str) -> None:
-    user = opened(page, f"{home}&scenario=demo&variant=acks-1")
+@pytest.mark.extended
+def test_change_is_judged_by_its_harm(page: Page, url: str) -> None:
+    user = opened(page, f"{url}&scenario=demo&variant=acks-1")
     page.locator("#watch").click()
     page.locator("[data-target=p1]").first.click()
     page.get_by_role("menuitem", name="Wait for all in-sync replicas").click()
@@ -410,9 +411,10 @@ def test_change_is_judged_by_its_harm(page: Page, home: str) -> None:
     expect(page.locator(".sequence-choices")).not_to_contain_text("undefined")
 
 
-def test_incident_passes_with_its_fix(page: Page, home: str) -> None:
+@pytest.mark.extended
+def test_incident_passes_with_its_fix(page: Page, url: str) -> None:
     user = Experimenter(page)
-    page.goto(f"{home}&scenario=poison-record")
+    page.goto(f"{url}&scenario=poison-record")
     user.press("Change the experiment")
     user.find_setting("on-poison")
     expect(page.get_by_label("Consumer worker: on poison", exact=True)).to_be_focused()
@@ -424,8 +426,9 @@ def test_incident_passes_with_its_fix(page: Page, home: str) -> None:
     expect(page.locator("#result > .verdict")).to_contain_text("PASS")
 
 
-def test_why_is_readable_and_says_that_it_stopped(page: Page, home: str) -> None:
-    opened(page, f"{home}&{Source(text=STALLED).query}")
+@pytest.mark.extended
+def test_why_is_readable_and_says_that_it_stopped(page: Page, url: str) -> None:
+    opened(page, f"{url}&{Source(text=STALLED).query}")
     page.route("**/api/jobs", lambda _: None, times=1)  # the first search never responds
     page.get_by_role("button", name="Why?").click()
     page.get_by_role("button", name="Stop").click()
@@ -437,12 +440,13 @@ def test_why_is_readable_and_says_that_it_stopped(page: Page, home: str) -> None
     assert table.locator("td").first.bounding_box()["width"] > 250
 
 
-def test_finished_sweep_survives_back_and_a_reload_but_not_a_changed_file(page: Page, home: str, folder: Path) -> None:
-    (file := folder / "long-sweep.yaml").write_text(
+@pytest.mark.extended
+def test_finished_sweep_survives_back_and_a_reload_but_not_a_changed_file(page: Page, url: str, home: Path) -> None:
+    (file := home / "long-sweep.yaml").write_text(
         STALLED.replace("duration: 4s", "duration: 301s").replace("2/s", "1/m")
     )
     user = Experimenter(page)
-    page.goto(f"{home}&scenario={file.name}&vary=steps/step-1/for=1s,2s#view=cluster")
+    page.goto(f"{url}&scenario={file.name}&vary=steps/step-1/for=1s,2s#view=cluster")
     expect(page.locator("#headline")).to_have_text("This experiment has not run yet.")
     user.press("Run 2 combinations")
     page.locator("#watch").click()
@@ -453,14 +457,15 @@ def test_finished_sweep_survives_back_and_a_reload_but_not_a_changed_file(page: 
     page.reload()
     user.press("Result")
     expect(page.locator("#results tbody tr")).to_have_count(2)
-    assert len(figures(user.download("CSV", folder), "seed")) == 2
+    assert len(figures(user.download("CSV", home), "seed")) == 2
     file.write_text(file.read_text().replace("at: 2s", "at: 3s"))
     page.reload()
     expect(page.locator("#headline")).to_have_text("This experiment has not run yet.")
 
 
-def test_fault_added_to_a_row_is_compared_with_that_row(page: Page, home: str) -> None:
-    opened(page, f"{home}&scenario=own.yaml&vary=p1/acks=1,all#row=0")
+@pytest.mark.extended
+def test_fault_added_to_a_row_is_compared_with_that_row(page: Page, url: str) -> None:
+    opened(page, f"{url}&scenario=own.yaml&vary=p1/acks=1,all#row=0")
     page.locator("#watch").click()
     page.locator("[data-target=b3]").first.click()
     page.get_by_role("menuitem", name="Kill").first.click()
@@ -470,22 +475,23 @@ def test_fault_added_to_a_row_is_compared_with_that_row(page: Page, home: str) -
     assert "&set=clients%2Fp1%2Facks%3D1" in page.url
 
 
-def test_names_stay_text(page: Page, home: str, folder: Path) -> None:
+def test_names_stay_text(page: Page, url: str, home: Path) -> None:
     text = f"{OWN}  - {{at: 1ms, note: {MARKUP}}}\nvariants: {{{MARKUP}: {{}}}}\n"
-    (folder / f"{MARKUP}.yaml").write_text(text)
-    page.goto(home)
+    (home / f"{MARKUP}.yaml").write_text(text)
+    page.goto(url)
     expect(page.get_by_role("link", name=MARKUP)).to_be_visible()
-    user = opened(page, f"{home}&{Source(text=text, vary=(f'description=a,{MARKUP}',)).query}")
+    user = opened(page, f"{url}&{Source(text=text, vary=(f'description=a,{MARKUP}',)).query}")
     user.enter("Producer p1: acks", MARKUP)
     for place in ("#results", "#variant", "#experiment li:last-child", "#mistakes"):
         expect(page.locator(place)).to_contain_text(MARKUP)
     expect(page.locator("img")).to_have_count(0)
 
 
+@pytest.mark.extended
 @pytest.mark.skipif(not AXE.exists(), reason="tests/frontend/install installs axe-core")
-@pytest.mark.parametrize("theme", ["light", pytest.param("dark", marks=pytest.mark.extended)])
-def test_axe_finds_nothing(page: Page, home: str, theme: str) -> None:
-    user = opened(page, f"{home}&scenario=demo&vary=acks=1,all#theme={theme}")
+@pytest.mark.parametrize("theme", ["light", "dark"])
+def test_axe_finds_nothing(page: Page, url: str, theme: str) -> None:
+    user = opened(page, f"{url}&scenario=demo&vary=acks=1,all#theme={theme}")
     page.evaluate(AXE.read_text())
     found = {"result": page.evaluate(_VIOLATIONS)}
     for name in ("+ Fault", "+ Check", "+ Setting", "Remove kill the leader", "Edit as YAML"):

@@ -372,6 +372,7 @@ def test_mistake_has_its_line_and_keeps_the_text(old: str, new: str, line: int, 
     assert message in problem["text"]
 
 
+@pytest.mark.extended_except("source1")
 @pytest.mark.live
 @pytest.mark.parametrize("source", [Source(text=OWN, seed=7), Source(scenario="-it's $(touch ran).yaml")])
 def test_command_prints_the_same_csv(source: Source, tmp_path: Path) -> None:

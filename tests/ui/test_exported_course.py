@@ -48,10 +48,8 @@ def test_custom_exercise_is_exported_with_its_file_and_notes(tmp_path: Path) -> 
     site = tmp_path / "site"
     private = tmp_path / "teacher" / "notes.html"
     own = (tmp_path / "own.yaml", "--only", "none", "--jobs", 1, "--solutions")
-    assert export(site, *own, "--notes", private) == (
-        0,
-        f"recorded own\nThe teacher's notes, with the answers: {private}\n",
-    )
+    done = run_in_process("export", site, *own, "--notes", private)
+    assert (done.returncode, done.stderr) == (0, f"recorded own\nThe teacher's notes, with the answers: {private}\n")
     run = gzip.decompress(base64.b64decode((site / "runs" / "own.js").read_text().split('"')[1])).decode()
     exercise = json.loads(run.partition("\n")[0])["head"]["exercise"]
     assert exercise["commands"] == ["cp -i own.yaml my-answer.yaml", "fencepost learn own.yaml --answer my-answer.yaml"]
@@ -60,7 +58,7 @@ def test_custom_exercise_is_exported_with_its_file_and_notes(tmp_path: Path) -> 
     for text in (run, *(path.read_text() for path in site.glob("*.*"))):
         assert not re.search(r"solution\W|acks=all keeps|People change", text)
 
-    assert export(site, *own)[0] == 0
+    assert run_in_process("export", site, *own).returncode == 0
     assert not (site / "notes.html").exists()
     notes = (tmp_path / "site-notes.html").read_text()
     assert notes == private.read_text()

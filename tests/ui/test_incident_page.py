@@ -9,8 +9,7 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import expect
 from tests.cli.in_process import run_in_process
-from tests.ui.exported_site import CHROMIUM, browser_page
-from tests.ui.test_page_in_browser import served
+from tests.ui.exported_site import CHROMIUM
 
 pytestmark = [
     pytest.mark.live,
@@ -43,30 +42,16 @@ FILES = {
 }
 
 
-@pytest.fixture(scope="module")
-def here(tmp_path_factory) -> Path:
-    here = tmp_path_factory.mktemp("incidents")
+@pytest.fixture(scope="module", autouse=True)
+def _scenario_files(home: Path) -> None:
     for name, text in FILES.items():
-        (here / f"{name}.yaml").write_text(text.replace("name: stall", f"name: {name}"))
-    return here
+        (home / f"{name}.yaml").write_text(text.replace("name: stall", f"name: {name}"))
 
 
-@pytest.fixture(scope="module")
-def url(here):
-    with served(here) as url:
-        yield url
-
-
-@pytest.fixture(scope="module")
-def page():
-    with browser_page() as page:
-        yield page
-
-
-def run_all_variants(here: Path, name: str) -> tuple[list[str], Path]:
+def run_all_variants(home: Path, name: str) -> tuple[list[str], Path]:
     """Return the printed lines and the report."""
-    printed = run_in_process("run", f"{name}.yaml", "--all-variants", "--jobs", 1, directory=here).stdout
-    return printed.splitlines(), next(here.glob(f"runs/{name}/*/report.html"))
+    printed = run_in_process("run", f"{name}.yaml", "--all-variants", "--jobs", 1, directory=home).stdout
+    return printed.splitlines(), next(home.glob(f"runs/{name}/*/report.html"))
 
 
 def assert_symptom_and_both_runs(page) -> None:
@@ -90,9 +75,10 @@ def test_fix_joins_without_a_click_and_the_rest_opens_on_request(page, url):
     expect(page.locator("#selected-run")).to_contain_text("Fix in this run")
 
 
+@pytest.mark.extended_except("chart")
 @pytest.mark.parametrize(("name", "picture"), [("chart", "p1's </script> wait"), ("drawing", "Partition view")])
-def test_saved_runs_start_with_the_symptom(page, url, here, name, picture):
-    lines, report = run_all_variants(here, name)
+def test_saved_runs_start_with_the_symptom(page, url, home, name, picture):
+    lines, report = run_all_variants(home, name)
     assert "  seed " in lines[0]
     assert lines[1] == f"  Symptom: {SYMPTOM}"
     for address in (report.as_uri(), f"{url}&run={report.parent}"):
@@ -101,17 +87,17 @@ def test_saved_runs_start_with_the_symptom(page, url, here, name, picture):
         expect(page.get_by_role("img", name=picture).first).to_be_visible()
 
 
-def test_site_without_a_simulator_draws_the_recorded_fix(page, here):
+def test_site_without_a_simulator_draws_the_recorded_fix(page, home):
     command = [sys.executable, "-m", "fencepost", "export", "site", "chart.yaml", "--only", "none", "--jobs", "1"]
-    subprocess.run(command, cwd=here, check=True)
+    subprocess.run(command, cwd=home, check=True)
     for query in ("scenario=chart", "scenario=chart&variant=fix"):
-        page.goto(f"{(here / 'site/index.html').as_uri()}?{query}")
+        page.goto(f"{(home / 'site/index.html').as_uri()}?{query}")
         for name in ("The incident", "With the fix"):
             expect(page.get_by_text(name, exact=True)).to_be_visible()
 
 
-def test_unexpected_verdict_of_the_fix_is_not_folded_away(page, url, here):
-    _, report = run_all_variants(here, "useless-fix")
+def test_unexpected_verdict_of_the_fix_is_not_folded_away(page, url, home):
+    _, report = run_all_variants(home, "useless-fix")
     for address in (report.as_uri(), f"{url}&scenario=useless-fix.yaml"):
         page.goto(address)
         expect(page.get_by_text("FAIL: ").first).to_be_in_viewport()

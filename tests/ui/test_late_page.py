@@ -15,7 +15,7 @@ from playwright.sync_api import expect
 from tests.doubles.waiting import eventually
 from tests.ui.exported_site import CHROMIUM, browser_page
 from tests.ui.live_cluster import FENCEPOST, fencepost, running_cluster, write_transactions
-from tests.ui.test_page_in_browser import served
+from tests.ui.ui_server import served
 
 from fencepost.lab.supervisor.client import send_command
 from fencepost.ui.web.streams import _LIVE_BYTES_MAX

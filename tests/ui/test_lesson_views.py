@@ -4,40 +4,30 @@ import re
 
 import pytest
 from playwright.sync_api import expect
-from tests.ui.exported_site import CHROMIUM, TIMEOUT_MS, browser_page
+from tests.ui.exported_site import CHROMIUM
 from tests.ui.legibility import illegible
-from tests.ui.test_page_in_browser import served
 
 pytestmark = [
     pytest.mark.live,
     pytest.mark.thorough,
     pytest.mark.skipif(CHROMIUM is None, reason="no Chromium on PATH"),
 ]
-expect.set_options(timeout=TIMEOUT_MS)
 
 
-@pytest.fixture(scope="module")
-def open_lesson(tmp_path_factory):
+@pytest.fixture
+def open_lesson(page, url):
     """A function that opens a lesson at one of its moments, which are numbered from 1."""
-    here = tmp_path_factory.mktemp("lessons")
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("FENCEPOST_HOME", str(here))
-        with served(here) as url, browser_page() as page:
-            errors = []
-            page.on("pageerror", lambda error: errors.append(str(error)))
-            page.set_default_timeout(TIMEOUT_MS)
-            page.set_viewport_size({"width": 1366, "height": 768})
-            page.emulate_media(reduced_motion="reduce")
+    page.set_viewport_size({"width": 1366, "height": 768})
+    page.emulate_media(reduced_motion="reduce")
 
-            def open_at(name, moment):
-                page.goto(f"{url.partition('&')[0]}&scenario={name}&predict=1")
-                page.wait_for_function("() => globalThis.session?.player.isComplete")
-                page.locator("button.choice").first.click()
-                advance(page, moment)
-                return page
+    def open_at(name, moment):
+        page.goto(f"{url}&scenario={name}&predict=1")
+        page.wait_for_function("() => globalThis.session?.player.isComplete")
+        page.locator("button.choice").first.click()
+        advance(page, moment)
+        return page
 
-            yield open_at
-            assert errors == []
+    return open_at
 
 
 def rendered(page):
@@ -139,6 +129,7 @@ def test_headline_reports_fencing(open_lesson):
     assert ["fenced" in text for text in page.locator(".caption").all_text_contents()] == [True, False]
 
 
+@pytest.mark.extended
 def test_both_consumers_are_drawn_when_they_share_an_isolation_level(open_lesson):
     page = open_lesson("isolation-level", 1)
     run_change(page)
@@ -169,6 +160,7 @@ def test_progress_within_a_polled_batch_is_not_called_the_position(open_lesson):
     expect(page.locator("#stage")).not_to_contain_text("position")
 
 
+@pytest.mark.extended
 def test_eager_rebalance_leaves_the_partitions_of_rejoined_members_without_owner(open_lesson):
     page = open_lesson("incremental-rebalance", 1)
     run_change(page)
@@ -181,6 +173,7 @@ def test_eager_rebalance_leaves_the_partitions_of_rejoined_members_without_owner
     expect(classic.locator("path.link.strong")).to_have_count(0)
 
 
+@pytest.mark.extended
 def test_group_with_a_former_member_fits_the_screen(open_lesson):
     page = open_lesson("rebalance-storm", 2)
     expect(page.locator("#stage")).to_contain_text("not a member")
@@ -188,6 +181,7 @@ def test_group_with_a_former_member_fits_the_screen(open_lesson):
     assert illegible(page) == []
 
 
+@pytest.mark.extended
 def test_comparison_has_one_legend_and_no_overlapping_labels(open_lesson):
     page = open_lesson("coordinator-is-a-partition", 1)
     run_change(page)
@@ -210,6 +204,7 @@ def test_overview_counts_every_waiting_record(open_lesson):
     assert f"{sent - acked} waiting" in labels(page)
 
 
+@pytest.mark.extended
 def test_lesson_shows_waiting_producers_without_their_past_errors(open_lesson):
     page = open_lesson("retry-storm", 3)
     text = page.locator("#stage").inner_text()
@@ -217,16 +212,19 @@ def test_lesson_shows_waiting_producers_without_their_past_errors(open_lesson):
     assert text.count("waiting") == 4
 
 
+@pytest.mark.extended
 def test_requests_to_a_paused_leader_are_not_dropped_yet(open_lesson):
     drawn = labels(open_lesson("acks-0-never-knows", 2))
     assert "paused" in drawn and "Produce dropped" not in drawn
 
 
+@pytest.mark.extended
 def test_fast_link_of_a_comparison_is_not_called_slow(open_lesson):
     page = open_lesson("high-watermark", 1)
     run_change(page)
     assert [label for label in labels(page) if "link" in label] == ["link +2s", "link +1ms"]
 
 
+@pytest.mark.extended
 def test_isr_lane_counts_the_replicas_that_a_reassignment_adds(open_lesson):
     expect(open_lesson("replication-factor", 2).locator("body")).to_contain_text("1 of 3 (minimum 1)")

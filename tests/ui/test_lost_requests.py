@@ -10,7 +10,6 @@ from playwright.sync_api import Browser, Page, Route, expect
 from tests.ui.exported_site import CHROMIUM, launched_browser, new_page
 from tests.ui.live_cluster import running_cluster
 from tests.ui.test_experiment_jobs import OWN
-from tests.ui.test_page_in_browser import served
 
 pytestmark = [
     pytest.mark.live,
@@ -40,12 +39,9 @@ _BREAK_SWEEP = r"""{
 }"""
 
 
-@pytest.fixture(scope="module")
-def home(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
-    folder = tmp_path_factory.mktemp("lost")
-    (folder / "own.yaml").write_text(OWN)
-    with served(folder) as url:
-        yield url
+@pytest.fixture(scope="module", autouse=True)
+def _own_scenario(home: Path) -> None:
+    (home / "own.yaml").write_text(OWN)
 
 
 @pytest.fixture(scope="module")
@@ -73,9 +69,9 @@ def lose(page: Page, pattern: str, times: int = 1, error: str = "failed") -> lis
 
 
 @pytest.mark.extended
-def test_page_retries_its_load_and_then_says_what_happened(page: Page, home: str) -> None:
+def test_page_retries_its_load_and_then_says_what_happened(page: Page, url: str) -> None:
     scripts = lose(page, "**/main.js", times=4)
-    page.goto(home, wait_until="commit")
+    page.goto(url, wait_until="commit")
     expect(page.get_by_role("alertdialog")).to_contain_text("did not load in 4 attempts")
     assert len(scripts) == 4
 
@@ -91,10 +87,10 @@ def test_page_retries_its_load_and_then_says_what_happened(page: Page, home: str
     assert stylesheets
 
 
-def test_sweep_keeps_its_rows_and_finishes_after_lost_requests(page: Page, home: str) -> None:
+def test_sweep_keeps_its_rows_and_finishes_after_lost_requests(page: Page, url: str) -> None:
     jobs = lose(page, "**/api/jobs", times=2)
     page.add_init_script(_BREAK_SWEEP)
-    page.goto(f"{home}&scenario=own.yaml&seeds=2")
+    page.goto(f"{url}&scenario=own.yaml&seeds=2")
     expect(page.locator("#results")).to_contain_text("passed")
     page.evaluate("breakSweep()")
     expect(page.locator("#experiment-status")).to_contain_text("1 of 2 runs finished. Repeating them")
@@ -104,6 +100,7 @@ def test_sweep_keeps_its_rows_and_finishes_after_lost_requests(page: Page, home:
     assert len(jobs) == 2
 
 
+@pytest.mark.extended
 def test_live_page_reconnects_and_does_not_repeat_a_fault(
     page: Page, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

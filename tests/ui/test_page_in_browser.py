@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import signal
 import subprocess
 import sys
 from collections import Counter
@@ -17,10 +16,12 @@ import yaml
 from aiokafka.partitioner import murmur2
 from confluent_kafka import Consumer, Producer
 from playwright.sync_api import Page, expect
+from tests.cli.in_process import run_in_process
 from tests.oracle import experiment
 from tests.oracle.designs import draw
 from tests.scenario.why.test_why_experiment import ONE_OF_TWO
 from tests.ui.exported_site import CHROMIUM
+from tests.ui.ui_server import served
 
 import fencepost
 from fencepost.analysis.report.player import pack, report_page, run_messages
@@ -138,23 +139,6 @@ TABS = {
     "Nodes": ["Cluster", "Quorum", "Metrics"],
 }
 AXE = Path(__file__).parents[1] / "frontend" / "node_modules" / "axe-core" / "axe.min.js"
-TIMEOUT_MS = 180_000
-"""Generous, because starting a browser and a run is slow while other tests are running."""
-
-expect.set_options(timeout=TIMEOUT_MS)
-
-
-@contextmanager
-def served(here: Path, *arguments: str) -> Iterator[str]:
-    """Run `fencepost ui` and yield its URL. Ctrl-C must stop the server even while a page is connected."""
-    command = [sys.executable, "-m", "fencepost", "ui", *arguments]
-    with subprocess.Popen(command, cwd=here, stdout=subprocess.PIPE, text=True) as server:
-        assert server.stdout is not None
-        try:
-            yield server.stdout.readline().strip()
-        finally:
-            server.send_signal(signal.SIGINT)
-            assert server.wait(20) in (0, 130)
 
 
 @pytest.fixture(scope="module")
@@ -255,7 +239,7 @@ def test_lost_record_can_be_inspected_and_fixed_with_acks_all(page: Page, addres
     expect(page.locator("#result")).to_contain_text("PASS: 4 checks hold.")
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_seeking_backward_and_forward_gives_same_state(page: Page, address: str) -> None:
     visit(page, address)
     forwards, backwards = page.evaluate("""async () => {
@@ -268,7 +252,7 @@ def test_seeking_backward_and_forward_gives_same_state(page: Page, address: str)
     assert len(set(forwards)) > 50
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_url_restores_playback_position(page: Page, address: str) -> None:
     visit(page, f"{address}#t=0")
     page.locator("#timeline .sign.cut").first.click()
@@ -296,6 +280,7 @@ def test_offset_axis_shows_small_loss_in_long_log_and_murmur2_matches_kafka(page
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("400")
 @pytest.mark.parametrize(("width", "scheme"), [(1280, "dark"), (800, "dark"), (400, "light")])
 def test_no_view_overflows_the_viewport(
     page: Page, address: str, tmp_path_factory: pytest.TempPathFactory, width: int, scheme: Any
@@ -383,6 +368,7 @@ def test_records_drawn_as_synced_survive_power_loss(page: Page, address: str, tm
 
 
 @pytest.mark.thorough
+@pytest.mark.soak_except("140|226")
 @pytest.mark.parametrize("seed", [35, 36, 140, 226, 231])
 def test_page_counts_the_duplicates_of_an_application_as_the_result_does(page: Page, tmp_path: Path, seed: int) -> None:
     run, _ = experiment.run(draw(seed))
@@ -403,7 +389,7 @@ def test_headlines_do_not_count_transaction_markers_as_records(page: Page, addre
         expect(page.locator("#headline")).to_contain_text("4 records and 1 transaction marker")
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_menu_partitions_a_rack_for_the_entered_duration(page: Page, address: str, tmp_path: Path) -> None:
     visit(page, own_scenario(address, tmp_path / "racks.yaml", RACKS) + "#t=1&view=cluster")
     click(page, "Break something")
@@ -440,9 +426,9 @@ def test_every_fault_that_the_menu_offers_is_valid(page: Page, address: str, tmp
     assert not pairs & {("fail", "c1"), ("start", "b1"), ("ring", "b1"), ("reorder", "p1 -> b1")}
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 @pytest.mark.skipif(not AXE.exists(), reason="tests/frontend/install installs axe-core")
-@pytest.mark.parametrize("scheme", ["light", pytest.param("dark", marks=pytest.mark.extended)])
+@pytest.mark.parametrize("scheme", ["light", "dark"])
 def test_axe_finds_no_serious_problem(
     page: Page, address: str, tmp_path_factory: pytest.TempPathFactory, scheme: Any
 ) -> None:
@@ -598,8 +584,7 @@ def test_markup_in_client_supplied_names_stays_text(page: Page, tmp_path: Path) 
 @pytest.mark.thorough
 def test_a_report_plays_its_run_without_a_server(page: Page, tmp_path: Path) -> None:
     (tmp_path / "loses.yaml").write_text(LOSES)
-    command = [sys.executable, "-m", "fencepost", "run", "loses.yaml", "--report", "kept"]
-    subprocess.run(command, cwd=tmp_path, check=True, capture_output=True, timeout=120)
+    assert run_in_process("run", "loses.yaml", "--report", "kept", directory=tmp_path).returncode == 0
     page.goto((tmp_path / "kept" / "report.html").as_uri())
     click(page, "Watch from just before")
     expect(page.locator("#clock")).to_have_text(re.compile(r"^[01]\.\d*[1-9]"))  # before the loss
@@ -611,7 +596,7 @@ def test_a_report_plays_its_run_without_a_server(page: Page, tmp_path: Path) -> 
     expect(page.locator("#commands")).to_contain_text("fencepost run loses.yaml")
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_exported_course_works_without_a_server(page: Page, tmp_path: Path) -> None:
     (tmp_path / "own.yaml").write_text(LOSES + LESSON + VARIANT)
     command = [sys.executable, "-m", "fencepost", "export", "course", "own.yaml", "--only", "none"]
@@ -631,12 +616,12 @@ def test_exported_course_works_without_a_server(page: Page, tmp_path: Path) -> N
 @contextmanager
 def started_by_hand() -> Iterator[None]:
     """Start a cluster with `fencepost up`, which does not trace until a page connects."""
-    up = ["up", "-d", "--port", "0", "--profile", "fast", "--topic", "orders:1:3", "--rm", "--name", "by-hand"]
-    subprocess.run([sys.executable, "-m", "fencepost", *up], check=True)
+    options = ["--controllers", "1", "--port", "0", "--profile", "fast", "--topic", "orders:1:3", "--rm"]
+    subprocess.run([sys.executable, "-m", "fencepost", "up", "-d", "--name", "by-hand", *options], check=True)
     try:
         yield
     finally:
-        subprocess.run([sys.executable, "-m", "fencepost", "down", "--name", "by-hand"], check=True)
+        assert run_in_process("down", "--name", "by-hand").returncode == 0
 
 
 @pytest.mark.thorough
@@ -663,8 +648,7 @@ def test_running_cluster_can_be_broken_and_healed_from_the_page(
             download(page, "Save as scenario", tmp_path / "by-hand.yaml")
     (step,) = yaml.safe_load((tmp_path / "by-hand.yaml").read_text())["steps"]
     assert step["kill"] == "b2" and "for" in step
-    again = [sys.executable, "-m", "fencepost", "run", "by-hand.yaml", "--no-report"]
-    assert subprocess.run(again, cwd=tmp_path, check=False).returncode == 0
+    assert run_in_process("run", "by-hand.yaml", "--no-report", directory=tmp_path).returncode == 0
 
 
 @pytest.mark.thorough

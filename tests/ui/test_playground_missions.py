@@ -63,6 +63,7 @@ def test_mission_is_solved_from_its_hints(name):
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("survive-a-crash|lose-an-order")
 @pytest.mark.parametrize("name", MISSIONS)
 def test_mission_is_solved_after_killing_b1_and_its_answer_passes_grading(name):
     page, _ = follow_hints(name, "kill b1")
@@ -71,6 +72,7 @@ def test_mission_is_solved_after_killing_b1_and_its_answer_passes_grading(name):
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("spread-keys|charge-twice|lose-an-order|overwrite-an-entry")
 @pytest.mark.parametrize("name", MISSIONS)
 def test_mission_is_solved_by_its_solution_and_not_by_wrong_answers_or_doing_nothing(name):
     document, exercise = exercise_of(name)
@@ -198,6 +200,7 @@ def test_scenario_without_a_mission_is_rejected():
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("lose-an-order-0-0.02|lose-no-order-1-0.15")
 @pytest.mark.parametrize("gap_s", [0.02, 0.15])
 @pytest.mark.parametrize("first", [0, 1])
 @pytest.mark.parametrize("name", ["lose-an-order", "lose-no-order"])

@@ -1,35 +1,21 @@
 """What the playground and its missions show, in Chromium with the simulator of `fencepost ui`."""
 
-import os
 import re
-import signal
-import subprocess
-import sys
 import zlib
 from itertools import combinations
 
 import pytest
 from playwright.sync_api import expect
-from tests.ui.exported_site import CHROMIUM, TIMEOUT_MS
+from tests.ui.exported_site import CHROMIUM
 
 pytestmark = [
     pytest.mark.live,
     pytest.mark.thorough,
     pytest.mark.skipif(CHROMIUM is None, reason="no Chromium on PATH"),
 ]
-expect.set_options(timeout=TIMEOUT_MS)
 
 OFFSET_LABELS = """() => [...document.querySelectorAll("#stage text.cell-label")]
   .map((text) => text.getBoundingClientRect()).map((box) => [box.left, box.right, Math.round(box.top)])"""
-
-
-@pytest.fixture(scope="module")
-def home_url(tmp_path_factory):
-    environment = {**os.environ, "FENCEPOST_HOME": str(tmp_path_factory.mktemp("home"))}
-    command = [sys.executable, "-m", "fencepost", "ui", "--port", "0"]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env=environment) as server:
-        yield server.stdout.readline().strip().split("#")[0]
-        server.send_signal(signal.SIGINT)
 
 
 def button(page, name):
@@ -42,8 +28,8 @@ def open_paused(page, url, at_s, *actions):
     expect(page.locator("#clock")).to_have_text(f"{at_s:.3f} s")
 
 
-def test_first_mission_is_solved_from_its_hints_and_leads_to_the_next(page, home_url):
-    page.goto(home_url)
+def test_first_mission_is_solved_from_its_hints_and_leads_to_the_next(page, url):
+    page.goto(url)
     page.get_by_role("link", name="Start the missions").click()
     button(page, "Show a hint").click()
     expect(page.locator("#hint")).to_contain_text("Every order has the same key")
@@ -59,15 +45,17 @@ def test_first_mission_is_solved_from_its_hints_and_leads_to_the_next(page, home
     expect(page.get_by_role("link", name="1. Spread orders over all partitions (solved)")).to_be_visible()
 
 
-def test_mission_on_a_phone_shows_the_producers_arrow_and_its_records(page, home_url):
+@pytest.mark.extended
+def test_mission_on_a_phone_shows_the_producers_arrow_and_its_records(page, url):
     page.set_viewport_size({"width": 390, "height": 844})
-    page.goto(f"{home_url}&playground=mission&scenario=survive-a-crash#t=2.1")
+    page.goto(f"{url}&playground=mission&scenario=survive-a-crash#t=2.1")
     expect(page.locator("#stage .link.flow")).to_have_count(1)
     expect(page.locator("#stage .token.ack")).to_have_count(1)
 
 
-def test_redraw_does_not_go_through_the_whole_run_again(page, home_url):
-    open_paused(page, home_url, 2)
+@pytest.mark.extended
+def test_redraw_does_not_go_through_the_whole_run_again(page, url):
+    open_paused(page, url, 2)
     script = """async () => {
       let calls = 0;
       session.player.segments = () => (calls++, []);
@@ -78,15 +66,15 @@ def test_redraw_does_not_go_through_the_whole_run_again(page, home_url):
     assert page.evaluate(script) == 0
 
 
-def test_count_of_lost_records_leads_to_the_first_one(page, home_url):
-    open_paused(page, home_url, 17, (1, "acks.p1.1"), (3, "split.b1.p1"), (13, "heal.split-2"))
+def test_count_of_lost_records_leads_to_the_first_one(page, url):
+    open_paused(page, url, 17, (1, "acks.p1.1"), (3, "split.b1.p1"), (13, "heal.split-2"))
     page.locator("#stage .lost-count").click()
     expect(page.locator("#stage")).to_contain_text("Acknowledged, then lost")
 
 
-def test_picture_follows_a_kill_after_a_loss(page, home_url):
+def test_picture_follows_a_kill_after_a_loss(page, url):
     loss = (1, "acks.p1.1"), (3, "split.b1.p1"), (13, "heal.split-2")
-    open_paused(page, home_url, 19.1, *loss, (18, "kill.b3"))
+    open_paused(page, url, 19.1, *loss, (18, "kill.b3"))
     detail, clock = page.locator("#detail"), page.locator("#clock")
     expect(page.locator("#headline")).to_contain_text("b3")
     expect(page.locator("#earlier")).to_contain_text(re.compile(r"Earlier, \d+ acknowledged records were lost, .* s"))
@@ -117,8 +105,9 @@ def test_picture_follows_a_kill_after_a_loss(page, home_url):
     assert len(labels) == len(set(labels))
 
 
-def test_broker_that_cannot_finish_stopping_says_so_and_offers_no_kill(page, home_url):
-    open_paused(page, home_url, 5, (1, "kill.c1"), (2, "kill.c2"), (3, "stop.b1"))
+@pytest.mark.extended
+def test_broker_that_cannot_finish_stopping_says_so_and_offers_no_kill(page, url):
+    open_paused(page, url, 5, (1, "kill.c1"), (2, "kill.c2"), (3, "stop.b1"))
     expect(page.locator("#stage")).to_contain_text("stopping")
     button(page, "Break or repair b1").click()
     expect(page.locator("#menu")).to_contain_text("once it has shut down")

@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import expect
 from tests.course.assignments.assignment_answers import CORRECT, source_of
-from tests.ui.exported_site import CHROMIUM, TIMEOUT_MS
-from tests.ui.test_page_in_browser import served
+from tests.ui.exported_site import CHROMIUM
+from tests.ui.ui_server import served
 
 from fencepost.course.progress import Progress, load_progress, save_answer
 from fencepost.course.submissions import own_submission
@@ -17,21 +17,6 @@ pytestmark = [
     pytest.mark.live,
     pytest.mark.skipif(CHROMIUM is None, reason="no Chromium on PATH"),
 ]
-
-
-@pytest.fixture(scope="module")
-def home(tmp_path_factory):
-    expect.set_options(timeout=TIMEOUT_MS)
-    folder = tmp_path_factory.mktemp("home")
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("FENCEPOST_HOME", str(folder))
-        yield folder
-
-
-@pytest.fixture(scope="module")
-def url(home):
-    with served(home) as printed:
-        yield printed.partition("&")[0]
 
 
 @pytest.fixture(autouse=True)
@@ -75,6 +60,7 @@ def test_solved_assignment_is_exported_after_a_restart_on_another_port(page, hom
     assert exported == own_submission("Ann").model_dump()
 
 
+@pytest.mark.extended
 def test_two_tabs_keep_both_drafts(page, url):
     tabs = {"high-watermark": page, "election": page.context.new_page()}
     for name, tab in tabs.items():
@@ -146,6 +132,7 @@ def test_solution_outlasts_a_broken_draft(page, url):
     expect(page.locator(".cm-content")).to_have_text("# solved")
 
 
+@pytest.mark.extended
 def test_later_prediction_in_another_tab_gives_way_to_the_stored_one(page, url):
     tabs = [page, page.context.new_page()]
     for tab in tabs:

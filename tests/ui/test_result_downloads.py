@@ -6,7 +6,7 @@ import pytest
 from playwright.sync_api import expect
 from tests.ui.exported_site import CHROMIUM
 from tests.ui.test_incident_page import INCIDENT
-from tests.ui.test_page_in_browser import click, download, served
+from tests.ui.test_page_in_browser import click, download
 
 pytestmark = [
     pytest.mark.live,
@@ -18,14 +18,6 @@ SWEEP = "scenario=demo&vary=acks=1,all&seeds=2"
 COMPARISON = "scenario=demo&variant=acks-1&b-scenario=demo&b-variant=acks-1&b-set=clients/p1/acks=all"
 STATED = """#headline, #detail, .verdict, #results th, #results td, #selected-run > .row p, #moment-title, #checks li,
     .sweep-plots text, .incident-picture text, .cause-and-fix p, #account li"""
-
-
-@pytest.fixture(scope="module")
-def url(tmp_path_factory):
-    here = tmp_path_factory.mktemp("downloads")
-    (here / "stall.yaml").write_text(INCIDENT)
-    with served(here) as url:
-        yield url
 
 
 def open_download(page, tmp_path):
@@ -41,6 +33,7 @@ def downloaded_rows(page, tmp_path):
         return list(csv.DictReader(file))
 
 
+@pytest.mark.extended
 def test_sweep_has_its_headline_table_plots_and_selected_run(page, url, tmp_path):
     page.goto(f"{url}&{SWEEP}")
     page.wait_for_selector("#watch")
@@ -58,7 +51,9 @@ def test_sweep_has_its_headline_table_plots_and_selected_run(page, url, tmp_path
     expect(page.locator("#selected-run code").first).to_contain_text("--set clients/p1/acks=1")
 
 
-def test_incident_has_both_curves(page, url, tmp_path):
+@pytest.mark.extended
+def test_incident_has_both_curves(page, url, home, tmp_path):
+    (home / "stall.yaml").write_text(INCIDENT)
     page.goto(f"{url}&scenario=stall.yaml")
     expect(page.locator(".symptom")).to_have_count(2)
     click(page, "Change the experiment")
@@ -80,6 +75,7 @@ def test_comparison_has_both_runs_under_their_names(page, url, tmp_path):
     open_download(page, tmp_path)
 
 
+@pytest.mark.extended
 def test_download_from_the_sequence_view_opens_on_the_result(page, url, tmp_path):
     page.goto(f"{url}&scenario=demo&variant=acks-1")
     page.wait_for_selector("#watch")

@@ -8,7 +8,8 @@ import pytest
 from playwright.sync_api import expect
 from tests.cli.in_process import run_in_process
 from tests.ui.exported_site import CHROMIUM, browser_page
-from tests.ui.test_page_in_browser import AXE, click, served
+from tests.ui.test_page_in_browser import AXE, click
+from tests.ui.ui_server import served
 
 from fencepost.analysis.report.player import asset
 from fencepost.analysis.report.summary.of_table import comparison_summary
@@ -86,6 +87,7 @@ def clock_s(page):
     return float(page.locator("#clock").inner_text().split()[0])
 
 
+@pytest.mark.extended_except("poison|fails|variants|markup")
 @pytest.mark.parametrize("folder", [folder for folder in COMMANDS if folder != "incident"])
 def test_first_screen_states_what_the_terminal_states(visit, here, folder):
     page = visit(f"run={folder}")
@@ -139,6 +141,7 @@ def test_rows_and_points_of_a_sweep_open_their_runs(visit):
     expect(page.get_by_role("group", name="Partition view")).to_be_visible()
 
 
+@pytest.mark.extended
 def test_sweep_names_a_check_that_failed_in_another_row_than_the_worst(visit):
     page = visit("scenario=demo&variant=acks-1&vary=acks=1,all&set=what-if=false")  # it expects a loss
     expect(page.locator(".problem")).to_have_text(re.compile(r"failed: check \S+: holds \(acks=all\)"))
@@ -151,6 +154,7 @@ def test_comparison_opens_a_failed_run_before_a_more_harmed_one(here):
     assert comparison_summary(runs, [{}, {}])["worst_row"] == 1
 
 
+@pytest.mark.extended
 def test_variant_with_the_loss_heads_a_sweep_of_variants(visit):
     page = visit("scenario=demo&variants=&variants=acks-1")
     expect(page.locator("#headline")).to_have_text(re.compile(r"^acks-1: .*lost \d+ records"))
@@ -163,6 +167,7 @@ def test_failed_check_of_a_partition_is_drawn_when_it_failed(visit, here):
     expect(page.locator("#moment-title")).to_contain_text(re.compile(r"When the check failed, at 2\.\d s"))
 
 
+@pytest.mark.extended
 def test_link_to_a_comparison_has_the_figures_of_the_same_variants(visit):
     saved = visit("run=variants").locator("#results td:has(.amount)").all_inner_texts()
     page = visit("scenario=demo&b-scenario=demo&b-variant=acks-1")
@@ -171,6 +176,7 @@ def test_link_to_a_comparison_has_the_figures_of_the_same_variants(visit):
     expect(page.locator(".outcome").last).to_contain_text("Acknowledged, then lost")
 
 
+@pytest.mark.extended
 def test_messages_open_on_the_failed_check(visit):
     page = visit("scenario=deployment-rebalances&set=duration=34s")  # changed, so that it has no chart
     expect(page.locator("#moment")).to_contain_text("worker-")
@@ -179,6 +185,7 @@ def test_messages_open_on_the_failed_check(visit):
     expect(page.locator("#headline")).to_contain_text("Check group-undisturbed failed at 10.0s")
 
 
+@pytest.mark.extended
 def test_loss_without_acknowledgements_is_drawn_after_the_crash(visit):
     page = visit("scenario=demo&set=acks=0")
     expect(page.locator("#moment")).to_contain_text("killed")
@@ -193,6 +200,7 @@ def test_values_of_a_sweep_stay_text(visit):
     assert page.locator("img").count() == 0
 
 
+@pytest.mark.extended_except("incident|fails")
 @pytest.mark.skipif(not AXE.exists(), reason="tests/frontend/install installs axe-core")
 @pytest.mark.parametrize("folder", ["poison", "incident", "fails", "runs/demo/sweep"])
 def test_axe_finds_nothing_and_a_phone_needs_no_sideways_scrolling(visit, folder):

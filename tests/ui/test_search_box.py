@@ -2,9 +2,8 @@
 
 import pytest
 from playwright.sync_api import expect
-from tests.ui.exported_site import CHROMIUM, browser_page
+from tests.ui.exported_site import CHROMIUM
 from tests.ui.test_exported_course import export
-from tests.ui.test_page_in_browser import served
 
 pytestmark = [
     pytest.mark.live,
@@ -28,50 +27,48 @@ lesson:
 """
 
 
-def test_home_screen_finds_an_error_and_links_to_incidents(tmp_path):
-    with served(tmp_path) as address, browser_page() as page:
-        page.goto(f"{address}&search=NotEnoughReplicasException")
-        assert "min.insync.replicas" in page.locator(".found .card").inner_text()
-        assert "scenario=site-loss" in page.get_by_role("link", name="Incident: site loss").get_attribute("href")
-        page.keyboard.press("/")
-        page.keyboard.press("Escape")
-        page.locator(".chapters").wait_for()
+def test_home_screen_finds_an_error_and_links_to_incidents(page, url):
+    page.goto(f"{url}&search=NotEnoughReplicasException")
+    assert "min.insync.replicas" in page.locator(".found .card").inner_text()
+    assert "scenario=site-loss" in page.get_by_role("link", name="Incident: site loss").get_attribute("href")
+    page.keyboard.press("/")
+    page.keyboard.press("Escape")
+    page.locator(".chapters").wait_for()
 
 
-def test_exported_site_is_searched_by_keyboard_and_shows_markup_as_text(tmp_path):
+def test_exported_site_is_searched_by_keyboard_and_shows_markup_as_text(page, tmp_path):
     (tmp_path / "own.yaml").write_text(OWN)
     assert export(tmp_path / "site", tmp_path / "own.yaml", "--only", "none", "--jobs", 1)[0] == 0
-    with browser_page() as page:
-        page.goto((tmp_path / "site/index.html").as_uri())
-        page.get_by_role("searchbox").wait_for()
-        page.keyboard.type("/zebra")
-        page.locator(".found").get_by_text("<u>Stripes</u></script>").wait_for()
-        page.keyboard.press("ArrowDown")
-        page.keyboard.press("Enter")
-        page.get_by_role("button", name="Search").wait_for()
-        assert "scenario=own" in page.url
+    page.goto((tmp_path / "site/index.html").as_uri())
+    page.get_by_role("searchbox").wait_for()
+    page.keyboard.type("/zebra")
+    page.locator(".found").get_by_text("<u>Stripes</u></script>").wait_for()
+    page.keyboard.press("ArrowDown")
+    page.keyboard.press("Enter")
+    page.get_by_role("button", name="Search").wait_for()
+    assert "scenario=own" in page.url
 
-        page.keyboard.type("/<u>zebra</u>")
-        expect(page.locator("dialog .found u")).to_have_count(0)
-        expect(page.locator("dialog .found")).to_contain_text("Zebras")
-        page.get_by_role("searchbox").fill("NOT_ENOUGH_REPLICAS")
-        expect(page.locator("dialog .found")).to_contain_text("fencepost run site-loss")
-        expect(page.locator("dialog .found a")).to_have_count(0)  # the site has none of those runs
-        page.go_back()
-        expect(page.locator("#search")).to_have_value("zebra")
+    page.keyboard.type("/<u>zebra</u>")
+    expect(page.locator("dialog .found u")).to_have_count(0)
+    expect(page.locator("dialog .found")).to_contain_text("Zebras")
+    page.get_by_role("searchbox").fill("NOT_ENOUGH_REPLICAS")
+    expect(page.locator("dialog .found")).to_contain_text("fencepost run site-loss")
+    expect(page.locator("dialog .found a")).to_have_count(0)  # the site has none of those runs
+    page.go_back()
+    expect(page.locator("#search")).to_have_value("zebra")
 
-        page.keyboard.type("/gnus")
-        expect(page.locator("#search-results")).to_contain_text("<u>Gnus</u><u>Horns</u>")
-        page.get_by_role("link", name="Watch it").click()
-        expect(page.locator("#guide")).to_contain_text("<u>Gnus</u><u>Horns</u>")
-        assert page.evaluate("session.player.time - session.player.zero") == 500_000
-        assert page.evaluate("session.view.name") == "partition"
-        expect(page.get_by_role("navigation")).to_have_count(0)
-        page.get_by_role("button", name="Show all controls").click()
-        expect(page.get_by_role("navigation", name="Tabs")).to_be_visible()
+    page.keyboard.type("/gnus")
+    expect(page.locator("#search-results")).to_contain_text("<u>Gnus</u><u>Horns</u>")
+    page.get_by_role("link", name="Watch it").click()
+    expect(page.locator("#guide")).to_contain_text("<u>Gnus</u><u>Horns</u>")
+    assert page.evaluate("session.player.time - session.player.zero") == 500_000
+    assert page.evaluate("session.view.name") == "partition"
+    expect(page.get_by_role("navigation")).to_have_count(0)
+    page.get_by_role("button", name="Show all controls").click()
+    expect(page.get_by_role("navigation", name="Tabs")).to_be_visible()
 
-        page.get_by_role("link", name="Fencepost").click()
-        expect(page.locator("#progress")).to_contain_text("0 of")
-        page.get_by_role("searchbox").fill("xylophone")
-        page.get_by_role("button", name="All questions with answers").click()
-        expect(page.locator("#search-results")).to_contain_text("<u>Gnus</u><u>Horns</u>")
+    page.get_by_role("link", name="Fencepost").click()
+    expect(page.locator("#progress")).to_contain_text("0 of")
+    page.get_by_role("searchbox").fill("xylophone")
+    page.get_by_role("button", name="All questions with answers").click()
+    expect(page.locator("#search-results")).to_contain_text("<u>Gnus</u><u>Horns</u>")

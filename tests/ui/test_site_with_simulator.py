@@ -127,6 +127,7 @@ def test_archive_has_bytecode_and_no_module_of_the_server(site):
     assert not {"fencepost/ui/workers/worker.py", "fencepost/ui/web/server.py"} & set(names)
 
 
+@pytest.mark.extended
 def test_recorded_run_plays_while_the_simulator_loads_and_after_it_fails(page, url):
     with page.context.new_page() as other:
         held = []
@@ -139,6 +140,7 @@ def test_recorded_run_plays_while_the_simulator_loads_and_after_it_fails(page, u
         expect(other.get_by_role("button", name="Watch from just before")).to_be_visible()
 
 
+@pytest.mark.extended_except("fallbacks|demo")
 @pytest.mark.parametrize("name", ["fallbacks", "demo", "each-order-once"])
 def test_seed_gives_the_same_trace_hash_as_on_cpython(page, name):
     text = FALLBACKS if name == "fallbacks" else known_scenario(name).path.read_text()
@@ -149,6 +151,7 @@ def test_seed_gives_the_same_trace_hash_as_on_cpython(page, name):
     assert native.acked > 0
 
 
+@pytest.mark.extended
 def test_what_if_is_simulated_and_saved_as_a_scenario(page):
     open_run(page, scenario="fallbacks")
     expect(page.locator("#checks")).to_contain_text("✔ invariants")
@@ -165,6 +168,7 @@ def test_what_if_is_simulated_and_saved_as_a_scenario(page):
     expect(page.locator("#results")).to_contain_text("Records lost", timeout=TIMEOUT_MS)
 
 
+@pytest.mark.extended
 def test_exercise_is_graded_and_reopens_with_its_verdict(page):
     open_run(page, scenario="task", predict="1")
     for answer, feedback in (("1", "Not solved yet"), ("all", "Solved (2 runs)")):
