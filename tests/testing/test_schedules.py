@@ -4,6 +4,7 @@ import asyncio
 import re
 from ast import literal_eval
 from contextlib import nullcontext, suppress
+from functools import cache
 
 import pytest
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, ConsumerRebalanceListener, TopicPartition
@@ -19,28 +20,60 @@ from fencepost.testing.random_faults.hits import summary_text
 from fencepost.testing.schedules.coverage import omission_warnings
 from fencepost.testing.schedules.playback import WAIT_S_MAX
 from fencepost.testing.schedules.selection import candidates
+from fencepost.testing.schedules.steps import faults_of, strikes_broker
 
 pytestmark = [pytest.mark.thorough, pytest.mark.filterwarnings("ignore::fencepost.PartialPass")]
 
 SCHEDULES = [one for one in candidates(["invoices"], requested="all-retriable-errors") if not one.verify.inject]
+BY_NAME = {schedule.name: schedule for schedule in SCHEDULES}
 SCALES_OUT = {"scale_out": True}
+SIMILAR_SCHEDULES = {"sigterm-writing", "sigkill-working", "write-errors", "commit-errors", "group-coordinator-loss"}
+"""Their kinds of steps all occur in other schedules."""
 
 
 def only(name):
     return {"faults": [{"schedule": name}], "seeds": 1}
 
 
-@pytest.mark.parametrize("schedule", SCHEDULES, ids=lambda schedule: schedule.name)
-def test_correct_application_passes_and_every_step_takes_effect(schedule):
-    needs_transactions = {"transactions", "transactional-commits"} & set(schedule.verify.needs)
+def on_smallest_cluster(name):
+    """Return the options for one schedule, with a single broker unless the schedule takes one down."""
+    return only(name) | {"brokers": 3 if any(map(strikes_broker, faults_of(BY_NAME[name]))) else 1}
+
+
+@cache
+def correct_run(name):
+    """Return the warnings and the summary of a correct application."""
+    needs_transactions = {"transactions", "transactional-commits"} & set(BY_NAME[name].verify.needs)
     application, guarantee = (transactional, "exactly-once") if needs_transactions else (copier, "at-least-once")
-    assert not warnings_of(scheduled_test(application, guarantee=guarantee, **only(schedule.name)))
+    test = scheduled_test(application, guarantee=guarantee, **on_smallest_cluster(name))
+    return warnings_of(test), summary_text(test.fencepost_setup.tallies[""].seeds.values())
+
+
+@pytest.mark.parametrize(
+    "name", [pytest.param(name, marks=pytest.mark.extended) if name in SIMILAR_SCHEDULES else name for name in BY_NAME]
+)
+def test_correct_application_passes_and_every_step_takes_effect(name):
+    warnings, _ = correct_run(name)
+    assert not warnings
+
+
+@pytest.mark.parametrize(("name", "withholds"), [("retriable-errors", True), ("all-retriable-errors", False)])
+def test_summary_says_how_to_get_the_withheld_errors(name, withholds):
+    _, summary = correct_run(name)
+    assert ("select the schedule all-retriable-errors" in summary) == withholds
+
+
+def test_summary_names_the_errors_that_were_not_returned():
+    _, summary = correct_run("retriable-errors")
+    assert "COORDINATOR_LOAD_IN_PROGRESS to SyncGroup" in summary
+    assert "NOT_LEADER_OR_FOLLOWER" not in summary
+    assert "EndTxn" not in summary
 
 
 @pytest.mark.parametrize(
     ("name", "bug", "harm"),
     [
-        ("leader-loss", "acks=1", "lost"),
+        pytest.param("leader-loss", "acks=1", "lost", marks=pytest.mark.extended),
         ("lost-responses", "no idempotence", "duplicate"),
         ("write-errors-invoices", "ignores errors", "lost"),
         ("sigkill-writing", "commits first", "lost"),
@@ -49,20 +82,20 @@ def test_correct_application_passes_and_every_step_takes_effect(schedule):
         ("sigterm-writing", "commits at shutdown", "lost"),
         ("sigterm-working", "commits at shutdown", "lost"),
         ("sigkill-committing", "", "duplicate"),
-        ("sigterm-committing", "", "duplicate"),
+        pytest.param("sigterm-committing", "", "duplicate", marks=pytest.mark.extended),
         ("sigkill-after-write", "", "duplicate"),
         ("long-pause", "", "duplicate"),
         ("abortable-errors", "commits anyway", "lost"),
         ("broker-gone", "needs every broker", "stalled"),
         ("stale-generation", "stops after a failed commit", "stalled"),
-        ("dropped-writes", "no idempotence", "duplicate"),
+        pytest.param("dropped-writes", "no idempotence", "duplicate", marks=pytest.mark.extended),
     ],
 )
 def test_broken_application_fails(name, bug, harm):
     application = transactional if bug == "commits anyway" else copier
     guarantee = "exactly-once" if harm == "duplicate" else "at-least-once"
     with pytest.raises(CheckFailed) as found:
-        scheduled_test(application, bug, guarantee=guarantee, **only(name))()
+        scheduled_test(application, bug, guarantee=guarantee, **on_smallest_cluster(name))()
     assert harm in str(found.value).partition("\n")[0].lower()
     assert name in notes_of(found.value)
 
@@ -178,6 +211,7 @@ def test_restart_does_not_hide_an_input_that_is_skipped_after_a_pause():
         dead_letter_test([20], [KafkaError], pause_s=120, **only("write-errors-dead"))()
 
 
+@pytest.mark.extended
 def test_denial_outlasts_the_retries_of_a_dead_letter():
     assert not warnings_of(dead_letter_test([20], attempts=6, **only("write-errors-dead")))
     with pytest.raises(CheckFailed, match="lost"):
@@ -245,6 +279,7 @@ def pausing_test(outputs, commit_every, *, skips):
     [(["invoices"], 1), (["invoices", "audit"], 1), (["invoices"], 20)],
     ids=["one-group", "two-groups", "no-commit-yet"],
 )
+@pytest.mark.extended_except("two-groups|no-commit-yet")
 def test_restart_waits_for_the_commit_of_polled_input(outputs, commit_every):
     assert not warnings_of(pausing_test(outputs, commit_every, skips=False))
     with pytest.raises(CheckFailed, match="lost"):
@@ -288,17 +323,9 @@ def test_valid_input_needs_no_dead_letter_unless_that_schedule_is_listed():
 
 def test_error_that_ends_aiokafkas_consumer_is_returned_only_on_request():
     assert "all-retriable-errors" not in {schedule.name for schedule in candidates(["invoices"])}
-    scheduled_test(copier, client={"restart": False}, **only("retriable-errors"))()
+    scheduled_test(copier, client={"restart": False}, brokers=1, **only("retriable-errors"))()
     with pytest.raises(CheckFailed, match="COORDINATOR_LOAD_IN_PROGRESS from SyncGroup"):
-        scheduled_test(copier, client={"restart": False}, **only("all-retriable-errors"))()
-
-
-@pytest.mark.parametrize(("name", "withholds"), [("retriable-errors", True), ("all-retriable-errors", False)])
-def test_summary_says_how_to_get_the_withheld_errors(name, withholds):
-    test = scheduled_test(copier, **only(name))
-    test()
-    summary = summary_text(test.fencepost_setup.tallies[""].seeds.values())
-    assert ("select the schedule all-retriable-errors" in summary) == withholds
+        scheduled_test(copier, client={"restart": False}, brokers=1, **only("all-retriable-errors"))()
 
 
 def stale_cache_test(client, bug="stale cache", **options):
@@ -307,7 +334,7 @@ def stale_cache_test(client, bug="stale cache", **options):
 
 def test_stale_cache_fails_and_the_printed_schedule_repeats_that():
     with pytest.raises(AssertionError, match="wrong count") as found:
-        stale_cache_test(SCALES_OUT)()
+        stale_cache_test(SCALES_OUT)(fencepost_seed=2)
     faults = literal_eval(re.search(r"faults=(\[.*)", notes_of(found.value))[1])
     assert faults == [{"schedule": "second-instance"}]
     with pytest.raises(AssertionError, match="wrong count"):
@@ -317,7 +344,7 @@ def test_stale_cache_fails_and_the_printed_schedule_repeats_that():
 
 def test_failure_with_a_second_instance_is_inconclusive_until_the_test_says_whether_one_can_run(capsys):
     with pytest.raises(Inconclusive, match=r"failed when a second instance.*wrong count"):
-        stale_cache_test({})()
+        stale_cache_test({})(fencepost_seed=2)
     assert "instance" not in warnings_of(stale_cache_test({}, bug=""))
     assert "instance" not in warnings_of(stale_cache_test({"scale_out": False}))
     assert "cannot run: second-instance (sim.client has scale_out=False)" in capsys.readouterr().err
@@ -339,7 +366,7 @@ def test_too_few_seeds_name_the_omitted_schedules_and_enough_play_all(capsys):
     ("application", "name", "options", "reason"),
     [
         (copier, "abortable-errors", {}, "commits no offsets in transactions"),
-        (copier, "broker-gone", {"brokers": 1}, "no more replicas than min.insync.replicas"),
+        (copier, "broker-gone", {}, "no more replicas than min.insync.replicas"),
         (copier, "write-errors-invoice", {}, "Check its name"),
         (copier, "sigkill-writing", {"orders": 1}, "the input ran out"),
         (transactional, "second-instance", {}, "share one transactional_id"),
@@ -347,7 +374,7 @@ def test_too_few_seeds_name_the_omitted_schedules_and_enough_play_all(capsys):
 )
 def test_listed_schedule_that_is_not_played_is_inconclusive(application, name, options, reason):
     with pytest.raises(Inconclusive, match=reason):
-        scheduled_test(application, **only(name), **options)()
+        scheduled_test(application, brokers=1, **only(name), **options)()
 
 
 @pytest.mark.parametrize(
@@ -386,6 +413,7 @@ def test_leader_loss_finds_the_leader_of_the_next_write(partitions):
 
 @pytest.mark.parametrize("goal", [{}, {"output": "invoices"}, None])
 @pytest.mark.parametrize("order_of_work", [list, reversed])
+@pytest.mark.extended_except("reversed|goal1")
 def test_commits_that_go_backwards_warn(order_of_work, goal):
     @simulated(1, {"orders": 1, "invoices": 1}, seeds=1, config=CONFIG)
     async def test(sim):
@@ -431,7 +459,7 @@ def seed_with_gaps(test):
 
 
 def test_goal_that_gaps_in_offsets_break_is_a_failure():
-    test = scheduled_test(expects_consecutive_offsets)
+    test = scheduled_test(expects_consecutive_offsets, brokers=1)
     seed = seed_with_gaps(test)
     with pytest.raises(CheckFailed):
         test(fencepost_seed=seed)
@@ -453,6 +481,7 @@ def test_own_assertion_about_offsets_does_not_fail_a_correct_application():
 
 
 @pytest.mark.parametrize("drops_after_gap", [False, True])
+@pytest.mark.extended_except("True")
 def test_own_assertion_that_only_gaps_between_records_break_is_no_pass(drops_after_gap):
     async def store(rows):
         async with AIOKafkaConsumer("orders", **GROUP) as consumer:
@@ -492,15 +521,6 @@ def test_no_restart_rescues_an_application_while_a_broker_is_gone():
         scheduled_test(skips_a_partition_whose_leader_is_gone, **only("broker-gone"))()
 
 
-def test_summary_names_the_errors_that_were_not_returned():
-    test = scheduled_test(copier, **only("retriable-errors"))
-    test()
-    summary = summary_text(test.fencepost_setup.tallies[""].seeds.values())
-    assert "COORDINATOR_LOAD_IN_PROGRESS to SyncGroup" in summary
-    assert "NOT_LEADER_OR_FOLLOWER" not in summary
-    assert "EndTxn" not in summary
-
-
 async def finishes_transactions_before_a_rebalance(_sim, _bug, _table):
     working = asyncio.Lock()
 
@@ -524,7 +544,7 @@ async def finishes_transactions_before_a_rebalance(_sim, _bug, _table):
 def test_transaction_that_outlasts_a_rebalance_repeats_its_input():
     """aiokafka rejoins in the background and rewinds. Its commit has no generation, so no broker can reject it."""
     faults = [{"schedule": "long-pause"}, leaderless_writes("billing") | {"for": "12s", "on": "send 12 of billing"}]
-    options = {"guarantee": "exactly-once", "faults": faults, "seeds": 1}
+    options = {"brokers": 1, "guarantee": "exactly-once", "faults": faults, "seeds": 1}
     with pytest.raises(CheckFailed, match="before its partitions are revoked"):
         scheduled_test(transactional, **options)()
     scheduled_test(finishes_transactions_before_a_rebalance, **options)()
