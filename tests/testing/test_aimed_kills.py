@@ -47,6 +47,7 @@ def notes_of(error):
 
 @pytest.mark.usefixtures("_only_aimed_kills")
 @pytest.mark.parametrize("application", APPLICATIONS)
+@pytest.mark.extended_except("on_a_timer")
 def test_sink_is_killed_at_its_early_commit_and_the_printed_fault_repeats_that(application):
     with pytest.raises(CheckFailed) as found:
         fed_test(application, False, "reported", faults=KILLS)()

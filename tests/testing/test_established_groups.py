@@ -92,6 +92,7 @@ def play_second(name, monkeypatch):
 
 
 @pytest.mark.parametrize("name", ["idle-kill", "steady-input"])
+@pytest.mark.extended_except("steady-input")
 def test_own_timeout_below_a_long_schedule_is_no_failure(name, monkeypatch, capsys):
     @simulated(1, {"orders": 2, "invoices": 1}, config=CONFIG, faults="random", seeds=2)
     async def test(sim):

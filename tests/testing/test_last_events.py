@@ -112,6 +112,7 @@ def worker(mistake, *, commits_past=False, record_s=0.01):
         (stops_polling, "stall", "stopped-polling", ["LastPolled"]),
     ],
 )
+@pytest.mark.extended_except("drops|(closes|seeks_ahead-lost|pauses).*database|(hangs|seeks_ahead-stall|stops).*topic")
 def test_cause_has_the_consumers_last_calls(mistake, kind, code, proof, has_output):
     finding, report = failure(worker(mistake, commits_past=kind == "lost"), has_output)
     assert (finding["kind"], finding["cause"]["code"]) == (kind, code), report

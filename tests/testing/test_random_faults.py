@@ -110,20 +110,21 @@ def test_wrong_value_names_the_valid_ones(faults, message):
 def test_failure_is_shrunk_to_faults_that_repeat_it_and_that_the_fix_survives():
     name = "commits_when_it_is_cancelled"
     with pytest.raises(CheckFailed) as found:
-        simulated_test(name, False, ["clients"], **SMALL)()
+        simulated_test(name, False, ["clients"], brokers=1, **SMALL)()
     notes = "\n".join(found.value.__notes__)
     assert "History of" in str(found.value)
     seed = int(re.search(r"FENCEPOST_SEED=(\d+)", notes)[1])
     faults = literal_eval(re.search(r"faults=(\[.*)", notes)[1])
     assert [fault.get("stop") for fault in faults] == ["billing"]
     with pytest.raises(CheckFailed) as again:
-        simulated_test(name, False, faults, **SMALL)(fencepost_seed=seed)
+        simulated_test(name, False, faults, brokers=1, **SMALL)(fencepost_seed=seed)
     assert again.value.result["checks"] == found.value.result["checks"]
-    simulated_test(name, True, faults, seeds=1, **SMALL)()
+    simulated_test(name, True, faults, brokers=1, seeds=1, **SMALL)()
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("name", ["commits_the_whole_poll", "commits_offsets_after_the_transaction"])
+@pytest.mark.extended_except("transaction")
 def test_correct_application_passes(name):
     simulated_test(name, True, seeds=5, **SMALL)()
 
@@ -200,7 +201,6 @@ async def test_shop(sim, sends):
 
 
 @pytest.mark.thorough
-@pytest.mark.live
 def test_pytest_counts_the_hits_of_each_case_and_rewrites_no_module_of_fencepost(tmp_path):
     (tmp_path / "test_shop.py").write_text(PYTEST)
     output = run_pytest(tmp_path).stdout

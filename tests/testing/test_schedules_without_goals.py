@@ -36,7 +36,7 @@ async def sink(rows):
 async def produces(sim):
     await sim.client("shop", shop, args=[list(range(10)), 0.2], restart=True)
     sim.check("no-lost-acks")
-    await sim.wait("isr-full", "2m")
+    await sim.wait("isr-full", "1m")
 
 
 async def consumes(sim):
@@ -95,7 +95,7 @@ def test_timeout_without_a_broker_passes_only_if_the_application_has_finished(bu
 
         service = asyncio.create_task(sim.client("billing", store, restart=True))
         await shop(list(range(20)), 1.5)
-        async with asyncio.timeout(90):
+        async with asyncio.timeout(60):
             while len(rows) < 20 or not sim.is_true("isr-full"):  # noqa: ASYNC110
                 await asyncio.sleep(1)
         service.cancel()

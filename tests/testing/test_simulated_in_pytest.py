@@ -95,7 +95,9 @@ def test_each_test_gets_its_own_outcome(tmp_path: Path) -> None:
     assert any((tmp_path / "reports").glob("test_timeout_outside*.html")), "an aborted run has a report"
 
 
+@pytest.mark.live
 @pytest.mark.thorough
+@pytest.mark.extended_except("old-pluggy")
 @pytest.mark.parametrize(
     ("packages", "arguments"),
     [
