@@ -53,7 +53,7 @@ def consume(bootstrap: str, topic: str, count: int) -> list[str]:
     return [(message.value() or b"").decode() for message in messages]
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_acknowledged_records_outlive_their_leader(cluster: fencepost.Cluster) -> None:
     produce(cluster.bootstrap, "orders", ["before"])
     victim = cluster.kill("leader(orders-0)")
@@ -76,6 +76,7 @@ def test_fault_is_healed_when_its_block_raises(cluster: fencepost.Cluster) -> No
     assert cluster.faults() == ()
     paused = cluster.pause("one(followers(orders-0))", as_="frozen")
     assert len(paused.targets) == 1
+    assert cluster.is_true("leader(orders-0) != $follower", follower=paused)
     assert cluster.kill("followers(orders-0) - $frozen").targets != paused.targets
     cluster.wait("isr(orders-0).size == 1")  # or the last wait would see the ISR from before the faults
     cluster.heal()
@@ -147,6 +148,7 @@ def test_wait_timeout_reports_cluster_state(cluster: fencepost.Cluster) -> None:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("ending", ["os.kill(os.getpid(), 9)", "os._exit(0)", "sys.exit()"])
+@pytest.mark.extended_except("kill|sys.exit")
 def test_nodes_and_data_are_removed_when_program_exits(home: Path, tmp_path: Path, ending: str) -> None:
     """This also holds if the program has modules that shadow those of Fencepost's dependencies."""
     (tmp_path / "cluster.py").write_text("raise SystemExit('the wrong module')")

@@ -8,17 +8,24 @@ import fencepost
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
 
-@pytest.fixture
-def cluster(tmp_path, monkeypatch):
-    monkeypatch.setenv("FENCEPOST_HOME", str(tmp_path))
-    with fencepost.Cluster(1, {"orders": 1}, controllers=1, profile="kafka", trace_limit="1MB") as started:
-        yield started
+@pytest.fixture(scope="module")
+def home(tmp_path_factory):
+    return tmp_path_factory.mktemp("home")
 
 
-def produce(cluster, values):
+@pytest.fixture(scope="module")
+def cluster(home):
+    topics = {"orders": 1, "invoices": 1}
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("FENCEPOST_HOME", str(home))
+        with fencepost.Cluster(1, topics, controllers=1, profile="kafka", trace_limit="1MB") as started:
+            yield started
+
+
+def produce(cluster, values, topic="orders"):
     producer = Producer({"bootstrap.servers": cluster.bootstrap, "batch.num.messages": 1})
     for value in values:
-        producer.produce("orders", b"%d" % value)
+        producer.produce(topic, b"%d" % value)
     assert producer.flush(60) == 0
 
 
@@ -38,9 +45,10 @@ def test_check_is_inconclusive_once_its_events_are_deleted_until_the_next_mark(c
         cluster.check("no-duplicates")
 
 
-def test_nothing_passes_while_a_node_cannot_write_its_trace(cluster, tmp_path):
-    marker = tmp_path / cluster.name / "data" / "b1" / "trace.jsonl.delayed"
-    produce(cluster, [1])
+def test_nothing_passes_while_a_node_cannot_write_its_trace(cluster, home):
+    marker = home / cluster.name / "data" / "b1" / "trace.jsonl.delayed"
+    cluster.mark()
+    produce(cluster, [1], "invoices")
     marker.touch()
     with pytest.raises(fencepost.Inconclusive, match="disk may be full"):
         cluster.check("no-lost-acks")
@@ -49,5 +57,5 @@ def test_nothing_passes_while_a_node_cannot_write_its_trace(cluster, tmp_path):
 
     marker.unlink()
     cluster.mark()
-    produce(cluster, [2])
+    produce(cluster, [2], "invoices")
     assert cluster.check("no-lost-acks")["acked"] == 1

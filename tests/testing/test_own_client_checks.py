@@ -97,6 +97,7 @@ def test_a_simulated_fault_that_hits_nothing_is_inconclusive_unless_optional() -
 class TestOnProcesses:
     """These tests share a cluster: the loss under acks=1 must not count in the test after it."""
 
+    @pytest.mark.extended_except("1")
     @ACKS
     def test_confluent_kafka_loses_record_unless_acks_all(
         self, fencepost_faults: Cluster, fencepost_topic: str, acks, tmp_path: Path
@@ -112,6 +113,7 @@ class TestOnProcesses:
             cluster.check("no-lost-acks")
         assert topic in cluster.report(tmp_path / "new" / "report.html").read_text()
 
+    @pytest.mark.extended_except("all")
     @ACKS
     def test_aiokafka_loses_record_unless_acks_all(self, fencepost_faults: Cluster, fencepost_topic: str, acks) -> None:
         asyncio.run(lose_the_leader(fencepost_faults.aio, fencepost_topic, acks))

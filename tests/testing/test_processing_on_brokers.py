@@ -54,6 +54,7 @@ def outcome_of(cluster, check):
     ("name", "finished", "outcomes"),
     [("exact", 3, ["holds", "holds"]), ("early", 2, ["violated", "holds"]), ("late", 4, ["holds", "violated"])],
 )
+@pytest.mark.extended_except("early.*classic|(exact|late).*consumer")
 def test_commit_before_or_after_processing_decides_the_verdict(brokers, protocol, name, finished, outcomes):
     name = f"{name}-{protocol}"
     brokers.create_topic(name, 1, 1)

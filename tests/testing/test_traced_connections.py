@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 import socket
-import subprocess
-import sys
 
 import pytest
+from tests.cli.in_process import run_in_process
 
 from fencepost import Cluster
 
@@ -29,12 +28,12 @@ def test_a_failed_tls_handshake_is_reported():
 
 def test_the_records_of_a_share_group_count_as_consumed():
     config = {"offsets.topic.num.partitions": 1, "share.coordinator.state.topic.num.partitions": 1}
-    with Cluster(1, {"t": 1}, controllers=1, profile="kafka", config=config) as cluster:
+    with Cluster(1, {"t": 1}, controllers=1, profile="steady", config=config) as cluster:
         cluster.produce(topic="t", count=3)
         for command in (
             "configs --alter --entity-type groups --entity-name g --add-config share.auto.offset.reset=earliest",
             "console-share-consumer --topic t --group g --max-messages 3",
         ):
-            arguments = [*command.split(), "--bootstrap-server", cluster.bootstrap]
-            subprocess.run([sys.executable, "-m", "fencepost", *arguments], check=True, timeout=180)
+            done = run_in_process(*command.split(), "--bootstrap-server", cluster.bootstrap)
+            assert done.returncode == 0, done.stderr
         cluster.check("consumed == 3")

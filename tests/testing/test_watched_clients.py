@@ -380,6 +380,7 @@ def frozen_clock():
 
 
 @pytest.mark.parametrize("clock", [nullcontext, frozen_clock])
+@pytest.mark.extended_except("frozen_clock")
 def test_delay_is_measured_although_the_supervisor_reads_it_late(cluster, topic, clock):
     config = shop_config(cluster) | {"linger.ms": 500}
     producer = cluster.watch(confluent_kafka.Producer(config), config)

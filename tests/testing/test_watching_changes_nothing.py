@@ -172,7 +172,7 @@ async def confluent_consumer(run):
 
     run.write(b"tea", b"milk", b"rice")
     config = {"bootstrap.servers": run.bootstrap, "group.id": run.topic, "auto.offset.reset": "earliest"}
-    await run.create(config | {"enable.auto.commit": False, "enable.auto.offset.store": False})
+    await run.create(config | {"enable.auto.commit": False, "enable.auto.offset.store": False, "fetch.wait.max.ms": 50})
     first, second = (confluent_kafka.TopicPartition(run.topic, 0, offset) for offset in (0, 1))
     is_async = inspect.iscoroutinefunction(run.client.poll)
     await run("subscribe", "no list")
@@ -302,7 +302,7 @@ async def aiokafka_producer(run):
 async def aiokafka_consumer(run):
     run.write(b"tea", b"milk", b"rice")
     options = {"group_id": run.topic, "auto_offset_reset": "earliest", "enable_auto_commit": False}
-    await run.create(bootstrap_servers=run.bootstrap, **options)
+    await run.create(bootstrap_servers=run.bootstrap, fetch_max_wait_ms=50, **options)
     partition = aiokafka.TopicPartition(run.topic, 0)
     await run("start")
     await run("seek", partition, 1)
@@ -354,11 +354,13 @@ def with_subclass(client_class):
 
 CLASSES = [
     *((client_class, False) for client_class in SCRIPTS),
-    *((client_class, True) for client_class in (confluent_kafka.Producer, confluent_kafka.Consumer)),
+    (confluent_kafka.Producer, True),
+    pytest.param(confluent_kafka.Consumer, True, marks=pytest.mark.extended),
 ]
 
 
 @pytest.mark.parametrize(("client_class", "is_subclassed"), CLASSES)
+@pytest.mark.extended_except(r"\[(?!AsyncDeserializingConsumer)")
 def test_every_public_method_behaves_the_same_when_watched(cluster, client_class, is_subclassed):
     used_class = with_subclass(client_class) if is_subclassed else client_class
     unwatched, watched = (Run(cluster, used_class, watches=watches) for watches in (False, True))
