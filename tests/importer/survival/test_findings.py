@@ -221,14 +221,23 @@ def test_run_passes_only_if_the_file_accepts_each_outage(tmp_path):
 
 
 @pytest.fixture(scope="module")
-def saved(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("findings")
-    (folder / "cluster.yaml").write_text(yaml.safe_dump(document_of(cluster()), sort_keys=False))
-    run = fencepost("run", folder / "cluster.yaml", "--all-variants", "--report", folder)
+def file(tmp_path_factory):
+    """With fixed phases, each failure runs once instead of on three seeds."""
+    path = tmp_path_factory.mktemp("findings") / "cluster.yaml"
+    path.write_text(yaml.safe_dump(document_of(cluster()) | {"timer-phases": "fixed"}, sort_keys=False))
+    return path
+
+
+@pytest.fixture(scope="module")
+def saved(file):
+    """A browser reads these runs, so all their tests are live, or two stages of CI would simulate them."""
+    folder = file.parent
+    run = fencepost("run", file, "--all-variants", "--report", folder)
     assert run.returncode == 1, run.stderr
     return folder, run.stdout
 
 
+@pytest.mark.live
 @pytest.mark.thorough
 def test_summary_names_the_weak_topics_worst_first_and_the_plan_fixes_them(saved):
     folder, out = saved
@@ -251,7 +260,10 @@ def test_summary_names_the_weak_topics_worst_first_and_the_plan_fixes_them(saved
     assert {each["topic"] for each in plan} == {"__consumer_offsets", "payments", "tmp.a", "tmp.b"}
     assert json.loads((folder / "findings.json").read_text())["topics"].keys() == {*TOPICS, "__transaction_state"}
 
-    result = json.loads(fencepost("run", folder / "cluster.yaml", "--variant", "lose-b1", "--json").stdout)
+
+@pytest.mark.thorough
+def test_json_of_one_failure_has_every_real_topic(file):
+    result = json.loads(fencepost("run", file, "--variant", "lose-b1", "--set", "timer-phases=varied", "--json").stdout)
     assert result["verdict"] == FAIL.run
     down = {each["topic"]: each["unreadable_until_healed"] for each in result["topics"]}
     assert down == {name: name.startswith("tmp") for name in TOPICS if name != "__consumer_offsets"}
@@ -259,6 +271,7 @@ def test_summary_names_the_weak_topics_worst_first_and_the_plan_fixes_them(saved
     assert (counts["tmp.b"], counts["tmp.a"][1]) == ((None, None), 0)
 
 
+@pytest.mark.live
 @pytest.mark.thorough
 def test_saved_files_fail_as_the_command_does(saved):
     folder, out = saved
@@ -268,6 +281,7 @@ def test_saved_files_fail_as_the_command_does(saved):
     assert "tmp.a, tmp.b did not survive" in (folder / "junit.xml").read_text()
 
 
+@pytest.mark.live
 @pytest.mark.thorough
 @pytest.mark.parametrize(("variant", "verdict"), [("lose-b1", FAIL), ("fixed-lose-rack-a", PASS)])
 def test_saved_run_of_one_failure_has_its_own_verdict(saved, variant, verdict):
@@ -279,30 +293,32 @@ def test_saved_run_of_one_failure_has_its_own_verdict(saved, variant, verdict):
         assert summary["compared"]["verdict"] == verdict.run
 
 
+@pytest.mark.live
 @pytest.mark.thorough
 @pytest.mark.parametrize(("accepted", "verdict"), [("[tmp.a]", FAIL), ("[tmp.a, tmp.b]", PASS)])
 def test_changed_copy_of_a_saved_run_must_survive_too(saved, accepted, verdict):
-    changes = (f"imported/accepted-outages={accepted}", "timer-phases=fixed")
+    changes = (f"imported/accepted-outages={accepted}",)
     source = Source(run=str(saved[0] / "lose-b1"), changes=changes)
     assert play({"query": source.query}, lambda _: None)["verdict"] == verdict.run
 
 
 @pytest.mark.thorough
-def test_sweep_of_a_failure_that_topics_do_not_survive_fails(saved):
+def test_sweep_of_a_failure_that_topics_do_not_survive_fails(file):
     options = ("--variant", "lose-b1", "--seeds", "2", "--jobs", "1", "--no-report")
-    sweep = fencepost("run", saved[0] / "cluster.yaml", *options)
+    sweep = fencepost("run", file, *options)
     assert sweep.returncode == FAIL.exit_code
     assert "survival" in sweep.stdout
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("lose-b1")
 @pytest.mark.parametrize(("variant", "verdict"), [("lose-b1", FAIL), ("fixed-lose-rack-a", PASS)])
-def test_python_gets_the_verdict_of_the_command(saved, variant, verdict):
-    file = saved[0] / "cluster.yaml"
+def test_python_gets_the_verdict_of_the_command(file, variant, verdict):
     assert calls.run(file, variant=variant).verdict == verdict.run
     assert calls.sweep(file, variant=variant, seeds=1, jobs=1).verdict == verdict.run
 
 
+@pytest.mark.live
 @pytest.mark.thorough
 def test_script_gets_the_verdict_counts_and_replay_command_of_every_run(saved):
     folder, out = saved
@@ -310,6 +326,7 @@ def test_script_gets_the_verdict_counts_and_replay_command_of_every_run(saved):
     assert len(runs) == len(list(folder.glob("*/result.json"))) > 9
 
 
+@pytest.mark.live
 @pytest.mark.thorough
 @pytest.mark.skipif(CHROMIUM is None, reason="chromium is not installed (apt-get install chromium)")
 def test_matrix_is_filtered_by_topic_failure_and_effect(saved):
