@@ -13,22 +13,31 @@ from tests.oracle.trials import run_and_explain, try_design, try_with_and_withou
 from tests.oracle.truth import truth_of
 
 REGRESSION_SEEDS = (
-    128, 156, 160, 176, 231, 232, 298, 420, 490, 539, 543, 657, 681, 742, 1042, 1103, 1107, 1387, 1443, 1591, 1814,
-    2003, 2096, 2107, 2121, 3243, 3692, 3746,
+    128, 156, 160, 176, 231, 232, 298, 420, 539, 543, 657, 681, 742, 1042, 1103, 1107, 1387, 1443, 1591, 2003, 2096,
+    2107, 2121, 3243,
 )  # fmt: skip
 HISTORY_SEEDS = (
-    626890, 635105, 700079, 700093, 700206, 700783, 741241, 742244, 742287, 750224, 770171, 800155,
-    800303, 800606, 800647, 800908, 803316, 803734, 803893, 804277, 811236, 811520, 812149, 812962, 812968, 814236,
-    820424, 820899, 821433, 821649, 822180, 823313, 824454, 1001957, 1004134, 1006159, 1010825, 1014571,
-    1016248, 1017380, 1017519, 1019241, 1034660, 1040906, 1043459, 1048048, 1049073, 1052152, 1066675, 1068675,
-    1100100, 1103366, 1104768, 1105661, 1110386, 2001674, 2010519, 2011375,
+    626890, 635105, 700079, 700093, 700206, 700783, 741241, 742244, 742287, 750224, 770171, 800155, 800303, 800606,
+    800647, 800908, 803316, 803893, 804277, 811236, 811520, 812149, 812968, 814236, 820424, 820899, 821433, 821649,
+    822180, 824454, 1001957, 1004134, 1006159, 1010825, 1014571, 1016248, 1017519, 1019241, 1043459, 1049073, 1052152,
+    1066675, 1068675, 1100100, 1104768,
 )  # fmt: skip
 THOROUGH_SEEDS = (
-    *range(2, 11), 200148, 200411, 300114, 400006, 400014, 400134, 400596, 400964, 500183, 500260, 501063, 501404,
-    501826, 501934, 501993, 600004, 600648, 601339, 601842, 603331, 604723, 605487, 605824, 607013, 607379, 608212,
-    608644, 611497, 611566, 612294, 612408, 612526, 612556, 612942, 613807, 617864, 618031, 618870,
-    619236, 620731, 621657, 622494, 627190, 627698, 627782, 628882,
+    3, 4, 8, 9, 10, 200148, 200411, 300114, 400014, 400596, 400964, 501404, 501826, 501934, 501993, 600004, 601842,
+    603331, 604723, 605487, 605824, 607013, 607379, 608212, 611497, 611566, 612294, 612526, 617864, 618031, 618870,
+    619236, 620731, 621657, 622494, 627190, 627698, 627782,
 )  # fmt: skip
+
+# These exposed an error of the oracle itself, repeat a case, or reach no branch of the analysis that those above miss.
+FURTHER_REGRESSION_SEEDS = 490, 1814, 3692, 3746
+FURTHER_HISTORY_SEEDS = (
+    803734, 812962, 823313, 1017380, 1034660, 1040906, 1048048, 1103366, 1105661, 1110386, 2001674, 2010519, 2011375,
+)  # fmt: skip
+FURTHER_SEEDS = 400006, 400134, 500183, 500260, 501063, 600648, 601339, 608644, 612408, 612556, 612942, 613807, 628882
+
+
+def marked(mark, seeds):
+    return [pytest.param(seed, marks=mark) for seed in seeds]
 
 
 def avoidable(trial):
@@ -40,8 +49,9 @@ def avoidable(trial):
     "seed",
     [
         1,
-        *(pytest.param(seed, marks=pytest.mark.thorough) for seed in THOROUGH_SEEDS),
-        *(pytest.param(seed, marks=pytest.mark.soak) for seed in range(11, 41)),
+        *marked(pytest.mark.thorough, THOROUGH_SEEDS),
+        *marked(pytest.mark.extended, FURTHER_SEEDS),
+        *marked(pytest.mark.soak, (2, 5, 6, 7, *range(11, 41))),
     ],
 )
 def test_result_agrees_with_oracle(seed):
@@ -50,7 +60,7 @@ def test_result_agrees_with_oracle(seed):
 
 
 @pytest.mark.thorough_except("821649")
-@pytest.mark.parametrize("seed", HISTORY_SEEDS)
+@pytest.mark.parametrize("seed", [*HISTORY_SEEDS, *marked(pytest.mark.extended, FURTHER_HISTORY_SEEDS)])
 def test_result_from_histories_agrees_with_oracle(seed):
     trial = try_design(draw_full(seed))
     assert trial.disagreements == [], trial.text
@@ -66,7 +76,7 @@ def test_trace_without_its_histories_gives_the_result_of_an_unwatched_run():
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("seed", REGRESSION_SEEDS)
+@pytest.mark.parametrize("seed", [*REGRESSION_SEEDS, *marked(pytest.mark.extended, FURTHER_REGRESSION_SEEDS)])
 def test_result_of_a_basic_design_agrees_with_oracle(seed):
     trial = try_design(draw_basic(seed))
     assert avoidable(trial) == [], trial.text
