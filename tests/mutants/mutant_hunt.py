@@ -83,7 +83,7 @@ def alarms(schedule: str, seed: int) -> tuple[str, ...]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr("fencepost.scenario.run.checks.evaluation.InvariantSet", recording_invariant_set)
         try:
-            result = run_in_simulation(plan_of(schedule), seed, "", is_hashing=False, measures_waits=False).result
+            run = run_in_simulation(plan_of(schedule), seed, "", is_hashing=False, measures_waits=False, narrated=())
         except (SimulationError, AssertionError, LabError) as error:
             # The run has no verdict, but the invariant violations up to this point still count.
             seen = [
@@ -94,7 +94,7 @@ def alarms(schedule: str, seed: int) -> tuple[str, ...]:
             ]
             return (*seen, _assertion_of(error))
     names: list[str] = []
-    for check in result.checks:
+    for check in run.result.checks:
         if check.is_as_expected:
             continue
         if check.id == "invariants":

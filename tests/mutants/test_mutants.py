@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 
 import pytest
@@ -12,9 +13,23 @@ from mutant_hunt import SCHEDULES, SEEDS_MAX, Mutant, alarms_without_mutant, hun
 
 from fencepost.analysis.invariants.registry import INVARIANTS
 
+FURTHER = re.compile(
+    "commit-an-old-term|commit-what-one-voter|forget-the-epochs-of|respond-before-commit|shrink-the-isr|expand-the-isr"
+    "|truncate-to-the-high|flush-of-a-follower|promote-an-incomplete|forget-producers-when|remove-a-tombstone|compact-"
+    "|write-markers-before|lose-a-marker"
+)
+"""Slow mutants whose check also catches a faster one."""
+
+MAIN_MUTANTS = [mutant for mutant in MUTANTS if not FURTHER.search(mutant.name)]
+FURTHER_MUTANTS = [mutant for mutant in MUTANTS if FURTHER.search(mutant.name)]
+
 
 @pytest.mark.thorough_except("vote-twice")
-@pytest.mark.parametrize("mutant", MUTANTS, ids=lambda mutant: mutant.name)
+@pytest.mark.parametrize(
+    "mutant",
+    [*MAIN_MUTANTS, *(pytest.param(one, marks=pytest.mark.extended) for one in FURTHER_MUTANTS)],
+    ids=lambda mutant: mutant.name,
+)
 def test_mutant_is_caught_and_its_schedule_passes_without_it(
     mutant: Mutant, record_property: Callable[[str, object], None]
 ) -> None:
@@ -24,6 +39,18 @@ def test_mutant_is_caught_and_its_schedule_passes_without_it(
     record_property("caught_by", ", ".join(catch.checkers))
     seeds = range(mutant.first_seed, catch.seed + 1)
     assert [alarms_without_mutant(mutant.schedule, seed) for seed in seeds] == [()] * len(seeds)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("schedule", sorted({one.schedule for one in MUTANTS} - {one.schedule for one in MAIN_MUTANTS}))
+def test_schedule_of_a_further_mutant_passes_on_correct_brokers(schedule: str) -> None:
+    (seed,) = {mutant.first_seed for mutant in FURTHER_MUTANTS if mutant.schedule == schedule}
+    assert alarms_without_mutant(schedule, seed) == ()
+
+
+@pytest.mark.thorough
+def test_every_check_has_a_main_mutant() -> None:
+    assert {mutant.caught_by for mutant in MAIN_MUTANTS} == {mutant.caught_by for mutant in MUTANTS}
 
 
 @pytest.mark.thorough
