@@ -65,6 +65,7 @@ def run_of(story: str, cluster: str = CLUSTER):
     return run_in_simulation(make_plan(read_document(cluster + story)), 1, "")
 
 
+@pytest.mark.extended_except(r"\[(?!needs_a_disabled)")
 @pytest.mark.parametrize("pattern", PATTERNS)
 def test_known_pattern_is_exempt(pattern) -> None:
     run = run_of(STORIES[pattern])
@@ -95,6 +96,7 @@ steps:
 """
 
 
+@pytest.mark.extended
 def test_partition_whose_elr_was_dropped_while_it_was_offline_is_exempt() -> None:
     run = run_of("  - {at: 1s, kill: b2, for: 3s}", ELR_DISABLED)  # unfencing b2 first empties the ELR
     assert run.result.verdict == "different"

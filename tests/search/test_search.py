@@ -29,7 +29,7 @@ def try_without_overtime(seed: int) -> Trial:
     return try_scenario(scenario_of(seed) | {"overtime": False}, seed)
 
 
-@pytest.mark.parametrize("seed", [*SEEDS[:12], *(pytest.param(seed, marks=pytest.mark.soak) for seed in SEEDS[12:40])])
+@pytest.mark.parametrize("seed", [*SEEDS[:8], *(pytest.param(seed, marks=pytest.mark.soak) for seed in SEEDS[8:40])])
 def test_seed_passes(seed: int) -> None:
     trial = try_seed(seed)
     assert trial.failure is None, trial.text
@@ -55,6 +55,7 @@ def test_each_setting_and_step_is_in_some_seeds_only() -> None:
     ] == []
 
 
+@pytest.mark.extended
 def test_seeds_start_with_each_release_and_only_some_upgrade_it() -> None:
     documents = list(map(scenario_of, SEEDS[:150]))
     assert {one["cluster"].get("version", DEFAULT_VERSION) for one in documents} == {*BROKER_VERSIONS}
@@ -78,6 +79,7 @@ def test_search_finds_a_real_bug(plant: Callable[[pytest.MonkeyPatch], None], sy
     assert try_seed(found.seed).failure is None
 
 
+@pytest.mark.extended
 def test_client_that_does_not_recover_fails_its_seed(monkeypatch) -> None:
     never_finish_loading(monkeypatch)
     trial = try_without_overtime(next(seed for seed in SEEDS if "w1" in scenario_of(seed)["clients"]))
@@ -113,7 +115,7 @@ def test_unreached_lists_only_functions_that_did_not_run(tmp_path, monkeypatch, 
     assert ExploredSeeds({"name": "search"}).first_untried == FIRST_UNSEARCHED + 1
 
 
-@pytest.mark.thorough
+@pytest.mark.soak_except("26079")
 @pytest.mark.parametrize("seed", [26079, 26089])
 def test_accepted_commit_is_not_taken_for_a_rejected_one_of_the_same_offset(seed: int, monkeypatch) -> None:
     monkeypatch.setattr("tests.search.settings.WITH_OTHER_RELEASE", 0)  # these seeds have that commit on the default
@@ -134,6 +136,7 @@ def test_seed_with_combined_nodes_raises_no_false_alarm(seed: int) -> None:
     assert trial.failure is None, trial.text
 
 
+@pytest.mark.extended
 def test_search_finds_a_coordinator_that_accepts_a_replaced_copier() -> None:
     seeds = (seed for seed in SEEDS[81:] if "t2" in scenario_of(seed)["clients"])  # the earlier ones miss the bug
     with pytest.MonkeyPatch.context() as patch:

@@ -16,7 +16,7 @@ PROMISE = "invariants/safeguards-keep-records"
 
 
 @pytest.mark.parametrize("space", SPACES)
-@pytest.mark.parametrize("cases", [5, pytest.param(15, marks=pytest.mark.soak)])
+@pytest.mark.parametrize("cases", [3, pytest.param(15, marks=pytest.mark.soak)])
 def test_sample_passes(space, cases):
     for number in SPACES[space].shuffled()[:cases]:
         _, trial = try_case(space, number)

@@ -39,6 +39,7 @@ def test_sample_interrupts_every_operation() -> None:
     assert {CASES[name].second for name in SAMPLE} == {*Replica.OPERATIONS, *Voter.OPERATIONS}
 
 
+@pytest.mark.extended_except(r"\[(?!abandon|lose_an_unsynced)")
 @pytest.mark.parametrize(
     ("plant", "name", "symptom"),
     [
