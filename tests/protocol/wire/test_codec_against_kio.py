@@ -67,6 +67,7 @@ def key_of(topic: Any) -> Any:
     raise AssertionError(topic)
 
 
+@pytest.mark.extended_except(r"\[(3|8|9|12|13)\]")  # both sides of each change of the format
 @pytest.mark.thorough_except(r"\[13\]")
 @pytest.mark.parametrize("version", range(3, 14))
 def test_produce_request_encoded_by_kio_is_decoded(version: int) -> None:
@@ -131,6 +132,7 @@ leaders = st.none() | st.tuples(int32, int32)
 endpoints = st.lists(st.builds(NodeEndpoint, int32, st.text(max_size=20), int32, st.none() | st.text(max_size=9)))
 
 
+@pytest.mark.extended_except(r"\[(4|5|7|8|9|10|12|13)\]")  # both sides of each change of the format
 @pytest.mark.thorough_except(r"\[13\]")
 @pytest.mark.parametrize("version", range(3, 14))
 def test_kio_reads_our_produce_response(version: int) -> None:
@@ -166,6 +168,7 @@ def test_kio_reads_our_produce_response(version: int) -> None:
     check()
 
 
+@pytest.mark.extended_except(r"\[(4|5|6|7|10|11|12|13|15|16)\]")  # both sides of each change of the format
 @pytest.mark.thorough_except(r"\[13\]")
 @pytest.mark.parametrize("version", range(4, 19))
 def test_kio_reads_our_fetch_response(version: int) -> None:

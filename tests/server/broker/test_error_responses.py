@@ -190,6 +190,7 @@ INTENTIONAL_DIFFERENCES = {
 
 
 @pytest.mark.thorough
+@pytest.mark.live
 @pytest.mark.java
 def test_error_responses_match_those_of_kafka() -> None:
     try:

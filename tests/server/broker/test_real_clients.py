@@ -74,6 +74,7 @@ def new_topic() -> str:
     return f"t-{uuid4().hex[:8]}"
 
 
+@pytest.mark.extended_except("False-none|True-gzip|False-snappy|True-lz4|True-zstd")
 @pytest.mark.thorough_except("False-none|True-zstd")
 @pytest.mark.parametrize("codec", ["none", "gzip", "snappy", "lz4", "zstd"])
 @pytest.mark.parametrize("idempotent", [False, True])

@@ -108,7 +108,7 @@ def test_brokers_find_new_controller_after_failover(fault: str) -> None:
     simulate(scenario)
 
 
-@pytest.mark.soak_except(r"\[[01]")
+@pytest.mark.soak_except(r"\[0")
 @pytest.mark.thorough
 @pytest.mark.parametrize("seed", range(6))
 def test_controller_failover_loses_no_acknowledged_change(seed: int) -> None:

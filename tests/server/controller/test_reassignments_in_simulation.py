@@ -145,7 +145,7 @@ async def scenario(simulation: Simulation, seed: int) -> Operator:
     return operator
 
 
-@pytest.mark.soak_except(r"\[[0-2]")
+@pytest.mark.soak_except(r"\[[01]")
 @pytest.mark.thorough
 @pytest.mark.parametrize("seed", range(6))
 def test_reassignment_with_node_kills_loses_no_acknowledged_record(seed: int) -> None:

@@ -49,6 +49,7 @@ def test_members_join_and_leave_across_coordinator_kill(brokers: Brokers, topic:
     members.close()
 
 
+@pytest.mark.extended
 def test_partitions_of_killed_member_are_reassigned(brokers: Brokers, topic: str) -> None:
     group = f"g-{topic}"
     code = (
@@ -107,6 +108,7 @@ def test_classic_group_is_upgraded_and_downgraded_while_consuming(brokers: Broke
     _consume_across_downgrade(brokers, members, topic, group)
 
 
+@pytest.mark.extended
 def test_cooperative_members_join_a_consumer_group_and_downgrade_it(brokers: Brokers, topic: str) -> None:
     group = f"g-{topic}"
     members = Members(brokers, topic, group)

@@ -202,4 +202,4 @@ def test_invariant_detects_response_before_commit(monkeypatch: pytest.MonkeyPatc
         await asyncio.sleep(8)
         await heal(group, victim, "isolate")  # type: ignore[arg-type]
 
-    assert [violation for seed in range(1, 6) for violation in with_members(scenario, seed)]
+    assert any(with_members(scenario, seed) for seed in range(1, 6))

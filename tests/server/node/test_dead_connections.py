@@ -27,6 +27,7 @@ def run(story: Any, clients: Any = None, config: Any = None, controllers: int = 
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("silent|sim")
 @pytest.mark.parametrize("on", BACKENDS)
 @pytest.mark.parametrize("ending", ["reset", "silent"])
 def test_cluster_recovers_while_all_its_connections_are_silent(on: str, ending: str) -> None:

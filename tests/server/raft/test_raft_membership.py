@@ -239,7 +239,7 @@ class ChangingSchedule(Schedule):
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("seeds", [range(4), pytest.param(range(4, 40), marks=pytest.mark.thorough)], ids=str)
+@pytest.mark.parametrize("seeds", [range(16), pytest.param(range(16, 40), marks=pytest.mark.soak)], ids=str)
 @pytest.mark.parametrize("reckless", [False, True])
 def test_random_changes_under_faults_keep_every_invariant(seeds, reckless):
     changes = 0

@@ -62,6 +62,7 @@ def test_same_seed_gives_same_history() -> None:
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except(r"\[\(1")
 @pytest.mark.parametrize("old_voters", [(1, 2, 3, 4, 5), (1, 3), (2,)], ids=str)
 def test_voters_without_pre_vote_keep_every_invariant_and_recover(monkeypatch, old_voters) -> None:
     def settings(node_id, *arguments, **keywords):

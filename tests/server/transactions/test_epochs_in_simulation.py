@@ -194,13 +194,14 @@ def run_with_faults(faults: Sequence[tuple[str, str]], seed: int, *, caches_coor
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("leader-kill|group-isolate|transaction-isolate")  # the next test has the other three
 @pytest.mark.parametrize("fault", ["kill", "isolate"])
 @pytest.mark.parametrize("role", ROLES)
 def test_transaction_results_survive_single_failure(role: str, fault: str) -> None:
     assert run_with_faults([(role, fault)], 1) == []
 
 
-@pytest.mark.soak_except(r"\[[12]")
+@pytest.mark.soak_except(r"\[1")
 @pytest.mark.thorough
 @pytest.mark.parametrize("seed", range(1, 5))
 def test_transaction_results_survive_successive_failures(seed: int) -> None:
@@ -208,6 +209,7 @@ def test_transaction_results_survive_successive_failures(seed: int) -> None:
 
 
 @pytest.mark.thorough
+@pytest.mark.soak_except(r"\[1")
 @pytest.mark.parametrize("seed", range(1, 4))
 def test_stale_coordinator_may_reject_end_txn_but_results_stay_correct(seed: int) -> None:
     """Leaders add partitions at the new coordinator, while the producer still sends EndTxn to the old one.
