@@ -92,8 +92,9 @@ def test_shrinking_removes_a_step_that_others_follow() -> None:
 
 
 @pytest.mark.thorough
-def test_every_bundled_cluster_gets_valid_schedules() -> None:
+@pytest.mark.parametrize("seeds", [range(2), pytest.param(range(2, 8), marks=pytest.mark.soak)], ids=str)
+def test_every_bundled_cluster_gets_valid_schedules(seeds: range) -> None:
     for path in sorted([*BUNDLED.glob("*.yaml"), *BUNDLED.glob("lessons/*.yaml"), *BUNDLED.glob("incidents/*.yaml")]):
         document = read_document(path.read_text())
         if document["cluster"].get("topics"):
-            assert all(make_plan(explored({**document, "duration": "40s"}, seed)).steps for seed in range(8)), path
+            assert all(make_plan(explored({**document, "duration": "40s"}, seed)).steps for seed in seeds), path

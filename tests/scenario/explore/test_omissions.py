@@ -1,10 +1,9 @@
 """Exploration keeps the guarantees that a file states, and names the checks and faults that it leaves out."""
 
 import json
-import subprocess
-import sys
 
 import pytest
+from tests.cli.in_process import run_in_process
 
 from fencepost.scenario import ScenarioError, explored, make_plan, read_document, try_document
 from fencepost.scenario.explore.budget import TRANSACTIONS_SETTLED, schedules_of
@@ -113,8 +112,7 @@ def test_permitted_loss_fails_the_guarantee_of_the_file(statement):
 def test_guarantee_that_no_seed_decided_is_inconclusive(tmp_path, optional, exit_code):
     file = tmp_path / "orders.yaml"
     file.write_text(json.dumps(orders(f"expect=[{{id: atomic, finally: transactions-atomic, optional: {optional}}}]")))
-    command = [sys.executable, "-c", "from fencepost.cli import main; main()", "explore", file, "--seed", "1"]
-    result = subprocess.run(command, capture_output=True, text=True, check=False, cwd=tmp_path)
+    result = run_in_process("explore", file, "--seed", "1", directory=tmp_path)
     assert result.returncode == exit_code, result.stderr
     assert "evidence for atomic" in result.stderr
     assert "not injected: power-off of all brokers" in result.stderr

@@ -145,19 +145,19 @@ def test_shrinking_keeps_idempotence_the_profile_and_tolerance_of_a_power_loss()
 LOSING = """
 lab: v1
 name: losing
-duration: 9s
+duration: 5s
 cluster:
   controllers: 1
   profile: fast
   topics: {orders: {partitions: 1, replication-factor: 3, config: {min.insync.replicas: 2}}}
 clients:
   p1: {produce: orders, rate: 20/s, acks: 1}
-  p2: {produce: orders, rate: 5/s, acks: all}
+  p2: {produce: orders, rate: 2/s, acks: all}
   r1: {consume: orders}
 steps:
-  - {id: shake, at: 1s, restart: one(controllers)}
-  - {id: lag, at: 4s, slow: followers(orders-0) -> leader(orders-0), apis: [Fetch], latency: 300ms, for: 4s}
-  - {id: crash, at: 5s, kill: leader(orders-0), for: 4s}
+  - {id: shake, at: 500ms, restart: one(controllers)}
+  - {id: lag, at: 2s, slow: followers(orders-0) -> leader(orders-0), apis: [Fetch], latency: 700ms, for: 3s}
+  - {id: crash, at: 3s, kill: leader(orders-0), for: 2s}
 expect:
   - {id: durable, finally: no-lost-acks}
   - {id: one-leader, always: one-leader-per-epoch}

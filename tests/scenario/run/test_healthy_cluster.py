@@ -32,7 +32,7 @@ clients:
 expect:
 """
 
-SEEDS = [1, *(pytest.param(seed, marks=pytest.mark.thorough) for seed in range(2, 6))]
+SEEDS = [1, 2, *(pytest.param(seed, marks=pytest.mark.soak) for seed in range(3, 6))]
 
 
 @pytest.mark.thorough

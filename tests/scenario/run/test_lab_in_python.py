@@ -40,7 +40,7 @@ def test_documented_example_runs_in_simulation() -> None:
     assert play_readme("sim").result.trace_hash == run.result.trace_hash, "the same seed should give the same run"
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 @pytest.mark.live
 def test_documented_example_runs_on_processes() -> None:
     assert play_readme("local").result.target == "local"

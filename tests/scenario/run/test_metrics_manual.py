@@ -18,6 +18,7 @@ from urllib.request import urlopen
 
 import pytest
 import yaml
+from tests.cli.in_process import run_in_process
 from tests.doubles.manual import DOCS, blocks
 from tests.doubles.waiting import eventually
 
@@ -79,7 +80,7 @@ def test_the_reference_lists_every_metric() -> None:
 @pytest.mark.thorough
 def test_example_scenario_holds_and_its_csv_shows_the_fault(tmp_path: Path) -> None:
     (tmp_path / "slow-follower.yaml").write_text(blocks("operations.md", "yaml", "Metrics")[0])
-    subprocess.run([sys.executable, "-m", "fencepost", "run", "slow-follower.yaml"], cwd=tmp_path, check=True)
+    assert run_in_process("run", "slow-follower.yaml", directory=tmp_path).returncode == 0
     (table,) = tmp_path.glob("runs/*/*/metrics.csv")
     rows = {int(float(row["seconds"])): row for row in csv.DictReader(table.read_text().splitlines())}
     assert [rows[second]["UnderReplicatedPartitions"] for second in (1, 8, 13)] == ["0", "1", "0"]
@@ -142,6 +143,7 @@ def test_an_alert_fires_and_clears_in_prometheus(tmp_path: Path) -> None:
             (tmp_path / text.split()[1]).write_text(text.replace("127.0.0.1:9404", address))
         log = tmp_path / "prometheus.log"
         options = ["--config.file=prometheus.yml", "--web.listen-address=127.0.0.1:0", "--storage.tsdb.path=tsdb"]
+        options.append("--scrape.discovery-reload-interval=100ms")  # by default, the first scrape waits for 5 s
         server = subprocess.Popen(["prometheus", *options], cwd=tmp_path, stderr=stack.enter_context(log.open("w")))
         stack.callback(server.wait)
         stack.callback(server.kill)

@@ -98,6 +98,7 @@ def test_recorded_trace_is_that_of_the_result():
     assert len(list(select(trace, OvertimeBegan))) == 1
 
 
+@pytest.mark.extended_except(r"\[(?!.*600ms}-violated|.*slow: brokers)")
 @pytest.mark.parametrize(
     ("step", "outcome"),
     [

@@ -28,7 +28,7 @@ def test_example_prints_the_documented_output(tmp_path: Path) -> None:
     assert max(map(len, done.stdout.splitlines())) <= 80
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 @pytest.mark.live
 def test_sweep_has_the_documented_headline_table_and_plot(tmp_path: Path) -> None:
     (tmp_path / "orders.yaml").write_text("".join(blocks("tutorial.md", "yaml")))

@@ -117,7 +117,7 @@ def test_variant_and_all_variants_are_mutually_exclusive(short: Path) -> None:
 @pytest.mark.thorough
 def test_run_is_saved_under_name_time_and_seed(short: Path, tmp_path: Path) -> None:
     words = ["run", short, "--seed", "3"]
-    run = in_new_process(*words, directory=tmp_path)
+    run = run_in_process(*words, directory=tmp_path)
     assert run.returncode == 0, run.stderr
     (folder,) = (tmp_path / "runs" / "short").iterdir()
     assert re.fullmatch(r"\d{8}-\d{6}-3", folder.name)
@@ -145,7 +145,7 @@ def test_explore_without_failures_can_replay_seed_and_continue(short: Path, tmp_
     assert run.returncode == 0, run.stdout + run.stderr
     rows = [json.loads(line) for line in run.stdout.splitlines()]
     assert [row["seed"] for row in rows] == [1, 2]
-    again = in_new_process("explore", short, "--seed", "2", "--json", directory=tmp_path)
+    again = fencepost("explore", short, "--seed", "2", "--json", directory=tmp_path)
     assert json.loads(again.stdout)["trace_hash"] == rows[1]["trace_hash"], (
         "another process should produce the same run"
     )
@@ -190,7 +190,7 @@ def test_saved_run_replays_identically(short: Path, tmp_path: Path) -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.soak_except("demo|exactly-once")  # tests/pinned compares the verdicts and trace hashes of all
+@pytest.mark.soak_except("demo")  # tests/pinned compares the verdicts and trace hashes of all
 @pytest.mark.parametrize("path", sorted(SCENARIOS.glob("*.yaml")), ids=lambda path: path.stem)
 def test_bundled_scenario_has_expected_verdicts_and_same_trace_across_environments(path: Path, tmp_path: Path) -> None:
     command = [*COMMAND, "run", str(path), "--seed", "7", "--json", "--no-report"]

@@ -11,7 +11,7 @@ DEPLOYMENT = """
 lab: v2
 name: static-deployment
 duration: 40s
-cluster: {brokers: 1, controllers: 1, topics: {spans: {partitions: 4}}}
+cluster: {brokers: 1, controllers: 1, config: {offsets.topic.num.partitions: 1}, topics: {spans: {partitions: 4}}}
 clients:
   agent: {produce: spans, rate: 1/s}
   pod:
@@ -25,7 +25,11 @@ QUOTA = """
 lab: v2
 name: quota
 duration: 6s
-cluster: {brokers: 1, controllers: 1, topics: {orders: {partitions: 1, records: 45, record-size: 10KB}}}
+cluster:
+  brokers: 1
+  controllers: 1
+  config: {offsets.topic.num.partitions: 1}
+  topics: {orders: {partitions: 1, records: 45, record-size: 10KB}}
 clients:
   worker: {consume: orders, group: billing, starts: 1s, config: {auto.offset.reset: earliest}}
 steps: [{at: 0s, quota: {client: worker, consumer-byte-rate: 2500B/s}}]

@@ -30,7 +30,12 @@ SCENARIO = """
 lab: v1
 name: saved
 duration: 4s
-cluster: {profile: fast, brokers: 3, controllers: 1, topics: {t: {partitions: 2, replication-factor: 3}}}
+cluster:
+  profile: fast
+  brokers: 3
+  controllers: 1
+  config: {offsets.topic.num.partitions: 1}
+  topics: {t: {partitions: 2, replication-factor: 3}}
 clients:
   p1: {produce: t, rate: 20/s, acks: 1}
   r1: {consume: t, group: g}

@@ -15,7 +15,7 @@ NEW_PARTITION = """
 lab: v2
 name: new-partition
 duration: 14s
-cluster: {brokers: 1, controllers: 1, topics: {orders: {partitions: 1}}}
+cluster: {brokers: 1, controllers: 1, config: {offsets.topic.num.partitions: 1}, topics: {orders: {partitions: 1}}}
 clients:
   shop: {produce: orders, rate: 4/s, config: {metadata.max.age.ms: 1000}}
   w: {consume: orders, group: billing, config: {metadata.max.age.ms: 10000}}
@@ -32,7 +32,7 @@ RESET = """
 lab: v2
 name: reset
 duration: 14s
-cluster: {brokers: 1, controllers: 1, topics: {orders: {partitions: 1}}}
+cluster: {brokers: 1, controllers: 1, config: {offsets.topic.num.partitions: 1}, topics: {orders: {partitions: 1}}}
 clients:
   shop: {produce: orders, rate: 4/s}
   w: {consume: orders, group: billing}
@@ -45,7 +45,7 @@ EARLY_COMMIT = """
 lab: v2
 name: early-commit
 duration: 16s
-cluster: {brokers: 1, controllers: 1, topics: {orders: {partitions: 1}}}
+cluster: {brokers: 1, controllers: 1, config: {offsets.topic.num.partitions: 1}, topics: {orders: {partitions: 1}}}
 clients:
   shop: {produce: orders, rate: 10/s}
   w: {consume: orders, group: billing, commit: before, work: 120ms, config: {session.timeout.ms: 6000}}

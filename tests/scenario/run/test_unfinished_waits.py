@@ -165,6 +165,7 @@ def test_rebalance_after_the_duration_is_watched_although_no_record_waits(partit
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("1s-8|behind-40")
 @pytest.mark.parametrize("duration_s", [8, 40])
 @pytest.mark.parametrize("action", ["kill: b2, for: 1s", "note: behind"])
 def test_follower_that_keeps_up_only_without_load_is_not_taken_for_in_sync(action, duration_s):
@@ -230,6 +231,7 @@ def test_wait_too_young_to_be_an_outage_is_followed():
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("isolate|fail")
 @pytest.mark.parametrize(
     "fault", ["isolate: shop", "drop: b1 -> shop", "fail: b1, apis: [Produce], error: NOT_ENOUGH_REPLICAS"]
 )

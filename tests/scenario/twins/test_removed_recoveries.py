@@ -64,6 +64,11 @@ TEXTS = {
 }
 
 
+@pytest.mark.extended_except(  # one example for each form of condition, and the manual's
+    r"\[(standard-cluster|batching|high-watermark|acks-1-loses|isr-of-one|retry-storm|commit-before-or-after"
+    r"|max-poll-eviction|last-stable-offset|no-split-brain|crash-is-not-power-loss|rejected-vote|figure-8"
+    r"|isr-or-majority|controller-with-new-disk|retries-outlast-stall|tutorial-0|operations-\d)\]"
+)
 @pytest.mark.parametrize("name", TEXTS)
 def test_check_stops_passing_without_the_recovery(name):
     for plan, check in recoveries(TEXTS[name]):

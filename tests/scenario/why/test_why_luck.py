@@ -1,6 +1,7 @@
 """A remedy changes a link of the harm's account, and helps if the fault hits the same role at another moment."""
 
 from dataclasses import replace
+from functools import cache
 
 import pytest
 
@@ -144,6 +145,12 @@ steps: [{{id: crash, at: 4s, kill: first}}]
     assert offered == ["with session.timeout.ms=6000"]
 
 
+@cache
+def broker_crash():
+    plan = make_plan(DOCUMENT, None, ("clients/w=null", "clients/shop/keys=null", "steps=[{at: 2s, kill: b1}]"))
+    return plan, run_in_simulation(plan, 1, "").result
+
+
 @pytest.mark.thorough
 @pytest.mark.parametrize(
     ("key", "helped_moments", "is_offered", "is_unreliable"),
@@ -157,8 +164,7 @@ steps: [{{id: crash, at: 4s, kill: first}}]
 def test_only_the_main_timer_of_a_wait_may_fail_at_most_moments(
     monkeypatch, key, helped_moments, is_offered, is_unreliable
 ):
-    plan = make_plan(DOCUMENT, None, ("clients/w=null", "clients/shop/keys=null", "steps=[{at: 2s, kill: b1}]"))
-    result = run_in_simulation(plan, 1, "").result
+    plan, result = broker_crash()
     harm = harm_of(plan, result)
     durations = [moment["duration"] for moment in other_moments(plan)]
 

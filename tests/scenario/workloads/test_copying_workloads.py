@@ -66,7 +66,7 @@ def test_transaction_interrupted_at_end_of_run_has_unknown_outcome(
 
 @pytest.mark.thorough
 def test_duplicates_in_input_are_copied_without_violation() -> None:
-    text = scenario("8s", "1ms").replace(", config: {enable.idempotence: true}", "")
+    text = scenario("4s", "1ms").replace(", config: {enable.idempotence: true}", "")
     text += "steps: [{id: deaf, at: 2s, lose-reply: brokers, apis: [Produce], rate: 50%, for: 1s}]\n"
     run = run_in_simulation(make_plan(read_document(text)), 1, "")
     assert run.result.duplicates > 0, "the input should contain duplicates"
