@@ -172,6 +172,7 @@ class GroupWait:
         self._awaited = _in_effect(run, group, groups.RebalanceAwaited)
         failed_joins = (error for error in run.of(RequestFailed, group=group) if error.event.api in _SIZE_LIMITS)
         self._rejections = [error for error in failed_joins if error.event.error in _JOIN_ERRORS]
+        self._requests: dict[tuple[TopicPartition, str], Requests] = {}
         needs = self._coordinator_wait, self._last_silent_member, self._unfinished_batch
         self._overlap = Overlap(self._wait, run.trace[-1].time_us, *needs)
 
@@ -495,7 +496,10 @@ class GroupWait:
         return Reason("no-member", self._group, evidence=(removal,) if removal else ()).because(absences, left)
 
     def _request_wait(self, now: Now, coordinator: Partition, client: str) -> Reason | None:
-        requests = Requests(coordinator, client, self._since_us)
+        key = coordinator.key, client
+        if key not in self._requests:
+            self._requests[key] = Requests(coordinator, client, self._since_us)
+        requests = self._requests[key]
         return requests.wait(now) or requests.delay(now)
 
     def _rebalance_wait(self, now: Now) -> Reason | None:
