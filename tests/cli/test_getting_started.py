@@ -87,6 +87,7 @@ def test_project_file_example_is_valid(run, tmp_path):
     assert "dev.yaml" in run("fencepost validate dev.yaml")
 
 
+@pytest.mark.extended
 def test_scenario_example_prints_its_loss_and_the_cure(run, tmp_path):
     (tmp_path / "crash.yaml").write_text(CRASH)
     ((command, shown),) = session(SCENARIO)

@@ -201,7 +201,7 @@ def test_preferred_election_restores_a_restarted_leader(cluster: ThreeBrokers, a
     assert [record.value for record in Confluent().read(cluster.bootstrap, partition, BEGINNING, 1)] == [b"without it"]
 
 
-@pytest.mark.extended_except("kafka-python")
+@pytest.mark.extended
 @pytest.mark.parametrize("admin", ADMINS)
 def test_config_changes_during_an_outage_apply_after_restart(cluster: ThreeBrokers, admin: Admin) -> None:
     topic = cluster.new_topic()
@@ -217,7 +217,7 @@ def test_config_changes_during_an_outage_apply_after_restart(cluster: ThreeBroke
     admin.set_configs(cluster.bootstrap_of("b1"), "BROKER", "1", {"log.retention.ms": "-1"})
 
 
-@pytest.mark.extended_except("kafka-python")
+@pytest.mark.extended
 @pytest.mark.parametrize("admin", ADMINS)
 def test_offsets_are_the_same_before_and_after_a_leader_is_killed(cluster: ThreeBrokers, admin: Admin) -> None:
     partition = TopicPartition(cluster.new_topic(), 0)

@@ -41,6 +41,7 @@ def kafka(tools: SharedJvm, cluster: ThreeBrokers) -> Guide:
     return Guide(tools, cluster)
 
 
+@pytest.mark.extended
 def test_topics_are_created_described_expanded_and_deleted(kafka: Guide) -> None:
     topic = ("--topic", kafka.cluster.new_name())
     shape = ("--partitions", "2", "--replication-factor", "3", "--config", "retention.ms=100000")
@@ -190,6 +191,7 @@ def test_kafka_3_console_tools_work(cluster: ThreeBrokers) -> None:
     assert "exampleTopic" in kafka("topics", "--describe", "--topic", "exampleTopic")
 
 
+@pytest.mark.extended
 def test_transactions_are_listed_described_and_aborted(kafka: Guide) -> None:
     topic, name = kafka.cluster.new_topic(), kafka.cluster.new_name()
     producer = Producer({"bootstrap.servers": kafka.cluster.bootstrap, "transactional.id": name})

@@ -17,7 +17,7 @@ from three_brokers import COORDINATOR_PARTITIONS, ThreeBrokers, leader_high_wate
 from fencepost.base.ids import TopicPartition
 from fencepost.server.broker.coordinator import key_hash
 
-pytestmark = [pytest.mark.live, pytest.mark.java, pytest.mark.thorough]
+pytestmark = [pytest.mark.live, pytest.mark.java, pytest.mark.extended]
 
 PROFILE = "fast"
 
@@ -50,7 +50,6 @@ def write(cluster: ThreeBrokers, topic: str, first: int) -> None:
     assert producer.flush(SOON_S) == 0
 
 
-@pytest.mark.extended_except("consumer")
 @pytest.mark.parametrize("protocol", ["classic", "consumer"])
 def test_consumer_survives_coordinator_and_leader_crashes(kafka: Tools, protocol: str) -> None:
     topic, group = kafka.cluster.new_topic(), kafka.cluster.new_name()
@@ -72,7 +71,6 @@ def test_consumer_survives_coordinator_and_leader_crashes(kafka: Tools, protocol
     assert row[row.index(topic) :][:5] == [topic, "0", str(3 * RECORDS), str(3 * RECORDS), "0"]
 
 
-@pytest.mark.extended
 def test_quotas_and_configs_set_during_an_outage_are_described_after_restart(kafka: Tools) -> None:
     topic, client = kafka.cluster.new_topic(), ("--entity-type", "clients", "--entity-name", "java")
     kafka.cluster.kill("b2")
@@ -85,7 +83,6 @@ def test_quotas_and_configs_set_during_an_outage_are_described_after_restart(kaf
     kafka("configs", *client, "--alter", "--delete-config", "consumer_byte_rate")
 
 
-@pytest.mark.extended
 def test_transactions_v2_survive_coordinator_and_leader_crashes(kafka: Tools) -> None:
     """Only the Java producer here has brokers add partitions and bump its epoch (KIP-890)."""
     count, topic, name = 30 * RECORDS, kafka.cluster.new_topic(), kafka.cluster.new_name()
@@ -116,7 +113,6 @@ def test_transactions_v2_survive_coordinator_and_leader_crashes(kafka: Tools) ->
     )
 
 
-@pytest.mark.extended
 def test_reassignment_to_a_dead_broker_completes_on_restart_unless_cancelled(kafka: Tools, tmp_path: Path) -> None:
     cluster, topic = kafka.cluster, kafka.cluster.new_topic(partitions=2)
     kept, cancelled = (TopicPartition(topic, number) for number in range(2))
@@ -156,7 +152,6 @@ def test_reassignment_to_a_dead_broker_completes_on_restart_unless_cancelled(kaf
     assert [int(line) for line in read.splitlines() if line.isdigit()] == list(range(RECORDS))
 
 
-@pytest.mark.extended
 def test_quorum_and_features_tools_work_after_active_controller_crash(kafka: Tools) -> None:
     feature = "eligible.leader.replicas.version"
 

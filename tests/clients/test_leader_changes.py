@@ -64,7 +64,7 @@ def kill_the_leader_while_writing(cluster: ThreeBrokers, writer: SteadyWriter, p
     cluster.heal()
 
 
-@pytest.mark.extended_except("kcat")
+@pytest.mark.extended
 @pytest.mark.parametrize("make_writer", AT_LEAST_ONCE_WRITERS)
 def test_no_acknowledged_record_is_lost_when_the_leader_is_killed(
     cluster: ThreeBrokers, make_writer: Callable[[str, TopicPartition], SteadyWriter]
@@ -101,7 +101,7 @@ def partition_led_by(cluster: ThreeBrokers, active_controller: bool) -> tuple[To
     return next((where, name) for where, name in leaders.items() if (name == controller) is active_controller)
 
 
-@pytest.mark.extended_except("(stop|pause)-True")
+@pytest.mark.extended_except("pause-True")
 @pytest.mark.parametrize(
     ("how", "active_controller"),
     [("kill", True), ("stop", False), ("stop", True), ("pause", True)],

@@ -112,7 +112,7 @@ def set_quota(bootstrap: str, key: str, value: float | None) -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.extended_except("confluent-kafka writes|kafka-python reads")
+@pytest.mark.extended_except("confluent-kafka writes")
 @pytest.mark.parametrize(
     ("is_throttled", "key"),
     [

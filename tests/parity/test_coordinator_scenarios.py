@@ -14,6 +14,7 @@ FILES = sorted((Path(__file__).parent / "coordinators").glob("*.yaml"))
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("^(?!.*(log-stalls|is-lowered))")
 @pytest.mark.parametrize("file", FILES, ids=lambda file: file.stem)
 def test_simulator_gives_the_verdicts_of_kafka(file: Path) -> None:
     for plan in make_all_plans(read_document(file.read_text())):

@@ -34,6 +34,7 @@ def expected_outcomes(backend: str, plan: Plan) -> dict[str, str]:
     return outcomes
 
 
+@pytest.mark.extended_except("^(?!.*consumer-protocol)")
 @pytest.mark.parametrize("file", FILES, ids=lambda file: file.stem)
 def test_outcome_depends_on_the_release(file: Path) -> None:
     old, new = (expected_outcomes("sim", plan_for(file, version)) for version in RELEASES)

@@ -119,7 +119,7 @@ def test_agreement_names_the_counts_that_are_only_within_the_tolerance():
     assert "agree with Apache Kafka" in conclusion
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_rerun_has_kafkas_placement_also_of_internal_and_added_partitions():
     def placement(done):
         events = (one.event for one in select(done.trace, PartitionMetadataApplied))
@@ -172,6 +172,7 @@ def test_rerun_copies_a_slow_handoff_unless_a_fault_may_explain_it(handoff_s, st
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("outage of (b3|group)")
 @pytest.mark.parametrize(
     ("fault", "subject"),
     [

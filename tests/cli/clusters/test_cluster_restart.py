@@ -21,6 +21,7 @@ VALUES = [f"value-{number}" for number in range(100)]
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("separate")
 @pytest.mark.parametrize("combined", [("--combined",), ()], ids=["combined", "separate"])
 def test_clean_restart_loses_nothing_and_needs_no_session_expiry(tmp_path: Path, combined: tuple[str, ...]) -> None:
     shell = QuickShell(tmp_path)

@@ -78,7 +78,7 @@ def test_positions_agree_with_the_chapters_that_lessons_state() -> None:
         assert positions == [f"{number}.{first + index}" for index in range(len(positions))]
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_report_of_a_lesson_works_in_run_and_trace(tmp_path: Path) -> None:
     taught = fencepost(tmp_path, "learn", "1.2", "--answer", "1", "--seed", "2", "--report", "kept")
     assert "Report: kept/report.html" in taught.stdout

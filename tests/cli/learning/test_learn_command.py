@@ -161,7 +161,7 @@ def at_terminal(folder: Path, typed: bytes, *arguments: str) -> tuple[int, str]:
     return run.returncode, output
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_terminal_session_accepts_numbered_choices(tmp_path: Path) -> None:
     (tmp_path / "own-lesson.yaml").write_text(OWN)
     # Input: invalid answer, prediction, Enter, invalid variant, first variant, quit.
@@ -197,7 +197,7 @@ def test_branch_is_predicted_and_repeated_without_changing_the_progress(tmp_path
     assert json.loads((tmp_path / "home" / "learned.json").read_text()) == {"one-record": True}
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_terminal_session_survives_invalid_input_and_quits_on_q(tmp_path: Path) -> None:
     code, output = at_terminal(tmp_path, b"99\ne1\n\nq\n")  # unknown lesson, exercise, next lesson, quit
     assert code == 0, output
@@ -250,7 +250,7 @@ def test_each_step_of_a_lesson_draws_the_logs_of_that_moment(tmp_path: Path) -> 
     assert "truncated" in returned and "killed" not in returned
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_lesson_and_its_variant_are_drawn_in_ascii(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PYTHONIOENCODING", "ascii")
     output = learn_in_new_process(tmp_path, "1.1", "--answer", "3", "--variant", "one-partition", "--no-report").stdout
@@ -259,7 +259,7 @@ def test_lesson_and_its_variant_are_drawn_in_ascii(tmp_path: Path, monkeypatch: 
     assert not re.search(r"\\[ux]", output)
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_lesson_that_draws_messages_saves_the_same_trace_as_run(tmp_path: Path) -> None:
     assert "RequestVote" in learn(tmp_path, "10.1", "--answer", "1", "--report", "kept").stdout
     run = [*COMMAND[:-1], "run", "10.1", "--report", "plain"]

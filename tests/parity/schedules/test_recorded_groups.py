@@ -19,7 +19,7 @@ PADDED_WITH_DOTS = "groups-replicas-by-reading"
 
 
 @pytest.mark.thorough
-@pytest.mark.extended_except("by-reading")
+@pytest.mark.extended_except("groups-(lost-offsets-|shares-)?by-reading")
 @pytest.mark.parametrize("name", fixtures.recorded_names(fixtures.WITH_GROUPS))
 def test_groups_process_the_same_records_as_on_kafka(name, monkeypatch):
     if name == PADDED_WITH_DOTS:

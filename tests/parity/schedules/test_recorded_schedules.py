@@ -122,6 +122,7 @@ def test_order_in_which_kafka_fences_two_brokers_changes_no_verdict():
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("only Kafka has")
 @pytest.mark.parametrize(
     ("patch", "expected"),
     [

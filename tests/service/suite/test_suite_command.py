@@ -118,15 +118,14 @@ def test_background_commit_ahead_of_a_database_write_is_caught(shell, tmp_path):
     assert causes(done, "sigkill-after-commit") == {("lost", "commit-before-write")}
 
 
+@pytest.mark.extended_except("exit 3")
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
         ("-- ./missing", "Cannot execute './missing'"),
         ("-- sh -c 'echo no config; exit 3'", "status 3 before it connected. The end of its log:\n  | no config"),
         ("--start-timeout 1s -- sleep 600", "did not connect"),
-        pytest.param(
-            "-- sh -c 'echo trying kafka:9092; sleep 600'", "its log names kafka:9092", marks=pytest.mark.extended
-        ),
+        ("-- sh -c 'echo trying kafka:9092; sleep 600'", "its log names kafka:9092"),
     ],
 )
 def test_a_program_that_does_not_start_gets_a_specific_error(fencepost_test, arguments, message):

@@ -185,6 +185,7 @@ def test_broker_with_scram_users_becomes_ready_after_its_controller_has_moved(pr
         project.wait_for_brokers(0, 1, login=login("ann", "hush", "SCRAM-SHA-256"))
 
 
+@pytest.mark.extended
 def test_brokers_that_name_zookeeper_restart_each_after_the_previous_is_healthy(project, monkeypatch):
     nodes = range(3)
 
