@@ -30,7 +30,7 @@ def exercise_of(number):
 
 
 @pytest.mark.thorough
-@pytest.mark.extended_except("each-order-once|keep-every-price")
+@pytest.mark.extended_except("keep-every-price")
 @pytest.mark.parametrize("path", EXERCISES, ids=lambda path: path.stem)
 def test_exercise_is_solved_only_by_its_solution(path):
     document, exercise = exercise_of(EXERCISES.index(path) + 1)

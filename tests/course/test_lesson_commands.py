@@ -47,7 +47,7 @@ def shell(command: str, folder: Path) -> str:
     return done.stdout
 
 
-@pytest.mark.extended_except("keys-and-ordering|replication-factor")
+@pytest.mark.extended_except("replication-factor")
 @pytest.mark.parametrize("name", EXPECTED_OUTPUT)
 def test_the_commands_of_a_lesson_work(name: str, tmp_path: Path) -> None:
     up, *commands, down = commands_of(name)

@@ -94,7 +94,7 @@ def test_basic_terms_are_defined_only_if_the_query_is_about_them():
     assert defined("What is the difference between a leader and a follower?") == ["Leader", "Follower"]
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_every_name_in_the_glossary_finds_its_term_and_lesson():
     for term in TERMS:
         for spelling in term.spellings:
@@ -114,7 +114,7 @@ def test_errors_are_found_by_the_names_that_librdkafka_gives_them():
             assert hasattr(KafkaError, name) and defined(name) == [error]
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_every_error_of_a_run_is_explained_and_leads_to_that_run():
     stored = json.loads(RUN_ERRORS.read_text())
     assert sorted(stored) == sorted(page.name for page in course_index().pages if page.kind != "question")
@@ -158,7 +158,7 @@ def test_unknown_words_and_mistyped_lessons_are_usage_errors(words):
     assert run_learn(words).exception.exit_code == USAGE
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_browser_and_terminal_give_the_same_answers(node):  # noqa: F811
     index = course_index()
     queries = [

@@ -71,6 +71,7 @@ def open_removal(page, topic, verb):
     click(page, f"{verb} the topic…")
 
 
+@pytest.mark.extended
 def test_views_follow_a_group_and_the_saved_scenario_repeats_what_was_done(page, cluster, tmp_path):
     dialog, headline, stage = page.locator("dialog"), page.locator("#headline"), page.locator("#stage")
     page.goto(f"{cluster[1]}#topic={_LONG}")
@@ -147,6 +148,7 @@ def test_views_follow_a_group_and_the_saved_scenario_repeats_what_was_done(page,
     assert (saved["clients"]["billing"]["consume"], saved["clients"][isolated]["consume"]) == (_LONG, "refunds")
 
 
+@pytest.mark.extended
 def test_address_keeps_the_tab_and_a_search_that_follows_deletions(page, cluster):
     config, url = cluster
     rows = page.locator(".messages tbody tr")
@@ -293,6 +295,7 @@ def test_second_cluster_is_followed_through_a_restart_and_has_no_schemas(page, s
     expect(page.get_by_label("Selected record")).to_contain_text("Text, 8 bytes")
 
 
+@pytest.mark.extended
 def test_change_that_timed_out_is_unknown_until_the_cluster_shows_it(page, start_plain, plain_url):
     notices = page.locator(".notices")
     start_plain("--port=0", "--topic=orders")

@@ -51,6 +51,7 @@ def ticks(page):
     return page.locator("#goals [aria-label='Reached:']").count()
 
 
+@pytest.mark.extended
 def test_different_keys_are_ticked_once_they_are_stored(page, visit):
     visit("playground=mission&scenario=spread-keys#t=3.5")
     act(page, "keys p1 2")
@@ -117,6 +118,7 @@ def contains(outer, inner):
     return all(0 <= inner[start] - outer[start] <= outer[size] - inner[size] for start, size in sides)
 
 
+@pytest.mark.extended
 def test_marker_covers_nothing_on_a_phone(page, visit):
     page.set_viewport_size({"width": 375, "height": 667})
     visit("scenario=topics-and-offsets&predict=1")
@@ -127,6 +129,7 @@ def test_marker_covers_nothing_on_a_phone(page, visit):
         advance(page)
 
 
+@pytest.mark.extended
 def test_wrong_answer_opens_where_its_check_fails(page, visit):
     visit("scenario=keep-writing&predict=1")
     page.locator("#answer textarea").fill("min.insync.replicas=3")
@@ -162,6 +165,7 @@ def test_home_page_counts_the_missions_and_leads_to_the_next(page, visit):
     )
 
 
+@pytest.mark.extended
 def test_solved_exercise_reopens_with_its_run_and_verdict(page, visit):
     save_answer("exercises", "keep-writing", {CONFIG: "min.insync.replicas=2"}, is_solved=True)
     before = load_progress()

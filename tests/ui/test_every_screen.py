@@ -73,6 +73,7 @@ def tour(page, url, home):
     return Tour(page, url, home)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("html", "problems"),
     [

@@ -90,6 +90,7 @@ def answer(user: Experimenter, home: Path) -> str:
     return rows
 
 
+@pytest.mark.extended
 def test_question_what_each_acks_loses_in_a_crash(user: Experimenter, home: Path) -> None:
     user.add_fault("the followers", "Slow")
     user.add_fault("the leader", "Kill")
@@ -220,6 +221,7 @@ def test_large_sweep_waits_for_run_and_keeps_its_rows_when_cancelled(page: Page,
     expect(page.locator("#headline")).to_contain_text(re.compile(r"^After \d+ of 10,000 runs: "))
 
 
+@pytest.mark.extended
 def test_range_in_a_field_finds_and_marks_its_threshold(page: Page, url: str, home: Path) -> None:
     user = opened(page, f"{url}&{Source(text=LINGERING.partition('expect:')[0]).query}")
     user.enter("Producer shop: linger.ms", "100..400")
@@ -313,6 +315,7 @@ def test_incidents_have_a_list_and_the_misplaced_record_is_marked(page: Page, ur
     expect(page.locator(".incident-panels .cell.danger")).to_have_count(1)
 
 
+@pytest.mark.extended
 def test_saved_sweep_opens_from_home_with_its_experiment(page: Page, url: str, home: Path) -> None:
     rows = csv_of_command("fencepost run own.yaml --seed 4 --set p2/rate=9/s --vary p1/acks=1,all", home)
     name = f"own: {max(home.glob('runs/own/*')).name}"

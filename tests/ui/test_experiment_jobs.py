@@ -175,6 +175,7 @@ def test_mistake_in_a_check_is_found_before_the_run(condition: str, problem: str
     assert form["problems"][0]["text"].endswith(problem)
 
 
+@pytest.mark.extended
 def test_offered_checks_omit_the_startup_and_new_faults_follow_it() -> None:
     form = form_after("scenario=starter&set=duration=12s&set=rate=5/s&set=billing/instances=3")
     form = form_after(form["query"], *({"check": offer["check"]} for offer in form["checks"]))

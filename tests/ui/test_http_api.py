@@ -142,6 +142,7 @@ def test_reported_processing_decides_the_check(api, environment, reported, statu
     assert (row["processed"], row["skipped"]) == (len(reported), 3 - len(reported))
 
 
+@pytest.mark.extended
 def test_curl_example_passes(environment) -> None:
     assert '"verdict":"as-expected"' in run(environment, "bash", "-ec", EXAMPLES["bash"])
 

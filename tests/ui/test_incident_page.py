@@ -87,6 +87,7 @@ def test_saved_runs_start_with_the_symptom(page, url, home, name, picture):
         expect(page.get_by_role("img", name=picture).first).to_be_visible()
 
 
+@pytest.mark.extended
 def test_site_without_a_simulator_draws_the_recorded_fix(page, home):
     command = [sys.executable, "-m", "fencepost", "export", "site", "chart.yaml", "--only", "none", "--jobs", "1"]
     subprocess.run(command, cwd=home, check=True)

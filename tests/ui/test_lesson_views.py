@@ -52,6 +52,7 @@ def labels(page):
     return page.locator("#stage text").all_text_contents()
 
 
+@pytest.mark.extended
 def test_json_is_drawn_as_text_and_avro_as_bytes(open_lesson):
     page = open_lesson("serialization", 1)
     expect(page.locator("#stored code")).to_have_text(
@@ -68,6 +69,7 @@ def test_producer_is_linked_to_the_stale_leader_that_it_can_reach(open_lesson):
     assert sorted(links) == ["b1 -> b2", "b3 -> b2", "p-cut -> b1", "p-main -> b2"]
 
 
+@pytest.mark.extended
 def test_broker_without_power_has_no_page_cache(open_lesson):
     page = open_lesson("last-replica-standing", 2)
     assert [label.partition(" ")[2] for label in labels(page) if label.endswith(("cache", "may be lost"))] == [
@@ -77,6 +79,7 @@ def test_broker_without_power_has_no_page_cache(open_lesson):
     ]
 
 
+@pytest.mark.extended
 def test_details_appear_as_the_lesson_introduces_them(open_lesson):
     page = open_lesson("leader-crash", 0)
     stage = page.locator("#stage")
@@ -118,6 +121,7 @@ def test_response_with_only_a_high_watermark_is_not_drawn_as_records(open_lesson
     expect(page.locator("#stage .message.plain[data-target='b1 -> b3']")).to_have_count(1)
 
 
+@pytest.mark.extended
 def test_headline_reports_fencing(open_lesson):
     page = open_lesson("zombie-producer", 1)
     expect(page.locator("#headline")).not_to_contain_text("fenced")
@@ -139,6 +143,7 @@ def test_both_consumers_are_drawn_when_they_share_an_isolation_level(open_lesson
     expect(changed).not_to_contain_text("what a consumer would get")
 
 
+@pytest.mark.extended
 def test_delayed_request_is_drawn_until_it_opens_a_hanging_transaction(open_lesson):
     page = open_lesson("hanging-transaction", 1)
     expect(page.locator("#stage")).to_contain_text("request delayed for")
@@ -147,6 +152,7 @@ def test_delayed_request_is_drawn_until_it_opens_a_hanging_transaction(open_less
     expect(page.locator("#stage")).not_to_contain_text("request delayed")
 
 
+@pytest.mark.extended
 def test_compaction_ends_at_the_active_segment(open_lesson):
     page = open_lesson("compaction", 1)
     assert {"segment", "active segment"} <= set(labels(page))
@@ -190,6 +196,7 @@ def test_comparison_has_one_legend_and_no_overlapping_labels(open_lesson):
     assert illegible(page) == []
 
 
+@pytest.mark.extended
 def test_isr_is_drawn_beside_the_majority_with_both_waits(open_lesson):
     page = open_lesson("isr-or-majority", 3)
     expect(page.locator("#stage")).to_contain_text("The whole ISR: 3 of 3")

@@ -506,7 +506,7 @@ def test_an_exercise_is_shown_without_its_solution(page: Page, address: str, tmp
         expect(page.locator("#grade")).to_contain_text(grade)
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_dropping_a_clicked_message_creates_a_what_if_run(page: Page, address: str, tmp_path: Path) -> None:
     visit(page, f"{address}#t=0")
     page.evaluate("""() => {
@@ -581,7 +581,7 @@ def test_markup_in_client_supplied_names_stays_text(page: Page, tmp_path: Path) 
     assert page.title() != "taken"
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_a_report_plays_its_run_without_a_server(page: Page, tmp_path: Path) -> None:
     (tmp_path / "loses.yaml").write_text(LOSES)
     assert run_in_process("run", "loses.yaml", "--report", "kept", directory=tmp_path).returncode == 0
@@ -651,7 +651,7 @@ def test_running_cluster_can_be_broken_and_healed_from_the_page(
     assert run_in_process("run", "by-hand.yaml", "--no-report", directory=tmp_path).returncode == 0
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_live_view_shows_external_clients_records_and_lag(
     page: Page, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -63,7 +63,7 @@ def test_mission_is_solved_from_its_hints(name):
 
 
 @pytest.mark.thorough
-@pytest.mark.extended_except("survive-a-crash|lose-an-order")
+@pytest.mark.extended_except("survive-a-crash")
 @pytest.mark.parametrize("name", MISSIONS)
 def test_mission_is_solved_after_killing_b1_and_its_answer_passes_grading(name):
     page, _ = follow_hints(name, "kill b1")
@@ -72,7 +72,7 @@ def test_mission_is_solved_after_killing_b1_and_its_answer_passes_grading(name):
 
 
 @pytest.mark.thorough
-@pytest.mark.extended_except("spread-keys|charge-twice|lose-an-order|overwrite-an-entry")
+@pytest.mark.extended_except("lose-an-order|overwrite-an-entry")
 @pytest.mark.parametrize("name", MISSIONS)
 def test_mission_is_solved_by_its_solution_and_not_by_wrong_answers_or_doing_nothing(name):
     document, exercise = exercise_of(name)
@@ -85,6 +85,7 @@ def test_mission_is_solved_by_its_solution_and_not_by_wrong_answers_or_doing_not
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("survive-a-crash|lose-no-order|stop-all-writes")
 @pytest.mark.parametrize(
     ("name", "detour", "way_out"),
     [
@@ -100,7 +101,7 @@ def test_detour_does_not_solve_a_mission_and_the_first_hint_leads_out_of_it(name
     assert hints[0]["action"] == way_out.split()
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_hints_let_the_cluster_recover_before_they_break_the_quorum_again():
     _, hints = follow_hints("lose-the-quorum", "kill c3", "kill b1", "kill c2", "start b1", gap_s=6)
     assert [hint["action"][0] for hint in hints if hint["action"]] == ["start", "kill", "kill"]

@@ -72,6 +72,7 @@ def test_count_of_lost_records_leads_to_the_first_one(page, url):
     expect(page.locator("#stage")).to_contain_text("Acknowledged, then lost")
 
 
+@pytest.mark.extended
 def test_picture_follows_a_kill_after_a_loss(page, url):
     loss = (1, "acks.p1.1"), (3, "split.b1.p1"), (13, "heal.split-2")
     open_paused(page, url, 19.1, *loss, (18, "kill.b3"))

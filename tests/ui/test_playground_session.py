@@ -74,7 +74,7 @@ def test_link_replays_every_kind_of_action_exactly():
     assert "orders-2" in page.state["partitions"] and page.state["client/p3/sent"] > 0
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_scenario_has_the_trace_of_the_interactive_run():
     experiment, events = experiment_of(EVERYTHING), []
     with closing(SteppedRun(experiment, events.append)) as run:
@@ -102,7 +102,7 @@ def test_saved_scenario_expects_the_loss_that_the_page_showed():
     assert page.lost() > 5 and f"lost == {page.lost()}" in scenario
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_saved_scenario_passes_with_actions_that_had_no_effect():
     actions = [(0.5, "kill b3"), (0.6, "kill b3"), (0.7, "start b2"), (0.8, "resume b1")]
     scenario = saved_scenario(experiment_of(actions), SECOND)

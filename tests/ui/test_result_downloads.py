@@ -63,6 +63,7 @@ def test_incident_has_both_curves(page, url, home, tmp_path):
     expect(page.locator(".symptom")).to_have_count(2)
 
 
+@pytest.mark.extended
 def test_comparison_has_both_runs_under_their_names(page, url, tmp_path):
     page.goto(f"{url}&{COMPARISON}")
     page.wait_for_selector("#results .amount")

@@ -123,6 +123,7 @@ def test_link_to_a_time_opens_there(visit, fragment, view):
     expect(page.get_by_role("group", name=f"{view} view")).to_be_visible()
 
 
+@pytest.mark.extended
 def test_rows_and_points_of_a_sweep_open_their_runs(visit):
     page = visit("run=runs/demo/sweep")
     selected = page.locator("#selected-run")
@@ -200,7 +201,7 @@ def test_values_of_a_sweep_stay_text(visit):
     assert page.locator("img").count() == 0
 
 
-@pytest.mark.extended_except("incident|fails")
+@pytest.mark.extended_except("fails")
 @pytest.mark.skipif(not AXE.exists(), reason="tests/frontend/install installs axe-core")
 @pytest.mark.parametrize("folder", ["poison", "incident", "fails", "runs/demo/sweep"])
 def test_axe_finds_nothing_and_a_phone_needs_no_sideways_scrolling(visit, folder):
@@ -218,6 +219,7 @@ def without_summaries(folder, copy):
     return shutil.copytree(folder, copy / "saved", ignore=shutil.ignore_patterns(SUMMARY_FILE))
 
 
+@pytest.mark.extended_except("incident|fails")
 @pytest.mark.parametrize("folder", ["poison", "incident", "fails"])
 def test_run_without_a_summary_gets_the_same_one(here, tmp_path, folder):
     restored = saved_summary(without_summaries(here / folder, tmp_path))

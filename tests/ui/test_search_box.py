@@ -27,6 +27,7 @@ lesson:
 """
 
 
+@pytest.mark.extended
 def test_home_screen_finds_an_error_and_links_to_incidents(page, url):
     page.goto(f"{url}&search=NotEnoughReplicasException")
     assert "min.insync.replicas" in page.locator(".found .card").inner_text()

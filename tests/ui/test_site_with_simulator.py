@@ -140,7 +140,7 @@ def test_recorded_run_plays_while_the_simulator_loads_and_after_it_fails(page, u
         expect(other.get_by_role("button", name="Watch from just before")).to_be_visible()
 
 
-@pytest.mark.extended_except("fallbacks|demo")
+@pytest.mark.extended_except("fallbacks")
 @pytest.mark.parametrize("name", ["fallbacks", "demo", "each-order-once"])
 def test_seed_gives_the_same_trace_hash_as_on_cpython(page, name):
     text = FALLBACKS if name == "fallbacks" else known_scenario(name).path.read_text()
@@ -197,6 +197,7 @@ def test_job_without_progress_times_out_and_its_worker_is_ended(page):
     page.wait_for_function("window.isTerminated")
 
 
+@pytest.mark.extended
 def test_playground_decodes_messages_in_the_browser(page, url):
     page.goto(f"{url}?playground=new#t=2&view=sequence")
     page.get_by_role("button", name="Fetch offset").first.click(timeout=240_000)

@@ -27,7 +27,7 @@ def cases(answers):
 
 
 @pytest.mark.thorough
-@pytest.mark.extended_except("hesitates|raft-vote-paper|previous-term")
+@pytest.mark.extended_except("hesitates|raft-vote-paper")
 @pytest.mark.parametrize(("name", "answer"), cases(CORRECT))
 @pytest.mark.parametrize("random_runs", [1, pytest.param(3, marks=pytest.mark.soak)])
 def test_correct_rule_passes(name, answer, random_runs):
@@ -37,13 +37,14 @@ def test_correct_rule_passes(name, answer, random_runs):
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("^(?!.*counts-up)")
 @pytest.mark.parametrize(("name", "answer"), cases(CORRECT))
 def test_correct_rule_passes_the_direct_calls(name, answer):
     outcome = next(grade(only(find_assignment(name)), source_of(name, CORRECT[name][answer])))
     assert (outcome.title, outcome.verdict) == (SAFETY_TITLE, "passed")
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_unusual_correct_rules_pass_together():
     source = all_rules(
         high_watermark=CORRECT["high-watermark"]["commits-what-all-have"],
@@ -55,6 +56,7 @@ def test_unusual_correct_rules_pass_together():
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("^(?!.*(counts-joining|exactly-at|unknown-epoch-to))")
 @pytest.mark.parametrize(("name", "answer"), cases(WRONG))
 @pytest.mark.parametrize("schedules", ["decisive", pytest.param("all", marks=pytest.mark.extended)])
 def test_wrong_rule_fails_at_its_decisive_call(name, answer, schedules):
@@ -90,7 +92,7 @@ def test_one_wrong_rule_among_four_is_blamed():
     assert (failed.diagnosis.kind, failed.diagnosis.call.rule) == ("loss", TRUNCATE)
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_loss_is_traced_to_the_call_that_committed_the_records():
     source = source_of("high-watermark", WRONG["high-watermark"]["ignores-joining"][0])
     diagnosis = outcomes(only(WATERMARK, "growing-isr"), source)[-1].diagnosis
