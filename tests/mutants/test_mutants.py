@@ -42,6 +42,7 @@ def test_mutant_is_caught_and_its_schedule_passes_without_it(
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("busy-quorum|stale-proposal|two-leader-crashes")
 @pytest.mark.parametrize("schedule", sorted({one.schedule for one in MUTANTS} - {one.schedule for one in MAIN_MUTANTS}))
 def test_schedule_of_a_further_mutant_passes_on_correct_brokers(schedule: str) -> None:
     (seed,) = {mutant.first_seed for mutant in FURTHER_MUTANTS if mutant.schedule == schedule}
@@ -54,6 +55,7 @@ def test_every_check_has_a_main_mutant() -> None:
 
 
 @pytest.mark.thorough
+@pytest.mark.extended
 def test_explore_finds_node_that_keeps_a_dead_connection() -> None:
     with pytest.MonkeyPatch.context() as patch:
         keep_a_dead_connection(patch)

@@ -36,6 +36,7 @@ def test_claims_of_example_lesson_hold() -> None:
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except(r"\[(?!replace-a-disk|slow-restart)")
 @pytest.mark.parametrize(
     "text", blocks("operations.md", "yaml", "Planned work"), ids=lambda text: read_document(text)["name"]
 )

@@ -65,7 +65,7 @@ def run_of(story: str, cluster: str = CLUSTER):
     return run_in_simulation(make_plan(read_document(cluster + story)), 1, "")
 
 
-@pytest.mark.extended_except(r"\[(?!needs_a_disabled)")
+@pytest.mark.extended_except(r"\[(?!needs_a_disabled|awaits_an_epoch)")
 @pytest.mark.parametrize("pattern", PATTERNS)
 def test_known_pattern_is_exempt(pattern) -> None:
     run = run_of(STORIES[pattern])
@@ -103,6 +103,7 @@ def test_partition_whose_elr_was_dropped_while_it_was_offline_is_exempt() -> Non
     assert exempting_known_patterns(run).verdict == "as-expected"  # although its records cannot be read back
 
 
+@pytest.mark.extended
 def test_disabling_elr_exempts_nothing_if_the_partition_got_a_leader(monkeypatch) -> None:
     never_finish_loading(monkeypatch)
     assert exempting_known_patterns(run_of("", ELR_DISABLED)).verdict == "different"
@@ -168,6 +169,7 @@ def test_loss_is_exempt_only_if_the_eligible_replica_was_stopped_during_startup(
     assert exempting_known_patterns(run).verdict == verdict
 
 
+@pytest.mark.extended
 def test_copier_whose_commit_cannot_be_completed_at_transaction_version_0_is_exempt() -> None:
     story = """
 clients: {p1: {produce: orders, rate: 4/s}, stuck: {transact: orders, to: copies, starts: 1s}}

@@ -11,7 +11,7 @@ from fencepost.server.raft import storage
 pytestmark = pytest.mark.thorough
 
 
-@pytest.mark.extended_except(r"\[(?!wipe/)")  # disk-lie has the same finding
+@pytest.mark.extended_except(r"\[(?!wipe/|wipe-unseen/controllers)")
 @pytest.mark.parametrize(
     ("name", "finding"),
     [

@@ -29,12 +29,14 @@ def try_without_overtime(seed: int) -> Trial:
     return try_scenario(scenario_of(seed) | {"overtime": False}, seed)
 
 
+@pytest.mark.extended_except(r"\[(?![2346]\])")
 @pytest.mark.parametrize("seed", [*SEEDS[:8], *(pytest.param(seed, marks=pytest.mark.soak) for seed in SEEDS[8:40])])
 def test_seed_passes(seed: int) -> None:
     trial = try_seed(seed)
     assert trial.failure is None, trial.text
 
 
+@pytest.mark.extended
 def test_each_setting_and_step_is_in_some_seeds_only() -> None:
     texts = [str(make_plan(scenario_of(seed)).document) for seed in SEEDS[:100]]
     settings = ("flush.ms", "segment.bytes", "compact", "retention.bytes", "log.dirs", "1ms", "combined", SAFEGUARDS)
@@ -93,6 +95,7 @@ def test_transactions_are_checked_on_a_compacted_topic() -> None:
     assert {"transactions-atomic", "aborted-never-read", "no-stuck-lso"} <= {one["id"] for one in document["expect"]}
 
 
+@pytest.mark.extended
 def test_search_continues_after_a_failure_and_saves_it_for_an_exact_replay(tmp_path, monkeypatch, capsys) -> None:
     monkeypatch.chdir(tmp_path)
     commit_what_the_leader_has(monkeypatch)
@@ -116,6 +119,7 @@ def test_unreached_lists_only_functions_that_did_not_run(tmp_path, monkeypatch, 
 
 
 @pytest.mark.soak_except("26079")
+@pytest.mark.extended
 @pytest.mark.parametrize("seed", [26079, 26089])
 def test_accepted_commit_is_not_taken_for_a_rejected_one_of_the_same_offset(seed: int, monkeypatch) -> None:
     monkeypatch.setattr("tests.search.settings.WITH_OTHER_RELEASE", 0)  # these seeds have that commit on the default
@@ -123,6 +127,7 @@ def test_accepted_commit_is_not_taken_for_a_rejected_one_of_the_same_offset(seed
     assert trial.failure is None, trial.text
 
 
+@pytest.mark.extended_except(r"\[(?!follower's high)")
 @pytest.mark.parametrize(
     "seed",
     [
@@ -146,6 +151,7 @@ def test_search_finds_a_coordinator_that_accepts_a_replaced_copier() -> None:
     assert try_without_overtime(found.seed).failure is None
 
 
+@pytest.mark.extended
 def test_search_finds_a_reassignment_that_completes_early(monkeypatch) -> None:
     complete_a_reassignment_early(monkeypatch)
     trials = (try_seed(seed) for seed in SEEDS[:40] if any("reassign" in step for step in scenario_of(seed)["steps"]))

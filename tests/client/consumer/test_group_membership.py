@@ -50,6 +50,7 @@ async def test_only_an_eager_member_revokes_the_partitions_that_it_keeps(sim, pr
 @pytest.mark.thorough
 @each_protocol
 @simulated()
+@pytest.mark.extended_except(r"\[(?!seed1-cooperative)")
 async def test_member_that_polls_too_late_cannot_commit_and_loses_its_partitions(sim, protocol):
     await produce(sim, 3)
     other = Member(sim, "w2", **protocol, auto_offset_reset="latest", enable_auto_commit=False)
@@ -93,6 +94,7 @@ def test_member_acknowledges_partitions_that_were_granted_and_taken_back_between
 @pytest.mark.thorough
 @each_protocol
 @simulated()
+@pytest.mark.extended_except(r"\[(?!seed1-cooperative)")
 async def test_static_member_restarts_without_disturbing_the_others(sim, protocol):
     first, second = await two_members(sim, *({**protocol, "group_instance_id": name} for name in "ab"))
     await asyncio.sleep(1)
@@ -124,6 +126,7 @@ async def test_duplicate_instance_id_fails_one_of_the_members(sim, protocol, err
 @pytest.mark.thorough
 @each_protocol
 @simulated()
+@pytest.mark.extended_except(r"\[(?!seed1-cooperative)")
 async def test_commit_outlasts_a_coordinator_crash_and_the_next_member_resumes_there(sim, protocol):
     await produce(sim, 6)
     configs = {"group_id": "g", "enable_auto_commit": False, "max_poll_records": 4, **protocol}
@@ -143,6 +146,7 @@ async def test_commit_outlasts_a_coordinator_crash_and_the_next_member_resumes_t
 @pytest.mark.thorough
 @each_protocol
 @simulated()
+@pytest.mark.extended_except(r"\[(?!seed1-cooperative)")
 async def test_new_partitions_are_assigned(sim, protocol):
     member = Member(sim, "w1", **protocol, metadata_max_age_ms=1_000)
     await until(lambda: member.owned)

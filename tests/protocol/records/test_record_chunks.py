@@ -34,6 +34,7 @@ KINDS = {
 
 @pytest.mark.thorough
 @CODECS
+@pytest.mark.extended_except(r"\[(?!many small records-(GZIP|LZ4|ZSTD))")
 @pytest.mark.parametrize("kind", KINDS)
 def test_chunks_end_at_record_boundaries_and_cover_all_records(codec: Compression, kind: str) -> None:
     records = KINDS[kind]

@@ -94,6 +94,7 @@ def test_produce_request_encoded_by_kio_is_decoded(version: int) -> None:
 
 
 @pytest.mark.thorough_except(r"\[13\]")
+@pytest.mark.extended_except(r"\[(?!(6|8|10|14|16)\])")
 @pytest.mark.parametrize("version", range(4, 19))
 def test_fetch_request_encoded_by_kio_is_decoded(version: int) -> None:
     message_class = load_request_schema(FETCH, version)

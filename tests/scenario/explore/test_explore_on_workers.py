@@ -83,6 +83,7 @@ def test_seeds_of_killed_worker_run_on_remaining_worker(scheduler: str, tmp_path
     assert hashes(here.splitlines()) == {seed: found[seed] for seed in (1, 2)}, told
 
 
+@pytest.mark.extended
 def test_scheduler_without_workers_is_rejected(scheduler: str, tmp_path: Path) -> None:
     _, told = explore(tmp_path, "--scheduler", scheduler).communicate(timeout=60)
     assert f"The scheduler at {scheduler} has no workers." in told

@@ -141,6 +141,7 @@ steps:
 
 
 @pytest.mark.thorough
+@pytest.mark.extended
 def test_duplicates_that_kafka_has_after_a_restart_are_no_failure():
     document = read_document(RESTART_WITH_BATCHES_IN_FLIGHT)
     trial = try_document({**document, "expect": explored(document, 1)["expect"]}, 1, "", is_hashing=False)

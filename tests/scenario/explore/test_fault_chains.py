@@ -92,6 +92,7 @@ def test_shrinking_removes_a_step_that_others_follow() -> None:
 
 
 @pytest.mark.thorough
+@pytest.mark.extended
 @pytest.mark.parametrize("seeds", [range(2), pytest.param(range(2, 8), marks=pytest.mark.soak)], ids=str)
 def test_every_bundled_cluster_gets_valid_schedules(seeds: range) -> None:
     for path in sorted([*BUNDLED.glob("*.yaml"), *BUNDLED.glob("lessons/*.yaml"), *BUNDLED.glob("incidents/*.yaml")]):

@@ -37,6 +37,7 @@ def test_run_that_loses_data_has_no_other_unclean_shutdown_and_keeps_elr():
 
 
 @pytest.mark.thorough
+@pytest.mark.extended
 def test_explored_runs_pass_and_reach_recoveries_kills_and_feature_changes():
     seen = set()
     for document in schedules("rolling-upgrade", 10):

@@ -99,6 +99,7 @@ def test_web_ui_override_and_lesson_read_no_project_file(project):
 
 
 @pytest.mark.thorough
+@pytest.mark.extended
 def test_python_reads_the_project_file_of_a_mapping_from_the_current_directory(project, monkeypatch):
     monkeypatch.chdir(project)
     run = fencepost.run({"lab": "v2", "name": "x", "duration": "1s", "cluster": {"from": "dev.yaml"}})
@@ -121,6 +122,7 @@ def test_moved_run_replays_without_the_project(project, tmp_path):
 
 
 @pytest.mark.thorough
+@pytest.mark.extended
 def test_moved_failure_of_explore_runs_without_the_project(project, tmp_path, monkeypatch):
     monkeypatch.chdir(project)
     trial = SimpleNamespace(seed=1, failure=Failure(("no-lost-acks",)), trace_hash="")

@@ -112,6 +112,7 @@ CONSUMERS = [
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except(r"\[(?!group: g, )")
 @pytest.mark.parametrize("keys", CONSUMERS)
 def test_consumer_reads_each_of_its_topics(keys):
     reader = f"clients/reader={{consume: [orders, refunds], {keys}}}"

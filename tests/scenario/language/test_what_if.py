@@ -35,6 +35,7 @@ def test_goals_must_hold_and_symptoms_need_not(name, variant, expected):
         assert {check.id: check.expected for check in checks} == expected
 
 
+@pytest.mark.extended_except(r"\[(?!group-without-read)")
 @pytest.mark.parametrize(
     ("name", "change", "verdict"),
     [

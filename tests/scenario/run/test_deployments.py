@@ -145,6 +145,7 @@ def test_list_gives_a_rolling_restart_the_order_of_a_stateful_set():
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("static")
 @pytest.mark.parametrize("overrides", [(), ("group.instance.id=pod",)], ids=["dynamic", "static"])
 def test_backoff_doubles_up_to_its_limit_and_explains_the_wait(overrides):
     backoff = "restart-backoff: 2s, restart-backoff-max: 5s"
@@ -164,6 +165,7 @@ def test_end_of_the_run_does_not_wait_for_a_backoff():
 
 
 @pytest.mark.thorough
+@pytest.mark.extended
 def test_restarts_after_the_final_healing_are_not_said_to_back_off():
     clients = f"shop: {{{SHOP}, poison: [1]}}, w: {{{WORKER}, commit: after, restart-backoff: 5m}}"
     run = run_of(clients=clients, overrides=("duration=15s", "overtime=false"))

@@ -44,6 +44,7 @@ def within(seconds, condition, of="fault"):
     return f"eventually: {condition}, within: {seconds}s, of: {of}"
 
 
+@pytest.mark.extended_except(r"\[(?!15-)")
 @pytest.mark.parametrize("fault", ["kill: b2", "pause: b2", "isolate: b2", "partition: [[b2], [rest]]"])
 @pytest.mark.parametrize("duration_s", [6, 15])
 def test_follower_that_stays_away_is_not_in_sync(fault, duration_s):

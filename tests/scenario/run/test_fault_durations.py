@@ -158,6 +158,7 @@ def test_fault_on_real_processes_outlasts_the_duration():
     assert result.verdict == "as-expected"
 
 
+@pytest.mark.extended
 def test_latency_of_a_run_without_an_acknowledgement_is_empty():
     document = scenario("kill: b1") | {"clients": {"shop": {"produce": "orders", "starts": "2s", "count": 1}}}
     document["clients"]["shop"]["config"] = {"max.block.ms": 500, "delivery.timeout.ms": 600, "request.timeout.ms": 500}

@@ -52,6 +52,7 @@ def test_invalid_group_config_step_is_rejected(change, problem):
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except(r"\[(?!aiokafka)")
 @pytest.mark.parametrize("library", ["java", "aiokafka"])
 def test_late_copier_that_resets_to_latest_misses_earlier_records(library):
     result = run(f"""

@@ -36,6 +36,7 @@ SEEDS = [1, 2, *(pytest.param(seed, marks=pytest.mark.soak) for seed in range(3,
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except(r"\[(?!2\])")
 @pytest.mark.parametrize("seed", SEEDS)
 def test_no_check_fails_in_a_scenario_without_faults(seed):
     checks = [f"finally: {name}" for name in INVARIANTS] + [f"always: '{one}'" for one in CONDITIONS]

@@ -75,6 +75,7 @@ LONG_REBALANCES = {
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except(r"\[(?!long-session)")
 @pytest.mark.parametrize("cause", LONG_REBALANCES)
 def test_long_rebalance_is_no_stall(cause):
     result = run_in_simulation(make_plan(read_document(GROUP.format(**LONG_REBALANCES[cause]))), 1, "").result

@@ -32,6 +32,7 @@ PATHS = {**os.environ, "PYTHONPATH": str(Path(__file__).resolve().parents[3] / "
 SOON_S = 60.0  # generous, because the machine may be busy
 
 
+@pytest.mark.extended_except("15")
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_interrupted_run_stops_all_processes_and_exits_130(tmp_path: Path, number: signal.Signals) -> None:
     scenario = tmp_path / "broken.yaml"
@@ -58,6 +59,7 @@ def test_interrupted_run_stops_all_processes_and_exits_130(tmp_path: Path, numbe
     assert str(scratch) not in listed
 
 
+@pytest.mark.extended
 def test_interrupted_exploration_resumes_at_next_seed(tmp_path: Path) -> None:
     scenario = tmp_path / "short.yaml"
     scenario.write_text(BROKEN.replace("120s", "4s"))

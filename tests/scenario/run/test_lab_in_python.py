@@ -158,6 +158,7 @@ def test_unknown_backend_is_rejected() -> None:
 
 
 @pytest.mark.thorough
+@pytest.mark.extended
 def test_lost_connections_print_nothing_without_logging_config() -> None:
     program = (
         "from fencepost.scenario import read_document, run_story\n"

@@ -88,6 +88,7 @@ def test_example_scenario_holds_and_its_csv_shows_the_fault(tmp_path: Path) -> N
 
 
 @pytest.mark.thorough
+@pytest.mark.extended
 def test_an_outage_shows_in_metrics_and_controller_logs(caplog: pytest.LogCaptureFixture) -> None:
     with caplog.at_level(logging.INFO, "fencepost.server.node"):
         run = simulate(OUTAGE)
@@ -113,6 +114,7 @@ def assert_changes_are_declared(run: Run) -> None:
 
 @pytest.mark.thorough
 @pytest.mark.live
+@pytest.mark.extended
 def test_observed_client_example_runs(tmp_path: Path) -> None:
     environment = {**os.environ, "FENCEPOST_HOME": str(tmp_path)}
     subprocess.run([sys.executable, "-c", blocks("checks.md", "python")[0]], env=environment, check=True, timeout=180)
@@ -121,6 +123,7 @@ def test_observed_client_example_runs(tmp_path: Path) -> None:
 @pytest.mark.live
 @pytest.mark.thorough
 @pytest.mark.skipif(shutil.which("prometheus") is None, reason="Prometheus is not installed")
+@pytest.mark.extended
 def test_an_alert_fires_and_clears_in_prometheus(tmp_path: Path) -> None:
     def fencepost(*words: str) -> str:
         environment = {**os.environ, "FENCEPOST_HOME": str(tmp_path)}

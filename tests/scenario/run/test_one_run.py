@@ -98,7 +98,7 @@ def test_recorded_trace_is_that_of_the_result():
     assert len(list(select(trace, OvertimeBegan))) == 1
 
 
-@pytest.mark.extended_except(r"\[(?!.*600ms}-violated|.*slow: brokers)")
+@pytest.mark.extended_except("pause|260ms|for: 5s|quota|shop ->")
 @pytest.mark.parametrize(
     ("step", "outcome"),
     [
@@ -119,6 +119,7 @@ def test_reader_passes_after_catching_up_unless_it_was_too_slow(step, outcome):
     run(GROUP, f"{{{step}}}", {ALL_READ: outcome, LOW_LAG: outcome}, duration_s=12, partitions=2)
 
 
+@pytest.mark.extended_except(r"\[(?!work: 100ms)")
 @pytest.mark.parametrize(
     ("settings", "steps", "outcome"),
     [
@@ -177,6 +178,7 @@ def test_reader_waits_for_the_last_transaction(keys):
     assert result.consumed == result.acked > 0
 
 
+@pytest.mark.extended_except(r"\[(?!.*kill: b3)")
 @pytest.mark.parametrize(
     ("steps", "outcome"),
     [
@@ -196,6 +198,7 @@ def test_early_dip_does_not_end_the_load_for_a_deadline(lasts, outcome):
     run(GROUP, steps, {"eventually: lag(r1) < 2, within: 15s, of: f": outcome}, duration_s=5)
 
 
+@pytest.mark.extended_except("16")
 @pytest.mark.parametrize("duration_s", [14, 16, 18])
 def test_lag_that_falls_with_each_commit_has_recovered(duration_s):
     clients = f"{SHOP}, r1: {{consume: orders, group: g}}"

@@ -28,6 +28,7 @@ def test_results_their_order_and_their_files_do_not_depend_on_the_workers(tmp_pa
 
 @pytest.mark.thorough
 @pytest.mark.live
+@pytest.mark.extended
 def test_ctrl_c_keeps_the_finished_variants(tmp_path):
     (path := tmp_path / "short.yaml").write_text(SHORT + "  endless: {patch: {duration: 24h}}\n")
     command = [*COMMAND, "run", path, "--all-variants", "--json", "--jobs", "2", "--report", tmp_path]

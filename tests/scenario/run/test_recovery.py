@@ -57,6 +57,7 @@ steps:
 
 
 @pytest.mark.thorough
+@pytest.mark.extended
 def test_request_of_an_interrupted_step_takes_effect_before_the_read_back() -> None:
     """A reassignment is requested while there is no quorum. The next controller applies it after the healing."""
     late_changes = 0

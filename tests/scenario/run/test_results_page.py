@@ -16,6 +16,7 @@ PAGE = (Path(__file__).resolve().parents[3] / "docs" / "tutorial.md").read_text(
 
 @pytest.mark.thorough
 @pytest.mark.live
+@pytest.mark.extended
 def test_example_prints_the_documented_output(tmp_path: Path) -> None:
     (tmp_path / "orders.yaml").write_text("".join(re.findall(r"```yaml\n(.*?)```", PAGE, re.DOTALL)))
     command, _, shown = PAGE.split("```console\n$ ")[1].split("```")[0].partition("\n")

@@ -64,6 +64,7 @@ def test_sweep_whose_check_limits_a_delay_does_not_deny_it(run):
     assert printed.endswith("PASS: 1 of 1 run ended as expected.\n") and summary.startswith("**PASS")
 
 
+@pytest.mark.extended
 def test_row_names_the_error_with_which_brokers_rejected_its_value(run):
     reader = "--set 'clients/r1={consume: orders, group: g, config: {heartbeat.interval.ms: 500}}'"
     printed, _ = run(f"{reader} --set overtime=false --vary session.timeout.ms=2000")

@@ -64,6 +64,7 @@ def result_of(text, *overrides):
     return run_in_simulation(make_plan(read_document(text), None, overrides), 1, "", is_hashing=False).result
 
 
+@pytest.mark.extended_except(r"\[(?!move)")
 @pytest.mark.parametrize(
     ("text", "timeouts_s"), [(DEPLOYMENT, 350), (QUOTA, 320), (REASSIGNMENT, 140)], ids=["sessions", "quota", "move"]
 )

@@ -77,6 +77,7 @@ EVENTFUL = [
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("eventful")
 @pytest.mark.parametrize("changes", [[], EVENTFUL], ids=["plain", "eventful"])
 def test_report_from_the_model_of_the_checks_equals_that_of_the_saved_trace(changes, monkeypatch):
     plan, saved, applied, apply = make_plan(read_document(SCENARIO), None, changes), Mock(), [], TraceModel.apply

@@ -182,7 +182,7 @@ def test_fault_of_days_is_cut_short_only_without_a_skip() -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.extended_except(r"\[(?!drop)")
+@pytest.mark.extended_except("pause|kill")
 @pytest.mark.parametrize(
     "fault", ["kill: r1", "hold: r1 -> b1", "blackhole: r1 -> b1", "drop: r1 -> b1, rate: 100%", "pause: b1"]
 )

@@ -83,6 +83,7 @@ def test_window_of_a_late_group_follows_its_join():
     assert advised(check)["between"] == ["9s", "end"]
 
 
+@pytest.mark.extended_except(r"\[(?!fault-until)")
 @pytest.mark.parametrize(
     "change",
     [

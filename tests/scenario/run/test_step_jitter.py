@@ -135,6 +135,7 @@ def test_saved_scenario_and_exact_times_repeat_the_run():
 
 
 @pytest.mark.thorough
+@pytest.mark.extended
 def test_moment_of_the_demos_crash_decides_its_loss():
     plan = make_plan(read_document(scenario_file(Path("demo")).read_text()), "acks-1", ("step-jitter=500ms",))
     lost = [run_in_simulation(plan, seed, "").result.lost for seed in range(1, 6)]

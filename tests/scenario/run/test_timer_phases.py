@@ -109,6 +109,7 @@ def test_fault_at_the_start_meets_a_session_that_is_up_to_one_heartbeat_old(sile
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("java")
 @pytest.mark.parametrize("library", ["java", "aiokafka"])
 def test_first_automatic_commit_comes_at_any_point_of_its_interval(library):
     config = {"enable.auto.commit": True, "auto.offset.reset": "earliest"}
@@ -162,6 +163,7 @@ def test_each_timer_gets_one_phase_and_none_after_a_restart_or_failover(monkeypa
 
 
 @pytest.mark.thorough
+@pytest.mark.extended
 def test_some_seeds_split_the_vote_after_a_controller_crash():
     document = read_document("""
 lab: v2

@@ -272,6 +272,7 @@ def test_reader_waits_for_a_whole_long_transaction(duration_s):
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except(r"\[(?!pause: reader)")
 @pytest.mark.parametrize(
     ("fault", "headline", "until_s"),
     [
@@ -325,6 +326,7 @@ def test_final_lag_fails_only_if_a_record_waits_for_the_group_for_good(fault, ou
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("19")
 @pytest.mark.parametrize("duration_s", [4, 9, 19])
 def test_producer_finishes_its_long_transaction(duration_s):
     shop = "shop: {produce: orders, rate: 2/s, transactional-id: job, transaction: 10s}"
@@ -334,6 +336,7 @@ def test_producer_finishes_its_long_transaction(duration_s):
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except(r"\[(?!.*pause)")
 @pytest.mark.parametrize(
     ("group", "count", "steps", "outcome"),
     [
@@ -384,6 +387,7 @@ def test_growing_backlog_reaches_the_headline_and_its_draining_is_no_recovery():
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except(r"\[(?!isolate: shop-v)")
 @pytest.mark.parametrize(
     ("fault", "of_writes", "of_reads"),
     [
@@ -399,6 +403,7 @@ def test_count_covers_a_record_that_met_a_fault_just_before_the_end(fault, of_wr
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except(r"\[(?!isolate: shop-5|pause)")
 @pytest.mark.parametrize(
     ("fault", "linger_ms", "outcome"),
     [
@@ -429,6 +434,7 @@ def test_healthy_reader_of_a_producer_that_is_cut_off_just_before_the_end_keeps_
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except(r"\[(?!1s)")
 @pytest.mark.parametrize("paused_at", ["2.92s", "1s"])
 def test_counts_that_stalled_together_are_reported_as_they_were_compared(paused_at):
     clients = "shop: {produce: orders, rate: 20/s, config: {linger.ms: 400}}, reader: {consume: orders}"
@@ -451,6 +457,7 @@ def test_counts_that_stalled_together_do_not_excuse_records_that_are_read_again(
 
 
 @pytest.mark.thorough
+@pytest.mark.extended
 def test_reading_the_retries_of_a_stuck_producer_is_no_backlog():
     config = "{enable.idempotence: false, request.timeout.ms: 1000, delivery.timeout.ms: 30000}"
     clients = f"shop: {{produce: orders, rate: 5/s, config: {config}}}, reader: {{consume: orders}}"
@@ -482,6 +489,7 @@ def test_longest_timeout_follows_the_clients_configs(client, timeout_s):
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except(r"\[(?!stop|kill: w2, for: 100ms--)")
 @pytest.mark.parametrize(
     ("fault", "config", "outcome"),
     [

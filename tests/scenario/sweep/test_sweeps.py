@@ -392,6 +392,7 @@ def test_equal_columns_have_one_plot_and_a_file_each(tmp_path):
 
 
 @pytest.mark.thorough
+@pytest.mark.extended
 def test_figures_of_a_blocked_producer_are_lower_bounds(command):
     blocked = "--set=duration=5s", "--set=steps=[{id: cut, at: 2s, isolate: p1}]", "--vary=acks=all", "--no-report"
     lower_bounds = json.loads(command(*blocked, "--json").stdout)["lower_bounds"].split("; ")

@@ -117,6 +117,7 @@ FIXED_SEEDS = {
 
 
 @pytest.mark.soak_except(r"\[(?!more-time-171|reused-name-66|reused-offsets-28)")
+@pytest.mark.extended_except(r"\[(?!more-time-(2|150)\]|other-client-(8|55)\]|reused-name-37)")
 @pytest.mark.parametrize(("kind", "seed"), [(kind, seed) for kind, seeds in FIXED_SEEDS.items() for seed in seeds])
 def test_change_that_must_not_matter_keeps_the_result(kind, seed):
     assert "holds" in outcomes(base_result(KINDS[kind][0], seed)).values()
@@ -186,6 +187,7 @@ steps:
 """
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("earlier_topic", ["drafts", "orders"])
 @pytest.mark.parametrize(
     ("text", "explanation"),

@@ -36,6 +36,7 @@ steps:
 """
 
 
+@pytest.mark.extended_except(r"\[(?!.*(== 0, verdict|== b1, verdict|within: 2s))")
 @pytest.mark.parametrize(
     ("checks", "figure", "title"),
     [

@@ -95,6 +95,7 @@ def test_two_faults_that_each_suffice_are_shown_as_smallest_sets():
 
 
 @pytest.mark.thorough
+@pytest.mark.extended
 def test_remedy_that_trades_loss_for_a_wait_shows_both():
     _, findings = finished(LAST_REPLICA)
     remedy = next(row for row in findings.changes if row.label == "with min.insync.replicas=2")
@@ -106,6 +107,7 @@ def test_remedy_that_trades_loss_for_a_wait_shows_both():
 
 
 @pytest.mark.thorough
+@pytest.mark.extended
 def test_seed_keeps_its_step_times_and_phases_with_every_change(monkeypatch):
     timings = defaultdict(set)
 
@@ -210,6 +212,7 @@ def test_misuse_is_rejected_before_any_run(tmp_path, option, message):
 
 
 @pytest.mark.thorough
+@pytest.mark.extended
 def test_cure_of_an_internal_topic_comes_first_with_its_values_and_then_the_fault():
     _, findings = finished("""
 lab: v2

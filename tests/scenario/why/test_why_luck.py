@@ -119,6 +119,7 @@ def test_leader_of_another_partition_has_the_same_role():
 
 
 @pytest.mark.thorough
+@pytest.mark.extended
 def test_setting_that_spares_the_owner_is_no_remedy_and_a_shorter_session_is(monkeypatch):
     monkeypatch.setattr(process_pool, "_IS_IN_PROCESS", True)
     member = "{consume: orders, group: billing, commit: after, config: {session.timeout.ms: 15000}}"

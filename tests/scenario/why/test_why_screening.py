@@ -67,6 +67,7 @@ def explain(monkeypatch, result):
     return findings
 
 
+@pytest.mark.extended
 def test_screening_lists_the_same_changes_as_full_runs(monkeypatch, result):
     screened, full = Experiment(PLAN, result), Experiment(PLAN, result)
     screened.run(1)

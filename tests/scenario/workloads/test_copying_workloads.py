@@ -40,6 +40,7 @@ def scenario(duration: str, latency: str) -> str:
 
 
 @pytest.mark.thorough
+@pytest.mark.extended
 def test_copier_keeps_up_on_high_latency_network() -> None:
     run = run_in_simulation(make_plan(read_document(scenario("15s", "40ms"))), 1, "")
     assert run.result.verdict == "as-expected", run.result.checks
@@ -65,6 +66,7 @@ def test_transaction_interrupted_at_end_of_run_has_unknown_outcome(
 
 
 @pytest.mark.thorough
+@pytest.mark.extended
 def test_duplicates_in_input_are_copied_without_violation() -> None:
     text = scenario("4s", "1ms").replace(", config: {enable.idempotence: true}", "")
     text += "steps: [{id: deaf, at: 2s, lose-reply: brokers, apis: [Produce], rate: 50%, for: 1s}]\n"
@@ -140,6 +142,7 @@ def failed_checks(run: runner.Run) -> set[str]:
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except(r"\[(?!1\])")
 @pytest.mark.parametrize("seed", [1, 2])
 def test_chained_copiers_copy_what_a_writer_commits_after_the_faults_are_healed(seed: int) -> None:
     run = run_late_writer(seed=seed)

@@ -43,6 +43,7 @@ def violated(run) -> set[str]:
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except(r"\[(?!cooperative|static)")
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_replaced_copier_aborts_and_rejoins_with_the_same_producer(protocol: str) -> None:
     run = run_with(config=PROTOCOLS[protocol])

@@ -32,6 +32,7 @@ def plan_with(keys, expect=""):
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except(r"\[(?!on-poison: (reject, reject|release-))")
 @pytest.mark.parametrize(
     ("keys", "decisions"),
     [

@@ -15,6 +15,7 @@ pytestmark = pytest.mark.thorough
 PROMISE = "invariants/safeguards-keep-records"
 
 
+@pytest.mark.extended_except(r"\[(?!3-(combined|coordinators|no-elr|reassignment|dynamic))")
 @pytest.mark.parametrize("space", SPACES)
 @pytest.mark.parametrize("cases", [3, pytest.param(15, marks=pytest.mark.soak)])
 def test_sample_passes(space, cases):
@@ -28,6 +29,7 @@ def first_failure(space, start):
     return next((number, trial) for number, trial in trials if trial.failure is not None)
 
 
+@pytest.mark.extended_except(r"\[(?!empty_voter|wait_only)")
 @pytest.mark.parametrize(
     ("plant", "space", "start", "check"),
     [

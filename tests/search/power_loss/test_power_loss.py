@@ -28,6 +28,7 @@ SAMPLE = (
 )
 
 
+@pytest.mark.extended_except(r"\[(?!truncate-compact-23)")
 @pytest.mark.parametrize(
     "name", [name if name in SAMPLE else pytest.param(name, marks=pytest.mark.soak) for name in CASES]
 )
@@ -39,7 +40,7 @@ def test_sample_interrupts_every_operation() -> None:
     assert {CASES[name].second for name in SAMPLE} == {*Replica.OPERATIONS, *Voter.OPERATIONS}
 
 
-@pytest.mark.extended_except(r"\[(?!abandon|lose_an_unsynced)")
+@pytest.mark.extended_except(r"\[(?!abandon|lose_an_unsynced|keep_a_snapshot)")
 @pytest.mark.parametrize(
     ("plant", "name", "symptom"),
     [

@@ -111,7 +111,7 @@ def test_correct_nodes_pass_and_the_run_is_unchanged() -> None:
     assert trial.trace_hash == run().trace_hash
 
 
-@pytest.mark.extended_except(r"\[(raft|metadata|replicas|producers|offsets)\]")  # one for each part of a node
+@pytest.mark.extended_except(r"\[replicas\]")
 @pytest.mark.parametrize("kind", BUGS)
 def test_comparison_finds_its_bug(kind: str, monkeypatch: pytest.MonkeyPatch) -> None:
     owner, name, mutate = BUGS[kind]

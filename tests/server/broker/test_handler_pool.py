@@ -32,6 +32,7 @@ def measure(handlers, utilization, rule):
     return run_simulation(main, 1, is_hashing=False).value
 
 
+@pytest.mark.extended_except(r"0\.8")
 @pytest.mark.parametrize("utilization", [0.3, 0.5, 0.8])
 def test_one_handler_with_a_fixed_cost_matches_pollaczek_khinchine(utilization):
     queue_s, busy = measure(1, utilization, CapacityRule(request_time_us=10_000))
@@ -39,6 +40,7 @@ def test_one_handler_with_a_fixed_cost_matches_pollaczek_khinchine(utilization):
     assert busy == pytest.approx(utilization, rel=0.02)
 
 
+@pytest.mark.extended_except("3")
 @pytest.mark.parametrize("handlers", [1, 3])
 def test_handlers_with_a_cost_per_byte_match_erlang_c(handlers):
     utilization = 0.6

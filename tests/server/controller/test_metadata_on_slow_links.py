@@ -65,6 +65,7 @@ async def until_caught_up(cluster, late, limit_s):
     await cluster.until_ready()
 
 
+@pytest.mark.extended_except(r"\[(?!broker-log)")
 @pytest.mark.parametrize(
     ("late", "config", "acls_per_entry"),
     [

@@ -147,6 +147,7 @@ async def scenario(simulation: Simulation, seed: int) -> Operator:
 
 @pytest.mark.soak_except(r"\[[01]")
 @pytest.mark.thorough
+@pytest.mark.extended_except(r"\[(?!1\])")
 @pytest.mark.parametrize("seed", range(6))
 def test_reassignment_with_node_kills_loses_no_acknowledged_record(seed: int) -> None:
     operators: list[Operator] = []

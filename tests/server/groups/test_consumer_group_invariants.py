@@ -178,6 +178,7 @@ def check_group(group: ConsumerGroup, groups: DrivenConsumers) -> None:
 
 
 @pytest.mark.thorough_except(r"\[\d\]")
+@pytest.mark.extended_except(r"\[(?!\d{3})")
 @pytest.mark.parametrize("seed", range(150))
 def test_invariants_hold_after_every_step_and_group_converges(seed: int) -> None:
     History(seed).run(120)

@@ -119,6 +119,7 @@ def test_cooperative_members_join_a_consumer_group_and_downgrade_it(brokers: Bro
     _consume_across_downgrade(brokers, members, topic, group)
 
 
+@pytest.mark.extended
 def test_cooperative_group_is_not_upgraded_after_its_second_rebalance(brokers: Brokers, topic: str) -> None:
     """From then on, librdkafka's sticky assignments have user data. Apache Kafka rejects this upgrade too."""
     group = f"g-{topic}"

@@ -150,6 +150,7 @@ def with_members(scenario: Callable[[WireGroup], Awaitable[None]], seed: int = 1
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except(r"\[(?!stop|power_off)")
 @pytest.mark.parametrize("fault", ["kill", "power_off", "stop", "pause", "isolate"])
 def test_group_survives_loss_of_coordinator(fault: str) -> None:
     async def scenario(group: WireGroup) -> None:
@@ -175,6 +176,7 @@ def test_killed_member_is_removed_and_can_rejoin() -> None:
 
 @pytest.mark.soak_except(r"\[1")
 @pytest.mark.thorough
+@pytest.mark.extended
 @pytest.mark.parametrize("seed", range(1, 4))
 def test_group_survives_successive_coordinator_failures(seed: int) -> None:
     async def scenario(group: WireGroup) -> None:

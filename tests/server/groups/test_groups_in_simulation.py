@@ -167,6 +167,7 @@ async def heal(group: ReadingGroup, victim: str, fault: str) -> None:
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except(r"\[(?!stop|power_off)")
 @pytest.mark.parametrize("fault", ["kill", "power_off", "stop", "pause", "isolate"])
 def test_group_survives_loss_of_coordinator(fault: str) -> None:
     async def scenario(group: ReadingGroup) -> None:
@@ -191,6 +192,7 @@ def test_group_rebalances_after_member_is_killed_and_another_joins() -> None:
 
 @pytest.mark.soak_except(r"\[1")
 @pytest.mark.thorough
+@pytest.mark.extended
 @pytest.mark.parametrize("seed", range(1, 5))
 def test_group_survives_successive_coordinator_failures(seed: int) -> None:
     async def scenario(group: ReadingGroup) -> None:
@@ -204,6 +206,7 @@ def test_group_survives_successive_coordinator_failures(seed: int) -> None:
 
 
 @pytest.mark.thorough
+@pytest.mark.extended
 def test_invariants_detect_response_before_commit(monkeypatch: pytest.MonkeyPatch) -> None:
     """The injected bug: responses do not wait for the commit, so an isolated coordinator acknowledges lost writes."""
 

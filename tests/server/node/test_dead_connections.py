@@ -97,6 +97,7 @@ def test_first_forwarded_request_opens_a_connection_of_its_own() -> None:
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("transactions")
 @pytest.mark.parametrize(
     "clients",
     [

@@ -31,6 +31,7 @@ def test_voters_and_brokers_find_controllers_whose_addresses_were_reused(new_own
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("b2")
 @pytest.mark.parametrize("new_owner", ["b2", "c1"])
 def test_transaction_coordinator_finds_broker_whose_address_was_reused(new_owner: str) -> None:
     async def story(lab: Lab) -> None:

@@ -104,6 +104,7 @@ def ignore_directory_id(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(RaftNode, "_on_request_vote", on_request_vote)
 
 
+@pytest.mark.extended_except(r"\[(?!forget_the_(term|vote))")
 @pytest.mark.parametrize(
     ("plant", "invariant"),
     [

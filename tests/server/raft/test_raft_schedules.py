@@ -13,6 +13,7 @@ STEPS = 1_500
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except(r"\[(?![23]\d)")
 @pytest.mark.parametrize("seed", range(40))
 def test_three_voters_stay_safe_under_faults_and_recover(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     # Keep few entries below a snapshot, so that lagging followers need InstallSnapshot (paper, section 7).
@@ -62,7 +63,7 @@ def test_same_seed_gives_same_history() -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.extended_except(r"\[\(1")
+@pytest.mark.extended_except("1, 2, 3")
 @pytest.mark.parametrize("old_voters", [(1, 2, 3, 4, 5), (1, 3), (2,)], ids=str)
 def test_voters_without_pre_vote_keep_every_invariant_and_recover(monkeypatch, old_voters) -> None:
     def settings(node_id, *arguments, **keywords):

@@ -199,6 +199,7 @@ def run_with_faults(fault: str, seed: int) -> list[str]:
 
 @pytest.mark.soak_except(r"\[1")
 @pytest.mark.thorough
+@pytest.mark.extended_except(r"\[(?!1-isolate)")
 @pytest.mark.parametrize("fault", ["kill", "isolate"])
 @pytest.mark.parametrize("seed", [1, 2])
 def test_accepted_records_are_not_redelivered_after_failover(fault: str, seed: int) -> None:
@@ -206,6 +207,7 @@ def test_accepted_records_are_not_redelivered_after_failover(fault: str, seed: i
 
 
 @pytest.mark.thorough
+@pytest.mark.extended
 def test_unpersisted_acknowledgements_are_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     """The injected bug: an acknowledgement succeeds without being persisted, so the next leader redelivers it."""
 

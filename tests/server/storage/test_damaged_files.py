@@ -138,7 +138,7 @@ def damaged(found: History, path: str, damage: str, rng: Random) -> Iterator[Mem
 
 
 @pytest.mark.thorough
-@pytest.mark.extended_except(r"\[(?!stopped-cut|killed-zeros)")
+@pytest.mark.extended_except("killed-(cut|empty|old)|stopped-wrong|missing")
 @pytest.mark.parametrize("damage", DAMAGES)
 @pytest.mark.parametrize("is_stopped", [True, False], ids=["stopped", "killed"])
 def test_corrupt_index_or_checkpoint_does_not_change_log_state(is_stopped: bool, damage: str) -> None:
