@@ -149,7 +149,7 @@ def test_reduction_keeps_the_only_partition_affected_by_rack_loss(imported):
     assert "Reduced 90 brokers, 60 topics and 1,800 partitions" in notes
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_generated_scenario_shows_which_topics_survive(imported):
     result = run_in_simulation(make_plan(imported(TOPICS)[0], "lose-b101"), 1, "").result
     assert [check.id for check in result.checks if not check.is_as_expected] == ["survival"]
@@ -160,7 +160,7 @@ def test_generated_scenario_shows_which_topics_survive(imported):
     }
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_a_crash_exposes_a_producer_with_acks_1(imported):
     result = run_in_simulation(make_plan(imported(TOPICS, "acks=1")[0], "lose-b102"), 1, "").result
     assert result.verdict == "different"

@@ -43,7 +43,7 @@ def test_conflicting_config_is_not_reported_as_unsupported(imported):
     assert "(not supported by the built-in clients): partitioner.class" in notes
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_transactional_producers_get_an_id_each_and_survive_a_crash(imported):
     document, _ = imported(TOPICS, "transactional.id=billing\ntransaction.timeout.ms=20000")
     assert [client["transactional-id"] for client in document["clients"].values()] == list(document["clients"])

@@ -102,7 +102,7 @@ FAULTS = {
     "vanished-host": Fault([("power-off", "b1", {})], vanish, reboot, leader_serves=False),
 }
 
-CASES = [("fencepost", "partition"), pytest.param("fencepost", "unresolved-name", marks=pytest.mark.extended)]
+CASES = [("fencepost", "partition"), ("fencepost", "unresolved-name")]
 if os.environ.get("PARITY") == "all":
     CASES = [(system, name) for name in FAULTS for system in ("fencepost", "kafka")]
 
@@ -137,6 +137,7 @@ def simulated_outcome(fault: Fault) -> Outcome:
 
 
 @pytest.mark.parametrize(("system", "name"), CASES)
+@pytest.mark.extended
 def test_kernel_fault_has_outcome_of_built_in_fault(system: str, name: str, tmp_path: Path) -> None:
     fault = FAULTS[name]
     expected = simulated_outcome(fault)

@@ -61,12 +61,14 @@ def test_sink_is_killed_at_its_early_commit_and_the_printed_fault_repeats_that(a
 
 @pytest.mark.usefixtures("_only_aimed_kills")
 @pytest.mark.parametrize("application", [commits_once_the_work_has_started, leaves_automatic_commits_on])
+@pytest.mark.extended_except("work_has_started")
 def test_database_write_needs_no_report_to_be_aimed_at(application):
     with pytest.raises(AssertionError, match="rows are missing"):
         fed_test(application, False, "unreported", faults=KILLS)()
 
 
 @pytest.mark.usefixtures("_only_aimed_kills")
+@pytest.mark.extended
 def test_send_is_blocked_until_a_slow_timer_commits(monkeypatch):
     monkeypatch.setattr(shrinking, "_TRIES_MAX", 0)  # only the first failure matters here
     test = fed_test(commits_positions_on_a_timer, False, "topic", partitions=2)
@@ -141,6 +143,7 @@ def test_at_most_once_may_commit_first(goal_delay_s):
 @pytest.mark.parametrize(
     ("sink", "goal_delay_s"), [("database", 0), ("database", 10), ("database after a send", 0), ("topic", 0)]
 )
+@pytest.mark.extended_except("topic|after a send")
 def test_only_commit_is_aimed_at_whichever_the_seed_chooses(monkeypatch, sink, goal_delay_s):
     monkeypatch.setattr(ApplicationFaultGenerator, "faults", lambda *_, **__: [])
     monkeypatch.setattr(aimed_kills, "log_uniform", lambda *_: 7)

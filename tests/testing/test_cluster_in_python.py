@@ -65,7 +65,7 @@ def test_acknowledged_records_outlive_their_leader(cluster: fencepost.Cluster) -
     assert consume(cluster.bootstrap, "orders", 2) == ["before", "after"]
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_fault_is_healed_when_its_block_raises(cluster: fencepost.Cluster) -> None:
     with (
         pytest.raises(ZeroDivisionError),
@@ -83,7 +83,7 @@ def test_fault_is_healed_when_its_block_raises(cluster: fencepost.Cluster) -> No
     cluster.wait("isr(orders-0).size == 3")
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_aio_calls_are_awaited_without_blocking_the_event_loop(cluster: fencepost.Cluster) -> None:
     async def main() -> int:
         ticks = 0
@@ -130,7 +130,7 @@ def test_invalid_call_raises_error_with_remedy(cluster: fencepost.Cluster, call:
     assert cluster.faults() == ()
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_a_topic_can_be_created_right_after_a_full_outage(cluster: fencepost.Cluster) -> None:
     with cluster.kill("brokers"):
         cluster.wait("leader(orders-0) == none")
@@ -148,7 +148,7 @@ def test_wait_timeout_reports_cluster_state(cluster: fencepost.Cluster) -> None:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("ending", ["os.kill(os.getpid(), 9)", "os._exit(0)", "sys.exit()"])
-@pytest.mark.extended_except("kill|sys.exit")
+@pytest.mark.extended_except("kill")
 def test_nodes_and_data_are_removed_when_program_exits(home: Path, tmp_path: Path, ending: str) -> None:
     """This also holds if the program has modules that shadow those of Fencepost's dependencies."""
     (tmp_path / "cluster.py").write_text("raise SystemExit('the wrong module')")

@@ -64,12 +64,14 @@ def warnings_of(send, *, restart=True, faults=("fail",), seeds=2, **options):
 @pytest.mark.parametrize(
     "options", [{"enable_idempotence": True}, {"request_timeout_ms": 2000, "faults": ["partition"], "seeds": 20}]
 )
+@pytest.mark.extended_except("options1")
 def test_worker_that_ignores_a_failed_send_fails(options):
     with pytest.raises(CheckFailed, match="lost"):
         warnings_of(ignore_errors, **options)
 
 
 @pytest.mark.parametrize(("send", "is_idempotent"), [(bill, True), (retry, False)])
+@pytest.mark.extended_except("bill")
 def test_worker_that_exits_or_retries_passes_with_a_summary(send, is_idempotent, capsys):
     assert not warnings_of(send, enable_idempotence=is_idempotent)
     assert re.search(r"2 seeds: no kill, \d+ failed sends?, .*, 2 failed commits", capsys.readouterr().err)

@@ -40,6 +40,7 @@ def test_default_consumer_passes_with_one_warning(name):
 
 
 @pytest.mark.parametrize("bug", ["seeks to the end", "never commits", "commits first"])
+@pytest.mark.extended_except("seeks|first")
 def test_loss_after_the_first_position_fails(bug):
     with pytest.raises(CheckFailed, match="lost"):
         scheduled_test(default_consumer, bug, brokers=1, **only("sigkill-writing"))()
@@ -50,6 +51,7 @@ def test_application_that_skipped_all_input_does_not_pass():
         scheduled_test(default_consumer, brokers=1, orders=1, faults=None, seeds=1)()
 
 
+@pytest.mark.extended
 def test_random_faults_wait_for_the_first_commits_of_an_application_without_output():
     @simulated(1, {"orders": 3, "invoices": 1}, config=CONFIG, faults=["kill"], seeds=5)
     async def test(sim):
@@ -92,7 +94,7 @@ def play_second(name, monkeypatch):
 
 
 @pytest.mark.parametrize("name", ["idle-kill", "steady-input"])
-@pytest.mark.extended_except("steady-input")
+@pytest.mark.extended
 def test_own_timeout_below_a_long_schedule_is_no_failure(name, monkeypatch, capsys):
     @simulated(1, {"orders": 2, "invoices": 1}, config=CONFIG, faults="random", seeds=2)
     async def test(sim):

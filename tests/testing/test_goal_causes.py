@@ -490,6 +490,7 @@ def failures(name, is_fixed):
 @pytest.mark.thorough
 @pytest.mark.filterwarnings("ignore::fencepost.PartialPass")
 @pytest.mark.parametrize("name", APPLICATIONS)
+@pytest.mark.extended_except(r"\[(?!.*(last_partition|old_commit|logs_a|acks_1))")
 def test_application_fails_for_its_cause_until_it_is_fixed(name):
     # These meet their goal once they are fixed, but their state outlives a kill in a closure.
     has_state = name in ("keeps_the_first_of_a_pair_in_memory", "stores_its_count_before_its_offsets")

@@ -98,6 +98,7 @@ def test_suite_shares_cluster_and_failure_report_shows_cluster_events(tmp_path: 
 
 
 @pytest.mark.live
+@pytest.mark.extended
 def test_failed_test_has_its_account_once(tmp_path: Path) -> None:
     text = """
 import pytest

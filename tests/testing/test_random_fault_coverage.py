@@ -134,7 +134,7 @@ def test_brokers_stay_up_if_one_topic_needs_all_its_replicas(topic):
         test()
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_verify_outlasts_aiokafkas_offset_lookups_on_a_former_leader():
     faults = [{"kill": "leader(orders-0)", "for": "600ms", "on": "send 1 of app"}]
 

@@ -122,14 +122,13 @@ def test_failure_is_shrunk_to_faults_that_repeat_it_and_that_the_fix_survives():
     simulated_test(name, True, faults, brokers=1, seeds=1, **SMALL)()
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 @pytest.mark.parametrize("name", ["commits_the_whole_poll", "commits_offsets_after_the_transaction"])
-@pytest.mark.extended_except("transaction")
 def test_correct_application_passes(name):
     simulated_test(name, True, seeds=5, **SMALL)()
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_timer_that_commits_unfinished_work_is_found_with_the_tests_own_input(monkeypatch):
     monkeypatch.setattr(shrinking, "_TRIES_MAX", 0)  # only the first failure matters here
     name, seed = "commits_unfinished_offsets_on_a_timer", 9  # any of the 40 default seeds that fails will do
@@ -200,7 +199,7 @@ async def test_shop(sim, sends):
 """
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_pytest_counts_the_hits_of_each_case_and_rewrites_no_module_of_fencepost(tmp_path):
     (tmp_path / "test_shop.py").write_text(PYTEST)
     output = run_pytest(tmp_path).stdout

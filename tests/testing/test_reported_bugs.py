@@ -38,7 +38,7 @@ def verdicts(name, is_fixed, seed):
 @pytest.mark.thorough
 @pytest.mark.filterwarnings("ignore::fencepost.PartialPass")
 @pytest.mark.parametrize("name", APPLICATIONS)
-@pytest.mark.extended_except("slow_worker|revocation|rebalance|transaction|abort|later|forgets|flush|assignment")
+@pytest.mark.extended_except("slow_worker|last_offset|flush")
 def test_application_fails_until_it_is_fixed(name):
     for way, error in verdicts(name, is_fixed=False, seed=1).items():
         assert isinstance(error, CheckFailed), f"{way}: {error}"

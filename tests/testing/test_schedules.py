@@ -52,6 +52,9 @@ def correct_run(name):
 @pytest.mark.parametrize(
     "name", [pytest.param(name, marks=pytest.mark.extended) if name in SIMILAR_SCHEDULES else name for name in BY_NAME]
 )
+@pytest.mark.extended_except(
+    r"\[(?!broker-gone-|all-retriable|intermittent|dropped-reads|leader-changes|rolling|txn-|sigterm-committing)"
+)
 def test_correct_application_passes_and_every_step_takes_effect(name):
     warnings, _ = correct_run(name)
     assert not warnings
@@ -91,6 +94,7 @@ def test_summary_names_the_errors_that_were_not_returned():
         pytest.param("dropped-writes", "no idempotence", "duplicate", marks=pytest.mark.extended),
     ],
 )
+@pytest.mark.extended_except(r"\[(?!sigterm-writing|sigkill-working)")
 def test_broken_application_fails(name, bug, harm):
     application = transactional if bug == "commits anyway" else copier
     guarantee = "exactly-once" if harm == "duplicate" else "at-least-once"
@@ -119,6 +123,7 @@ def test_denial_outlasts_the_retries_of_an_output():
         scheduled_test(retrying(9), brokers=1, **only("write-errors-invoices"))()
 
 
+@pytest.mark.extended
 def test_summary_says_that_the_application_outlasted_the_denial(capsys):
     scheduled_test(retrying(1000), brokers=1, seeds=2)()
     assert "Not checked: what the application does if writes stay denied for over 30 s." in capsys.readouterr().err
@@ -136,12 +141,14 @@ def beside_single_replica(application, bug="", **options):
     return test
 
 
+@pytest.mark.extended
 def test_unused_topic_with_one_replica_prevents_no_schedule():
     assert not warnings_of(beside_single_replica(copier, **only("broker-gone")))
     with pytest.raises(CheckFailed, match="lost"):
         beside_single_replica(copier, "acks=1", **only("leader-loss"))()
 
 
+@pytest.mark.extended
 def test_broker_returns_if_the_application_begins_to_use_a_topic_with_one_replica():
     async def audits_late(_sim, _bug, _table):
         async with AIOKafkaConsumer("orders", **GROUP) as consumer, AIOKafkaProducer(acks="all") as producer:
@@ -218,12 +225,14 @@ def test_denial_outlasts_the_retries_of_a_dead_letter():
         dead_letter_test([20], [KafkaError], attempts=6, **only("write-errors-dead"))()
 
 
+@pytest.mark.extended
 def test_denial_outlasts_retries_in_the_background():
     assert not warnings_of(dead_letter_test([20], attempts=100, is_in_background=True, **only("write-errors-dead")))
     with pytest.raises(CheckFailed, match="lost"):
         dead_letter_test([20], attempts=5, is_in_background=True, **only("write-errors-dead"))()
 
 
+@pytest.mark.extended
 def test_dead_letter_must_survive_the_loss_of_its_leader():
     assert not warnings_of(dead_letter_test([20], brokers=3, **only("leader-loss-dead")))
     with pytest.raises(CheckFailed, match="lost"):
@@ -279,7 +288,7 @@ def pausing_test(outputs, commit_every, *, skips):
     [(["invoices"], 1), (["invoices", "audit"], 1), (["invoices"], 20)],
     ids=["one-group", "two-groups", "no-commit-yet"],
 )
-@pytest.mark.extended_except("two-groups|no-commit-yet")
+@pytest.mark.extended
 def test_restart_waits_for_the_commit_of_polled_input(outputs, commit_every):
     assert not warnings_of(pausing_test(outputs, commit_every, skips=False))
     with pytest.raises(CheckFailed, match="lost"):
@@ -309,6 +318,7 @@ def test_restart_does_not_wait_for_the_commit_of_a_lookup_topic():
     assert not warnings_of(test)
 
 
+@pytest.mark.extended
 def test_valid_input_needs_no_dead_letter_unless_that_schedule_is_listed():
     test = dead_letter_test([], faults=["fail", "stop"])
     test(fencepost_seed=1)
@@ -332,6 +342,7 @@ def stale_cache_test(client, bug="stale cache", **options):
     return scheduled_test(counter, bug, client=client, brokers=1, **{"faults": ["stop", "pause"], "seeds": 2} | options)
 
 
+@pytest.mark.extended
 def test_stale_cache_fails_and_the_printed_schedule_repeats_that():
     with pytest.raises(AssertionError, match="wrong count") as found:
         stale_cache_test(SCALES_OUT)(fencepost_seed=2)
@@ -405,6 +416,7 @@ def test_broker_returns_after_the_verdict():
 
 
 @pytest.mark.parametrize("partitions", [1, 6])
+@pytest.mark.extended_except("6")
 def test_leader_loss_finds_the_leader_of_the_next_write(partitions):
     topics = {"orders": partitions, "invoices": partitions}
     with pytest.raises(CheckFailed, match="lost"):
@@ -541,6 +553,7 @@ async def finishes_transactions_before_a_rebalance(_sim, _bug, _table):
                 await producer.send_offsets_to_transaction(after(*orders), "billing")
 
 
+@pytest.mark.extended
 def test_transaction_that_outlasts_a_rebalance_repeats_its_input():
     """aiokafka rejoins in the background and rewinds. Its commit has no generation, so no broker can reject it."""
     faults = [{"schedule": "long-pause"}, leaderless_writes("billing") | {"for": "12s", "on": "send 12 of billing"}]

@@ -74,11 +74,13 @@ def test_failure_that_shows_no_mistake_is_a_warning(body, seed, warning):
         run(body, seed)
 
 
+@pytest.mark.extended
 def test_wait_for_the_broker_that_is_down_passes():
     run(produces, 4)
 
 
 @pytest.mark.parametrize("bug", ["", "waits for the broker", "drops records"])
+@pytest.mark.extended_except(r"\[\]|drops")
 def test_timeout_without_a_broker_passes_only_if_the_application_has_finished(bug):
     async def body(sim):
         rows = set()

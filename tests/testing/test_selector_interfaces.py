@@ -89,6 +89,7 @@ def by_command(ready, verb, targets, name):
 @pytest.mark.thorough
 @pytest.mark.live
 @pytest.mark.parametrize("inject", [in_python, over_http, pytest.param(by_command, marks=pytest.mark.thorough)])
+@pytest.mark.extended_except("in_python|over_http")
 def test_selectors_resolve_on_running_cluster(ready, inject):
     cluster, prefix = fencepost.Cluster(name="default"), inject.__name__
 

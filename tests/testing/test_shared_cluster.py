@@ -35,6 +35,7 @@ def consume(cluster, topic, count):
             cluster.processed(consumer.poll(30), group="billing")
 
 
+@pytest.mark.extended
 def test_group_conditions_leave_out_the_topics_of_earlier_tests(cluster):
     cluster.mark()
     write(cluster, "first", "abc")

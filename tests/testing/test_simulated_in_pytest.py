@@ -96,8 +96,7 @@ def test_each_test_gets_its_own_outcome(tmp_path: Path) -> None:
 
 
 @pytest.mark.live
-@pytest.mark.thorough
-@pytest.mark.extended_except("old-pluggy")
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("packages", "arguments"),
     [

@@ -273,6 +273,7 @@ def test_records_in_a_global_are_lost_by_name_and_inconclusive_in_a_function(wri
 @pytest.mark.thorough
 @pytest.mark.filterwarnings("ignore::fencepost.PartialPass")
 @pytest.mark.parametrize("design", ["remembers", "upserts", "reloads"])
+@pytest.mark.extended_except("remembers|reloads")
 def test_global_that_hides_a_duplicate_is_inconclusive(write, design):
     worker = """
         from aiokafka import AIOKafkaConsumer
@@ -430,6 +431,7 @@ PASSES, PASSES_AGAIN, FAILS_BY_NAME, HAS_NO_NAME = (1, ""), (2, ""), (2, "did no
         ("retries", "closure", AFTER_COMMIT, {}, PASSES),
     ],
 )
+@pytest.mark.extended_except("global|object|closure")
 def test_seed_is_repeated_by_name_only_if_memory_can_have_mattered(write, *, design, state, moment, goal, outcome):
     write(store__worker=BILLING)
     module, runs, (run_count, doubt) = import_module("store.worker"), [], outcome
@@ -482,6 +484,7 @@ SQLITE_WORKER = """
 @pytest.mark.thorough
 @pytest.mark.filterwarnings("ignore::fencepost.PartialPass", "ignore::ResourceWarning")
 @pytest.mark.parametrize("buffers", [False, True])
+@pytest.mark.extended_except("False")
 def test_rerun_starts_with_the_files_and_mocks_of_the_first_run(write, tmp_path, buffers):
     write(store__worker=SQLITE_WORKER)
     main, path, mock = import_module("store.worker").main, tmp_path / "data" / "shop.db", Mock()
@@ -584,6 +587,7 @@ def test_memory_that_hides_the_duplicate_of_an_earlier_stage_is_inconclusive(wri
         ("resource", "replaces store.worker.CONFIG"),
     ],
 )
+@pytest.mark.extended_except("global|closure|resource")
 def test_rerun_keeps_the_patches_of_the_test_but_not_their_memory(write, tmp_path, monkeypatch, change, doubt):
     write(store__worker=CONFIGURED_WORKER)
     module, path, source, notify = import_module("store.worker"), tmp_path / "fake", "PATH", Mock()

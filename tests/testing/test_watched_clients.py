@@ -148,6 +148,7 @@ def with_aiokafka(cluster, topic):
 @pytest.mark.parametrize(
     "application", [with_confluent, with_confluent_subclasses, with_confluent_asyncio, with_kafka_python, with_aiokafka]
 )
+@pytest.mark.extended_except(r"(confluent|asyncio|python|aiokafka)\]")
 def test_history_of_a_consumer_that_seeks_past_a_record(cluster, topic, recorded, application):
     application(cluster, topic)
     assert recorded("SendCalled", "checksum") == [checksum_of(None, order) for order in ORDERS]

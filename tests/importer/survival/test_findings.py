@@ -172,7 +172,7 @@ def test_internal_topic_without_a_placement_is_checked_by_its_configs():
     assert text_of(results).startswith("Some consumer groups stop with the loss of b2.")
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_group_has_formed_before_the_power_loss_and_recovers():
     inventory = cluster({"t": (2, ["134"])})
     inventory.consumers["consumer"] = {"group.id": "g"}

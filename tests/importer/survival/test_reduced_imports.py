@@ -10,7 +10,7 @@ from fencepost.scenario.run.survival.findings import SurvivalResults
 from fencepost.scenario.run.survival.observation import UNAFFECTED, Observation
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 @pytest.mark.parametrize("seed", [2, pytest.param(5, marks=pytest.mark.soak)])
 def test_findings_equal_those_of_the_full_cluster(seed):
     reduced, full = compare(seed)

@@ -234,7 +234,7 @@ def test_retry_repeats_the_batches_that_its_connection_had_in_flight(retries, du
     assert partition.duplicates == 0
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_memory_does_not_grow_over_days_of_merged_responses():
     partition, sizes = Partition(), []
     for step in range(1, 1201):

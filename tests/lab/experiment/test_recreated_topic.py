@@ -55,6 +55,7 @@ def live_view(trace):
     return frames
 
 
+@pytest.mark.extended
 def test_read_wait_is_seen_below_the_old_position(tmp_path):
     async def story(lab):
         await lab.sleep("12s")
@@ -91,6 +92,7 @@ def test_lag_counts_records_below_the_old_position(client):
     assert lags[0] == lags[1] > 0
 
 
+@pytest.mark.extended
 def test_share_consumer_catches_up_after_finishing_records_of_the_deleted_topic():
     lags = []
 

@@ -14,6 +14,7 @@ WITH_GROUP = "{p1: {produce: orders, rate: 5/s}, r1: {consume: orders, group: g}
     ("verb", "options"),
     [("kill", {"for_": "1s"}), ("restart", {}), ("rolling-restart", {"up": "1s"}), ("crash-loop", {"for_": "3s"})],
 )
+@pytest.mark.extended_except("kill|rolling")
 def test_fault_on_all_brokers_does_not_start_a_removed_one(verb, options):
     async def story(lab):
         await lab.do("remove-broker", "b1")

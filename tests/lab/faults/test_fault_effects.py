@@ -81,6 +81,7 @@ def test_disk_faults_on_a_broker_without_the_partition_hit_nothing():
 
 
 @pytest.mark.parametrize("backend", ["sim", pytest.param("local", marks=[pytest.mark.live, pytest.mark.thorough])])
+@pytest.mark.extended_except("sim")
 def test_disk_hits_are_counted_even_if_they_end_the_broker(backend):
     async def story(lab: Lab) -> None:
         async with lab.fault("disk-slow", "b1", latency="1ms") as slow, lab.fault("disk-lie", "b1") as lie:

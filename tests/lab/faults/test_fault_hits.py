@@ -78,6 +78,7 @@ async def connection_story(lab: Lab) -> None:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("on", BACKENDS)
+@pytest.mark.extended_except("sim")
 def test_faults_also_affect_unnamed_clients(on: str) -> None:
     run = run_fault_script(connection_story, on=on, clients="{}")
     assert [*map(describe_miss, Steps.of(run.trace).misses().values())] == ["missed hit nothing (clients seen: shop)"]

@@ -97,7 +97,7 @@ def test_wiped_broker_replicates_its_log_from_the_others() -> None:
     assert invariant[0].outcome == "holds"
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_metadata_survives_controllers_wiped_in_turn() -> None:
     async def story(lab: Lab) -> None:
         for name in ("c2", "c3"):
@@ -112,6 +112,7 @@ def test_metadata_survives_controllers_wiped_in_turn() -> None:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("way", DAMAGES)
+@pytest.mark.extended_except("wrong-byte|missing|cut")
 def test_leader_with_corrupt_log_recovers_without_data_loss(way: str) -> None:
     run = run_fault_script(Times().story("damage", "leader(orders-0)", files=["orders-0/*.log"], way=way))
     assert_recovered(run)
@@ -149,6 +150,7 @@ def test_sole_replica_loses_all_records_when_wiped() -> None:
         ("disk-error", {"files": ["orders-0/*"], "rate": "20%"}),
     ],
 )
+@pytest.mark.extended_except("options[02]")
 def test_broker_exits_on_write_failure_and_restarts_on_heal(verb: str, options: dict[str, Any]) -> None:
     run = run_fault_script(Times().story(verb, "leader(orders-0)", **options))
     assert states(run, struck(run)) == ["killed", "started"]

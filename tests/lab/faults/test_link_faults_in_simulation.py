@@ -18,7 +18,7 @@ from fencepost.base.trace.events import BatchAppended, RecordAcknowledged, Recor
 from fencepost.scenario import Lab
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_exponential_latency_has_configured_mean() -> None:
     times = Times()
     link = "followers(orders-0) -> leader(orders-0)"
@@ -54,6 +54,7 @@ def test_throttled_link_delays_traffic() -> None:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("verb", ["duplicate", "reorder"])
+@pytest.mark.extended_except("reorder")
 def test_raft_tolerates_duplicated_and_reordered_messages(verb: str) -> None:
     async def story(lab: Lab) -> None:
         async with lab.fault(verb, "nodes -> nodes", rate="40%"):
@@ -148,6 +149,7 @@ def test_lost_response_causes_duplicates_without_idempotence() -> None:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("verb", ["hold", "slow"])
+@pytest.mark.extended_except("slow")
 def test_fault_on_one_kafka_api_does_not_affect_others(verb: str) -> None:
     times = Times()
     options = {"latency": "2500ms"} if verb == "slow" else {}

@@ -38,6 +38,7 @@ def test_rule_on_the_whole_stream_also_covers_a_named_kind(apis: tuple[str, ...]
 
 
 @pytest.mark.parametrize("on", BACKENDS)
+@pytest.mark.extended_except("sim")
 def test_only_the_named_kind_is_affected(on: str) -> None:
     async def story(lab: Lab) -> None:
         async with lab.fault("drop", LINKS, apis=["RequestVote"]) as dropped:

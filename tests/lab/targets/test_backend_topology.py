@@ -32,6 +32,7 @@ def test_racks_add_latency_and_fail_together() -> None:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("on", BACKENDS)
+@pytest.mark.extended_except("sim")
 def test_acknowledgements_stop_at_disk_capacity(on: str) -> None:
     async def story(lab: Lab) -> None:
         assert await lab.wait("acked(p1) >= 8")

@@ -16,6 +16,7 @@ pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
 
 @pytest.mark.parametrize("combined", [False, True])
+@pytest.mark.extended_except("True")
 def test_every_partition_has_a_leader_after_a_restart(
     tmp_path: Path, combined: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -387,6 +387,7 @@ asyncio.run(main())
 @pytest.mark.thorough
 @pytest.mark.parametrize("victim", ["supervisor", "zygote"])
 @pytest.mark.parametrize("has_prctl", [True, False], ids=["prctl", "as on macOS"])
+@pytest.mark.extended_except("macOS-supervisor|prctl-zygote")
 def test_no_process_outlives_a_killed_parent(tmp_path: Path, victim: str, has_prctl: bool) -> None:
     """This includes paused nodes, because SIGKILL also ends a stopped process."""
     root = str(HERE.parents[2] / "cluster")

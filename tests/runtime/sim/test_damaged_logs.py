@@ -58,7 +58,7 @@ def test_acknowledged_records_survive_one_corrupt_log(end: str, damage: str, min
 
 
 @pytest.mark.thorough
-@pytest.mark.extended_except("kill-true|stop-false")
+@pytest.mark.extended_except("kill-true")
 @pytest.mark.parametrize(("end", "has_elr"), [("stop", "true"), ("kill", "true"), ("stop", "false")])
 def test_only_replica_leads_without_its_oldest_segment(
     end: str, has_elr: str, caplog: pytest.LogCaptureFixture

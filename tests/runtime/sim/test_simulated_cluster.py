@@ -124,6 +124,7 @@ def test_restarted_broker_accepts_clients_only_after_leadership_has_moved() -> N
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("fault", ["kill", "power_off", "stop", "pause"])
+@pytest.mark.extended_except("kill")
 def test_leader_failure_loses_no_acknowledged_record(fault: str) -> None:
     async def main(simulation: Simulation, target: SimTarget) -> tuple[int, int]:
         load = Load(target)
