@@ -47,6 +47,7 @@ SHOWS = {
 OTHERS = [known.name for known in known_scenarios() if known.is_lesson and known.name not in SHOWS]
 
 
+@pytest.mark.extended_except("batching|compaction|isolation|keys|retries|serialization|share-groups|zombie-leader")
 @pytest.mark.parametrize(
     ("name", "variant"),
     [

@@ -55,6 +55,8 @@ The others have a setting or a fault that a lesson or an incident has too, in a 
 FURTHER_ORACLE_SEEDS = (3, 5, 7, 10, 11, 12, 14, 19, 20, 22, 29, 31, 32, 34, 36, 37, 40)
 """Every choice in their designs, and every cause and part of a wait in their results, also occurs with another seed."""
 
+SLOW_ORACLE_SEEDS = (1, 8, 13, 15, 21, 24, 27, 28, 33)
+
 
 def cases_of(kind, extended):
     return [pytest.param(case, marks=pytest.mark.extended if case in extended else ()) for case in CASES[kind]]
@@ -141,7 +143,7 @@ def test_services(name, check_outputs, tmp_path, monkeypatch):
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("seed", cases_of("oracle", extended=FURTHER_ORACLE_SEEDS))
+@pytest.mark.parametrize("seed", cases_of("oracle", extended=FURTHER_ORACLE_SEEDS + SLOW_ORACLE_SEEDS))
 def test_oracle(seed, check_results):
     recorded, unwatched = try_with_and_without_histories(draw_full(seed))
     assert recorded.disagreements == [], recorded.text
@@ -149,7 +151,7 @@ def test_oracle(seed, check_results):
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("seed", cases_of("outages", extended=(3, 6, 8, 10)))  # each takes many seconds
+@pytest.mark.parametrize("seed", cases_of("outages", extended=(3, 4, 5, 6, 7, 8, 10)))  # the slowest
 def test_outages(seed, check_results):
     result, problems = test_generated_outages.compare(seed)
     assert problems == [], terminal_text(result)

@@ -36,6 +36,7 @@ p1 writes to the topic orders with acks=all. r1 reads orders.
     assert re.fullmatch(expected, "\n".join(lines)), lines
 
 
+@pytest.mark.extended
 @about("leader-crash-acks-all")
 def test_the_report_of_three_thousand_records_is_small(run_of, tmp_path):
     kept = RunFolder(tmp_path, has_variants=False)

@@ -71,7 +71,7 @@ def test_only_a_config_that_protects_records_is_marked(name, value, is_risky):
     assert config.risks_records == ("risks records" in with_configs("It waits", [config])) == is_risky
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 @pytest.mark.parametrize(("session_ms", "is_member_last"), [(20000, True), (6000, False)])
 def test_lost_leader_and_consumer_wait_for_the_longer_session(session_ms, is_member_last):
     clients = members(f"session.timeout.ms: {session_ms}, heartbeat.interval.ms: 500")
@@ -145,6 +145,7 @@ def test_busy_member_is_explained_by_the_load_that_it_cannot_process(load, found
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except(r"\[-")
 @pytest.mark.parametrize(
     ("config", "verb", "is_told"),
     [("", "stop", True), ("group.protocol: consumer", "stop", True), ("", "kill", False)],
@@ -155,6 +156,7 @@ def test_member_is_said_to_be_static_only_if_that_kept_it_from_leaving(config, v
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("True")
 @pytest.mark.parametrize(
     ("fault", "is_held"), [("at: 5s, stop: b4, for: 10s", True), ("at: 5s, pause: job, for: 10s", False)]
 )
@@ -168,7 +170,7 @@ def test_transaction_is_explained_by_the_write_that_holds_it_open(fault, is_held
     assert ("min-isr min.insync.replicas=2" in main_parts(account)) == is_held
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 @pytest.mark.parametrize(("other", "is_throttled"), [("stop: b2", True), ("stop: b2, for: 5s", False)])
 def test_commit_waits_for_a_throttle_only_if_the_throttled_replica_ends_the_wait(other, is_throttled):
     topic = "{replicas: [[b1, b2]], records: 300, record-size: 10KB, config: {min.insync.replicas: 2}}"
@@ -196,6 +198,7 @@ REJECTIONS = {
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("INCONSISTENT")
 @pytest.mark.parametrize("error", REJECTIONS)
 def test_rejected_joins_are_a_part_of_the_wait(error):
     clients, steps, configs = REJECTIONS[error]
@@ -204,7 +207,7 @@ def test_rejected_joins_are_a_part_of_the_wait(error):
     assert error in max(account.parts, key=lambda part: part.wait_s).text
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_round_trips_after_an_assignment_are_explained():
     run = simulated(members("", 3), "{at: 10s, restart: w1}", "{partitions: 4}", "network: {latency: 25ms}")
     assert wait_of(run).unexplained_s < 0.2

@@ -172,11 +172,12 @@ def trial(seed):
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except(r"\[3\]")
 @pytest.mark.parametrize(
     "seed",
     [
         *(1, 3, 4, SLOW_FOLLOWER_RETURNS, FORMER_LEADER_WITHOUT_QUORUM),
-        pytest.param(RESTART_SHIFTS_A_COMMIT, marks=pytest.mark.extended),  # it needs other phases of the timers
+        RESTART_SHIFTS_A_COMMIT,  # it needs other phases of the timers
         *(pytest.param(seed, marks=pytest.mark.soak) for seed in (0, 2, 5)),
     ],
 )
@@ -185,7 +186,7 @@ def test_account_adds_up_and_names_the_steps_that_its_wait_needs(seed):
     assert tried.problems == [], tried.text
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_restart_that_only_shifts_a_commit_is_not_named():
     run = run_with(generated(RESTART_SHIFTS_A_COMMIT), {"f11", "f19", "f20"}, RESTART_SHIFTS_A_COMMIT)
     account = run.result.accounts[0]

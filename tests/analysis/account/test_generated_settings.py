@@ -225,14 +225,14 @@ def problems_of(seed):
     return "\n".join([f"# seed {seed}", *problems, scenario]) if problems else ""
 
 
-@pytest.mark.thorough
-@pytest.mark.extended_except(r"\[0\]")
+@pytest.mark.extended
 @pytest.mark.parametrize("seed", [0, *CONFIRMED_TIMERS])
 def test_named_timers_decide_the_wait_or_the_failure(seed):
     assert problems_of(seed) == ""
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except(r"\[(2|10|31|89|250)\]")
 @pytest.mark.parametrize("seed", CONFIRMED_TIMERS)
 def test_rare_case_names_the_timers_that_the_experiment_confirms(seed):
     run = simulated(generated(seed), seed)
@@ -242,7 +242,7 @@ def test_rare_case_names_the_timers_that_the_experiment_confirms(seed):
     assert tuple({timer.name for timer in timers} for timers in named) == CONFIRMED_TIMERS[seed]
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_timer_that_decides_nothing_is_refuted():
     document = generated(0) | {"steps": [{"at": "9s", "kill": LEADER}]}
     document["clients"]["shop"]["config"] = PRODUCERS[2]

@@ -71,6 +71,7 @@ OF_BROKERS = {
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("cut off|isolated|paused|too few")
 @pytest.mark.parametrize(("clients", "fault", "parts"), OF_BROKERS.values(), ids=OF_BROKERS)
 def test_wait_for_brokers(clients, fault, parts):
     account = simulated(clients, f"{{id: root, at: 3s, {fault}}}").result.accounts[0]
@@ -100,6 +101,7 @@ OF_GROUPS = {
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("classic|cooperative|new protocol")
 @pytest.mark.parametrize(("clients", "fault", "part", "taker"), OF_GROUPS.values(), ids=OF_GROUPS)
 def test_wait_for_a_group_names_its_timer_and_who_took_the_partition(clients, fault, part, taker):
     run = simulated(clients, f"{{id: root, at: 12s, {fault}}}", "{partitions: 4, replication-factor: 3}")
@@ -158,7 +160,7 @@ def test_long_lists_of_names_are_counted():
     assert text.endswith("w3 takes orders-3 from w0, and 5 more partitions move.")
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 @pytest.mark.parametrize(("pause", "steps"), [("3s, for: 8s", {"away", "cap"}), ("1s, for: 2s", {"cap"})])
 def test_quota_names_an_earlier_pause_only_if_its_backlog_remains(pause, steps):
     clients = f"shop: {{produce: orders, rate: 4/s, size: 10KB}}, {READER}"
@@ -203,7 +205,7 @@ def test_quota_of_a_producer_names_the_pause_that_built_its_backlog(pause, steps
     assert {*run.result.accounts[0].steps} == steps
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 @pytest.mark.parametrize(("config", "is_eager"), [("", True), (COOPERATIVE, False)])
 def test_only_an_eager_member_gets_its_own_partitions_back(config, is_eager):
     clients = members(f"session.timeout.ms: 7000, {config}")
@@ -219,7 +221,7 @@ def test_new_connection_is_not_said_to_be_held_up_by_a_blackhole():
     assert [part.kind for part in account.parts if part.wait_s > 0.05] == ["request-timeout", "reconnect"]
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_wait_for_an_open_transaction_precedes_the_sends_of_its_killed_producer():
     clients = f"""{SHOP}, r1: {{consume: orders, config: {{isolation.level: read_committed}}}},
         job: {{produce: orders, rate: 4/s, transactional-id: t, transaction: 2s}}"""
@@ -229,7 +231,7 @@ def test_wait_for_an_open_transaction_precedes_the_sends_of_its_killed_producer(
     assert [account.harm.kind for account in result.accounts[:2]] == ["read-wait", "failed-send"]
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_work_that_a_kill_interrupts_is_explained():
     steps = "{id: slow, at: 8s, reconfigure: {client: w1, work: 4s}, for: 4s}, {id: crash, at: 11s, kill: w1, for: 1s}"
     accounts = simulated(members("session.timeout.ms: 7000", 1), steps).result.accounts
@@ -288,7 +290,7 @@ def test_polled_group_waits_for_the_session_of_the_last_reader():
     assert account.steps == ("root",)
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 @pytest.mark.parametrize(("other_leader", "is_held_up"), [("b2", True), ("b4", False)])
 def test_send_to_a_new_leader_waits_behind_a_blocked_write_only_on_the_same_connection(other_leader, is_held_up):
     topic = f"{{replicas: [[b1, b2, b3], [{other_leader}, b3, b1]]}}"

@@ -106,6 +106,7 @@ def test_group_does_not_wait_for_a_member_whose_coordinator_is_isolated():
     assert links(run, "member-away") == []
 
 
+@pytest.mark.extended
 def test_aiokafka_member_whose_poll_is_cancelled_by_its_library_restarts():
     workers = f"w: {{{WORKER}, library: aiokafka, instances: 2, work: 14s, config: {{max.poll.interval.ms: 10000}}}}"
     clients = f"shop: {{produce: orders, rate: 1/s, count: 2, starts: 8s}}, {workers}"

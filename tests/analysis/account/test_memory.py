@@ -19,7 +19,7 @@ def sends():
         yield Traced(1000 * number + 500, "shop", RecordAcknowledged("orders", 0, f"shop-{number}", number))
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_finding_a_record_keeps_less_than_the_events_of_all_records():
     trace = Trace()
     trace.compress_early()

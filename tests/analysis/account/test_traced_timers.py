@@ -120,6 +120,7 @@ LEAVES = {
 }
 
 
+@pytest.mark.extended_except(r"late\]|stopped")
 @pytest.mark.parametrize(("config", "fault", "reason", "kind"), LEAVES.values(), ids=LEAVES)
 def test_member_leaves_for_the_reason_that_it_traced(config, fault, reason, kind):
     run = simulated(members(config), f"{{id: root, at: 12s, {fault}}}", "{partitions: 4}", SMALL)
@@ -155,6 +156,7 @@ def test_rebalance_timeout_of_a_client_with_unknown_configs_names_no_setting():
     assert {config.name for config in account.configs} <= {"session.timeout.ms"}
 
 
+@pytest.mark.extended_except("4000")
 @pytest.mark.parametrize(("timeout_ms", "configs"), [(4000, ["transaction.timeout.ms=4000"]), (60000, [])])
 def test_transaction_timeout_is_named_only_if_the_coordinator_aborts_for_it(timeout_ms, configs):
     job = shop(f"transaction.timeout.ms: {timeout_ms}", "rate: 4/s, transactional-id: t, transaction: 1s")
@@ -173,6 +175,7 @@ def test_send_of_an_expired_transaction_names_its_timeout():
     assert "transaction.timeout.ms=2000" in map(str, account.configs)
 
 
+@pytest.mark.extended_except("w1")
 @pytest.mark.parametrize("victim", ["w1", "w2"])
 def test_member_that_is_killed_during_its_first_join_is_awaited_for_one_session(victim):
     clients = members("session.timeout.ms: 35000")

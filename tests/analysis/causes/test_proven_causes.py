@@ -416,6 +416,7 @@ steps:
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except(r"\[(?!hanging|commit |expired offset|retention|all replicas)")  # pins have these
 @pytest.mark.parametrize("case", CASES.values(), ids=CASES)
 def test_scenario_gets_its_true_cause(case):
     found = reasons(simulate(case.text, *case.broken)[1].result.to_json(), case.anomaly)
@@ -425,6 +426,7 @@ def test_scenario_gets_its_true_cause(case):
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("acks|retry|EndTxn|commit before|uncommitted|last replica|expired producer")
 @pytest.mark.parametrize("name", [name for name, case in CASES.items() if case.fix])
 def test_setting_that_a_cause_names_removes_the_anomaly(name):
     case = CASES[name]
@@ -495,6 +497,7 @@ COMPACTING = (
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("shop")
 @pytest.mark.parametrize(("successor", "anomaly"), [("next", "blocked"), ("shop", "aborted-read")])
 @pytest.mark.parametrize(("retention_ms", "causes"), [(500, ["marker-expired"]), (60_000, [])])
 def test_leader_that_missed_a_compacted_marker_is_the_cause(successor, anomaly, retention_ms, causes):
@@ -638,6 +641,7 @@ async def successor_reports_twice(sim):
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("inferred|seek|no second")
 @pytest.mark.parametrize(
     ("application", "cause"),
     [

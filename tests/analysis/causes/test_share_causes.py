@@ -99,6 +99,7 @@ SMALL_STATE = f"{CONFIG}share.coordinator.state.topic.num.partitions=1", "durati
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("release")
 @pytest.mark.parametrize(
     ("member", "anomaly", "cause", "broken", "fix"),
     [

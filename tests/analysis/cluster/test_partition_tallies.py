@@ -90,10 +90,10 @@ def recomputed(state):
     return full
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("seed", "share_applied", "share_read"),
-    [(1, 1, 0.2), pytest.param(2, 0.9, 0.1, marks=pytest.mark.extended), pytest.param(1, 1, 1, marks=pytest.mark.soak)],
+    [(1, 1, 0.2), (2, 0.9, 0.1), pytest.param(1, 1, 1, marks=pytest.mark.soak)],
 )
 def test_tallies_equal_a_full_recomputation(seed, share_applied, share_read):
     plan = make_plan(yaml.safe_load(SCENARIO))

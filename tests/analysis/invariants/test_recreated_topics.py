@@ -133,6 +133,7 @@ def test_weakest_setting_covers_the_new_topic(plan):
     assert setting_of(plan).topic("orders").replication_factor == 2
 
 
+@pytest.mark.extended_except(r"\[[13]\]")
 @pytest.mark.soak_except(r"\[[0-5]\]")
 @pytest.mark.parametrize("seed", range(200))
 def test_generated_run_has_no_alarm_and_planted_anomalies_are_found(seed):

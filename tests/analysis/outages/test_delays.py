@@ -98,7 +98,7 @@ def test_committed_reader_waits_for_a_transaction_but_not_for_an_aborted_one():
     assert (job.failed, job.unusual_s, strict.unusual_s) == (0, 0, 0)
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_rejected_records_are_an_outage_of_their_producer_only():
     result = run(SHOP + WORKER + "  wide: {produce: orders, rate: 1/s, size: 2MB}")
     assert outage_of(result, "wide").failed == delay_of(result, "wide").failed == result.failed
@@ -118,6 +118,7 @@ def test_delay_of_anything_but_a_client_or_group_is_rejected(subject):
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("reader-delay|shop-outage")
 @pytest.mark.parametrize("value", ["outage", "delay"])
 @pytest.mark.parametrize("role", ["shop", "reader"])
 def test_instance_is_not_hidden_by_another_with_its_client_id(role, value):

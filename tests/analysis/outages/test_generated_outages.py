@@ -245,7 +245,7 @@ def run_healthy(seed):
     return run_in_simulation(make_plan(document), seed, str(clients)).result
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 @pytest.mark.soak_except(r"\[(38|55)\]")
 @pytest.mark.parametrize("seed", [*range(12, 16), 38, 55])  # tests/pinned checks 0 to 11
 def test_outages_and_delays_agree_with_what_applications_measured(seed):
@@ -254,6 +254,7 @@ def test_outages_and_delays_agree_with_what_applications_measured(seed):
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except(r"\[[12]\]")
 @pytest.mark.soak_except(r"\[([0-2]|10|26)\]")
 @pytest.mark.parametrize("seed", [*range(14), 26])
 def test_healthy_run_has_no_outage(seed):

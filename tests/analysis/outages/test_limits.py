@@ -34,6 +34,7 @@ def test_outage_counts_from_the_oldest_send_when_retries_are_reordered():
     assert run({"p": shop}, steps, [{"finally": "outage(p) > 16s"}], cluster=cluster).checks[0].outcome == "holds"
 
 
+@pytest.mark.extended_except(r"delay\(p|latency|outage\((group|t)")
 @pytest.mark.parametrize(
     "value",
     ["delay(p)", "delay(group:g)", "latency(p, max)", *(f"outage({one})" for one in ("p", "group:g", "t", "b1"))],
@@ -75,6 +76,7 @@ def test_window_without_records_is_no_evidence():
     assert {check.outcome for check in result.checks[:10]} == {"unknown"}
 
 
+@pytest.mark.extended_except("settings[0145]")
 @pytest.mark.parametrize(
     "settings",
     [
@@ -119,6 +121,7 @@ def test_limit_on_failed_sends_counts_those_that_timed_out():
     assert [check.outcome for check in result.checks[:3]] == ["violated", "violated", "holds"]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("work", ["0ms", "20ms"])
 def test_comparison_does_not_rank_variants_by_their_first_join(work):
     def with_join_delay(delay_ms, steps=()):

@@ -84,6 +84,7 @@ def test_group_that_waits_for_a_killed_member_shows_its_session_timeout():
     assert "the session of worker to expire, before it reassigns orders-0 (session.timeout.ms=6000)" in text_of(result)
 
 
+@pytest.mark.extended
 def test_added_partition_without_an_owner_has_a_cause_and_waits_for_new_metadata():
     steps = "steps: [{id: s, at: 2s, add-partitions: {topic: orders, total: 2}}, {id: r, at: 3s, restart: shop}]"
     result = run(SHOP + WORKER + steps + expecting("outage(worker) < 1m"))

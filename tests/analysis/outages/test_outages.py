@@ -29,7 +29,7 @@ def expecting(*conditions, kind="finally"):
     return f"\nexpect: {json.dumps([{'id': f'c{index}', kind: one} for index, one in enumerate(conditions)])}"
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_group_waits_for_its_offsets_partition_and_the_verdict_stays():
     text = SHOP + WORKER + 'steps: [{id: patch, at: 2s, stop: "coordinator(group:billing)"}]'
     broken, fixed = (

@@ -161,11 +161,13 @@ def disagreements(seed):
     return [comparison for comparison in comparisons(seed) if not comparison.agrees]
 
 
+@pytest.mark.extended_except(r"\[(3|\d{2,})\]")
 @pytest.mark.parametrize("seed", [*FIXED_SEEDS, *(pytest.param(seed, marks=pytest.mark.soak) for seed in range(4, 11))])
 def test_product_agrees_with_the_reference(seed):
     assert disagreements(seed) == []
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("owner", "method", "bug", "noticed_by"),
     [

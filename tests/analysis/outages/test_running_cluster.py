@@ -59,6 +59,7 @@ def test_outages_of_watched_clients_are_limited(tmp_path, monkeypatch):
             cluster.check("delay(other) < 10m")
 
 
+@pytest.mark.extended
 def test_outage_is_limited_over_http(api):  # noqa: F811
     api("POST", "mark")
     api("POST", "faults", {"verb": "pause", "targets": "b2"})

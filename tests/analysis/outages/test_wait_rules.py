@@ -109,6 +109,7 @@ def test_saved_experiment_has_the_wait_of_a_failover():
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except(r"\[([0-3]|84)\]")
 @pytest.mark.soak_except(r"\[([0-4]|84|89)\]")
 @pytest.mark.parametrize("seed", range(100))
 def test_all_three_agree_under_generated_faults(seed):

@@ -96,6 +96,7 @@ def overlong(result):
     return replace(result, obstacles=("An obstacle.",) * 20)
 
 
+@pytest.mark.extended_except("pause")
 @pytest.mark.parametrize("text", [CATCHING_UP, ROLLING_RESTART, PAUSED_LEADER], ids=["backlog", "roll", "pause"])
 def test_ordinary_result_fits_with_its_account_and_the_lanes_of_its_harm(text):
     result = result_of(text)

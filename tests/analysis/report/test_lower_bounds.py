@@ -113,6 +113,6 @@ def test_new_experiment_outlasts_the_request_timeout():
     assert [(delay.longest_s > 29, delay.is_lower_bound) for delay in delays] == [(True, False)] * 2
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_new_experiment_shows_what_acks_1_loses():
     assert starter_with("kill", "clients/shop/acks=1").lost > 0

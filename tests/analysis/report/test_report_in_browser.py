@@ -117,6 +117,7 @@ def page(request: pytest.FixtureRequest, browser: Browser, report: Path) -> Iter
     opened.close()
 
 
+@pytest.mark.extended_except("light")
 def test_report_opens_with_the_comparison_and_its_worst_run(page: Page) -> None:
     """Nothing waits here, because tools that print a page rely on its load event."""
     assert page.locator("h1").inner_text().endswith(f"acks=1 lost {reported_runs()[1][1].result.lost} records.")
@@ -127,6 +128,7 @@ def test_report_opens_with_the_comparison_and_its_worst_run(page: Page) -> None:
     expect(page.locator("#why")).to_have_count(0)
 
 
+@pytest.mark.extended_except("dark")
 def test_all_sections_are_legible_and_users_text_stays_text(page: Page) -> None:
     page.get_by_text("About the scenario").click()
     for part in ("#results", "#moment svg", ".run-lanes", "#account", "#checks"):
@@ -139,6 +141,7 @@ def test_all_sections_are_legible_and_users_text_stays_text(page: Page) -> None:
     assert page.evaluate(FAINT_TEXT) == []
 
 
+@pytest.mark.extended_except("light")
 def test_event_opens_the_player_at_its_time(page: Page) -> None:
     event = page.locator("#account .events button").nth(1)
     at_s = float(event.locator("time").inner_text().split()[0])
@@ -181,6 +184,7 @@ def test_sweep_has_its_plots_and_the_commands_of_each_row(browser: Browser, swee
     assert sweep_report.stat().st_size < 30_000, "it needs none of the views that play a run"
 
 
+@pytest.mark.extended
 def test_contrast_and_overflow_checks_detect_a_bad_page(browser: Browser) -> None:
     page = browser.new_page(viewport={"width": 400, "height": 400})
     page.set_content(

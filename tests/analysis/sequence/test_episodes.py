@@ -91,6 +91,7 @@ def test_every_message_has_fields_and_every_response_refers_to_its_request():
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except("expected[0145]")
 @pytest.mark.parametrize(
     ("fault", "expected"),
     [
@@ -198,7 +199,7 @@ def test_run_without_checks_has_the_same_trace(text):
     assert capture_run(make_plan(read_document(text)), 1).trace == conversation_of(text).trace
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_all_messages_go_on_after_the_load_has_stopped():
     rows = list(diagram_of(scenario("{id: freeze, at: 3500ms, pause: b1}"), "all").all_rows())
     (stop,) = [row for row in rows if row.text == "the load stops"]

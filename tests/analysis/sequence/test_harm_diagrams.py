@@ -24,6 +24,7 @@ def producer(settings=""):
     return f"p1: {{produce: orders, rate: 4/s, {settings}}}"
 
 
+@pytest.mark.extended_except(r"\[(?!failed)")
 @pytest.mark.parametrize(
     ("steps", "clients", "title", "row"),
     [
@@ -110,6 +111,7 @@ def generated(seed):
     return scenario(", ".join(steps), producer(f"count: 8, acks: {acks}, config: {{{config}}}"))
 
 
+@pytest.mark.extended_except(r"\[[12]\]")
 @pytest.mark.soak_except(r"\b[0-5]\b")
 @pytest.mark.parametrize("seed", range(60))
 def test_titles_agree_with_the_histories_of_the_clients(seed):

@@ -202,6 +202,7 @@ steps:
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except(r"\[(35|155)\]")
 @pytest.mark.parametrize(
     "seed",
     [

@@ -54,6 +54,7 @@ def assert_agreement(sends, frames, overdue_us):
 
 
 @pytest.mark.thorough
+@pytest.mark.extended_except(r"\[(1|18)\]")
 @pytest.mark.soak_except(r"\[(1|2|6|9|18)\]")
 @pytest.mark.parametrize("seed", range(200))
 def test_headline_agrees_with_a_producer_under_generated_faults(seed):
@@ -65,6 +66,7 @@ def test_headline_agrees_with_a_producer_under_generated_faults(seed):
 
 
 @pytest.mark.thorough_except("partition")
+@pytest.mark.extended_except("partition|pause|isolate1|drop|slow|disk-full")
 @pytest.mark.parametrize(
     "fault",
     [
