@@ -172,6 +172,14 @@ def test_interrupt_prints_the_best_so_far_as_unconfirmed(formulas):
     assert code == 130 and "which is unconfirmed" in output and "PASS" not in output
 
 
+def test_interrupt_after_the_confirmation_does_not_claim_that_no_variant_shows_a_cost(formulas):
+    runs = json.loads(formulas(SESSION, "--json")[1])["runs"]
+    code, output = formulas(SESSION, runs_max=runs)
+    assert code == 130 and output.startswith("Set session.timeout.ms=15000.")
+    assert "interrupted before it had measured the windows" in output
+    assert "A trade-off: a shorter pause" in output and "no variant showed" not in output
+
+
 def test_checks_that_a_variant_drops_are_named(formulas):
     output = formulas(SESSION, text=EXAMPLE + "expect: [{id: durable, finally: no-lost-acks}]\n")[1]
     assert "The patch of zone and pause drops the scenario's check durable." in output

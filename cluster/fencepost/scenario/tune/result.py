@@ -107,6 +107,8 @@ class TuneResult:
     variants: int
     seeds: int
     window_seeds: int
+    lacks_windows: bool
+    """Whether a confirmed search was interrupted while it measured the windows."""
     is_screened: bool
     """Whether the windows, and the figures of an answer that is not confirmed, were measured at a lower load."""
     runs: int
@@ -145,6 +147,7 @@ def result_of(problem: Problem, finding: Finding, trials: Trials, file: str = ""
     )
     pairs = zip(problem.plans, problem.plans_with(settings), strict=True)
     tried = {assignment.partition("=")[0] for run in trials for assignment in run.assignments}
+    changes_number = any(isinstance(setting, Number) for setting in configuration)
     return TuneResult(
         answer=finding.kind,
         settings=settings,
@@ -161,6 +164,7 @@ def result_of(problem: Problem, finding: Finding, trials: Trials, file: str = ""
         variants=len(problem.variants) - 1,
         seeds=len(problem.seeds),
         window_seeds=min(WINDOW_SEEDS, len(problem.seeds)),
+        lacks_windows=finding.kind == "confirmed" and changes_number and not finding.windows,
         is_screened=any(case.is_screened for case in finding.cases),
         runs=len(trials),
         command=file and _command(problem, file, settings),

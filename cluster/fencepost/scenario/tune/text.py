@@ -60,8 +60,11 @@ def notes(result: TuneResult) -> Iterator[str]:
     if result.unmoved and result.tried:
         yield f"Tried: {', '.join(result.tried)}. To try others, use --vary."
     costs = [f"{change.trade_off} ({change.name})" for change in result.changes if change.trade_off]
+    if result.lacks_windows:
+        yield "The search was interrupted before it had measured the windows."
     if costs and result.answer == "confirmed":
-        yield f"{'Trade-offs' if costs[1:] else 'A trade-off'} that no variant showed: {'; '.join(costs)}."
+        evidence = "" if result.lacks_windows else " that no variant showed"
+        yield f"{'Trade-offs' if costs[1:] else 'A trade-off'}{evidence}: {'; '.join(costs)}."
     yield from (f"With these settings, {consequence}." for consequence in result.weakened)
     for ids in dict.fromkeys(dropped.ids for dropped in result.dropped_checks):
         variants = [str(dropped.variant) for dropped in result.dropped_checks if dropped.ids == ids]
