@@ -11,7 +11,7 @@ from three_brokers import ThreeBrokers, leader_high_watermark
 
 from fencepost.base.ids import TopicPartition
 
-pytestmark = [pytest.mark.live, pytest.mark.extended, NEEDS_GO]
+pytestmark = [pytest.mark.live, pytest.mark.thorough, NEEDS_GO]
 
 PROFILE = "fast"
 
@@ -27,16 +27,19 @@ def client(request: pytest.FixtureRequest) -> Client:
     return request.param
 
 
+@pytest.mark.extended_except("franz-go-(snappy|zstd)|sarama-(gzip|lz4)")
 @pytest.mark.parametrize("codec", CODECS)
 def test_each_codec(cluster: ThreeBrokers, client: Client, codec: str) -> None:
     common.test_each_codec_is_replicated_unchanged_and_consumed(cluster, client, codec)
 
 
+@pytest.mark.extended_except("sarama-1")
 @pytest.mark.parametrize("acks", ["0", "1", "all"])
 def test_each_acks_setting(cluster: ThreeBrokers, client: Client, acks: Acks) -> None:
     common.test_records_are_delivered_with_every_acks_setting(cluster, client, acks)
 
 
+@pytest.mark.extended_except("franz-go")
 def test_null_empty_and_large_values(cluster: ThreeBrokers, client: Client) -> None:
     partition, count = TopicPartition(cluster.new_topic(), 0), len(common.AWKWARD)
     client.produce(cluster.bootstrap, partition, common.AWKWARD)
@@ -44,11 +47,13 @@ def test_null_empty_and_large_values(cluster: ThreeBrokers, client: Client) -> N
         assert [got.given for got in reader.read(cluster.bootstrap, partition, BEGINNING, count)] == common.AWKWARD
 
 
+@pytest.mark.extended_except("sarama")
 def test_start_positions(cluster: ThreeBrokers, client: Client) -> None:
     common.test_a_client_reads_from_a_timestamp(cluster, client)
     common.test_consumer_starting_at_the_end_reads_only_later_records(cluster, client)
 
 
+@pytest.mark.extended_except("franz-go")
 def test_consumer_continues_when_the_leader_is_killed(cluster: ThreeBrokers, client: Client) -> None:
     partition, count = TopicPartition(cluster.new_topic(), 0), 1500
     reader = reading(client, cluster, partition, count)
