@@ -180,6 +180,22 @@ def test_failure_that_needs_no_fault_says_so():
     assert not any("faults=[" in note for note in notes)
 
 
+@pytest.mark.thorough
+def test_shrinking_does_not_accept_another_failure_of_the_same_type():
+    @simulated(topics={"orders": 1}, faults=["requests"], **SMALL)
+    async def test(sim):
+        await produce(sim)
+        runs.append(sim)
+        assert len(runs) > 1, "the first run's failure"
+        raise AssertionError("another failure")
+
+    runs = []
+    with pytest.raises(AssertionError, match="the first run's failure") as found:
+        test(fencepost_seed=1)
+    assert len(runs) > 1, "it must have been shrunk"
+    assert any("The failure needs" in note for note in found.value.__notes__)
+
+
 PYTEST = """
 import sys
 

@@ -4,6 +4,7 @@ import asyncio
 
 import pytest
 from consumer_apps import CONFIG, ORDERS, new_consumer, offsets, produce, read, simulated
+from tests.client.test_producer_recovery import new_producer
 
 from fencepost.base.errors import ErrorCode
 from fencepost.client.connection import Connection
@@ -43,6 +44,22 @@ async def test_poll_returns_at_most_max_poll_records_and_follows_seek(sim):
     assert await consumer.end_offsets(ORDERS[:2]) == {ORDERS[0]: 10, ORDERS[1]: 0}
     assert await consumer.partitions_for("orders") == ORDERS
     await consumer.close()
+
+
+@pytest.mark.thorough
+@simulated(config={**CONFIG, "transaction.state.log.num.partitions": 1})
+async def test_end_offset_excludes_an_open_transaction_only_with_read_committed(sim):
+    await produce(sim, 2)
+    producer = new_producer(sim, {"client.id": "shop", "transactional.id": "shop"})
+    await producer.init_transactions()
+    producer.begin_transaction()
+    await (await producer.send("orders", b"tea", partition=0))
+    for isolation_level, end in (("read_committed", 2), ("read_uncommitted", 3)):
+        consumer = new_consumer(sim, isolation_level=isolation_level)
+        assert await consumer.end_offsets(ORDERS[:1]) == {ORDERS[0]: end}
+        await consumer.close()
+    await producer.abort_transaction()
+    await producer.close()
 
 
 @pytest.mark.thorough

@@ -30,7 +30,7 @@ clients:
 
 
 @pytest.mark.live
-@pytest.mark.parametrize("circumstance", ["disk fault", "caught error", "shutdown"])
+@pytest.mark.parametrize("circumstance", ["disk fault", "caught error", "shutdown", "earlier kill"])
 def test_crash_of_a_broker_without_replicas_fails_the_run(circumstance):
     targets, exited = [], asyncio.Event()
 
@@ -52,6 +52,9 @@ def test_crash_of_a_broker_without_replicas_fails_the_run(circumstance):
             return
         if circumstance == "disk fault":
             await lab.do("disk-slow", "b2", latency="1ms")
+        if circumstance == "earlier kill":
+            await lab.do("kill", "b2")
+            await lab.do("start", "b2")
         os.kill(targets[0].pid("b2"), signal.SIGSEGV)
         await exited.wait()
         if circumstance == "caught error":

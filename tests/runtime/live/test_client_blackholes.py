@@ -1,0 +1,24 @@
+"""A blackhole silences only the client connections that were open when it began."""
+
+from random import Random
+from unittest.mock import Mock
+
+from fencepost.runtime.links import LinkRule
+from fencepost.runtime.live.faults.link_table import ClientConnection, LinkTable
+
+BLACKHOLE = LinkRule("shop", "b1", blackholes=True, fault="silent")
+
+
+def test_later_connection_works_even_after_another_fault_begins():
+    table = LinkTable("b1", Random(1))
+    reset_earlier, reset_later = Mock(), Mock()
+    earlier = ClientConnection(table, "shop", "b1", reset_earlier)
+    table.replace([BLACKHOLE])
+    later = ClientConnection(table, "shop", "b1", reset_later)
+    table.replace([BLACKHOLE, LinkRule("b1", "b2", latency_ms=10)])
+    assert earlier.drops_message()
+    assert not later.drops_message()
+
+    table.replace([])
+    reset_earlier.assert_called_once()
+    reset_later.assert_not_called()
