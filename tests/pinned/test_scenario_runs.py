@@ -40,7 +40,7 @@ p1 writes to the topic orders with acks=all. r1 reads orders.
 @about("leader-crash-acks-all")
 def test_the_report_of_three_thousand_records_is_small(run_of, tmp_path):
     kept = RunFolder(tmp_path, has_variants=False)
-    kept.add(run_of().plan, run_of().run)
+    kept.add(run_of("acks-1").plan, run_of("acks-1").run)
     kept.finish()
     assert kept.report.stat().st_size < 2_000_000
 

@@ -21,21 +21,22 @@ def test_example_with_real_brokers_runs() -> None:
 
 
 @pytest.mark.extended
-@pytest.mark.parametrize("seeds", [2, pytest.param(40, marks=pytest.mark.soak)])
+@pytest.mark.parametrize("seeds", [5, pytest.param(40, marks=pytest.mark.soak)])
 def test_goal_example_passes_until_it_requires_exactly_once(tmp_path: Path, monkeypatch, seeds: int) -> None:
     (tmp_path / "billing.py").write_text(WORKER)
     monkeypatch.syspath_prepend(tmp_path)
 
-    def run(example, **options):
+    def run(example):
         names = {"__name__": "page"}
         exec(example, names)
-        names["test_billing_survives_faults"](**options)
+        names["test_billing_survives_faults"]()
 
     assert "seeds=40" in GOAL
-    run(GOAL.replace("seeds=40", f"seeds={seeds}"))
-    exactly_once = GOAL.replace('output="invoices"', 'output="invoices", guarantee="exactly-once"')
+    goal = GOAL.replace("seeds=40", f"seeds={seeds}")
+    run(goal)
+    exactly_once = goal.replace('output="invoices"', 'output="invoices", guarantee="exactly-once"')
     with pytest.raises(CheckFailed, match="duplicate"):
-        run(exactly_once, fencepost_seed=4)  # it plays sigkill-committing
+        run(exactly_once)
 
 
 @pytest.mark.live

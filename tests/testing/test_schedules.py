@@ -345,7 +345,7 @@ def stale_cache_test(client, bug="stale cache", **options):
 @pytest.mark.extended
 def test_stale_cache_fails_and_the_printed_schedule_repeats_that():
     with pytest.raises(AssertionError, match="wrong count") as found:
-        stale_cache_test(SCALES_OUT)(fencepost_seed=2)
+        stale_cache_test(SCALES_OUT)()
     faults = literal_eval(re.search(r"faults=(\[.*)", notes_of(found.value))[1])
     assert faults == [{"schedule": "second-instance"}]
     with pytest.raises(AssertionError, match="wrong count"):
@@ -355,7 +355,7 @@ def test_stale_cache_fails_and_the_printed_schedule_repeats_that():
 
 def test_failure_with_a_second_instance_is_inconclusive_until_the_test_says_whether_one_can_run(capsys):
     with pytest.raises(Inconclusive, match=r"failed when a second instance.*wrong count"):
-        stale_cache_test({})(fencepost_seed=2)
+        stale_cache_test({})()
     assert "instance" not in warnings_of(stale_cache_test({}, bug=""))
     assert "instance" not in warnings_of(stale_cache_test({"scale_out": False}))
     assert "cannot run: second-instance (sim.client has scale_out=False)" in capsys.readouterr().err

@@ -62,14 +62,16 @@ def run_suite(directory: Path, hash_seed: str, *arguments: str) -> str:
 def test_seed_is_reproducible_in_pytest_across_hash_seeds_and_with_fixtures(tmp_path: Path) -> None:
     (tmp_path / "test_application.py").write_text(APPLICATION)
     reported = [
-        run_suite(tmp_path, "0", "-p", "xdist", "-n", "1"),
+        run_suite(tmp_path, "0"),
+        run_suite(tmp_path, "1", "-p", "xdist", "-n", "1"),
         run_suite(tmp_path, "random", "test_application.py::test_an_outage[seed2]"),
     ]
-    assert "2 failed" in reported[0] and "1 failed" in reported[1], reported
+    assert "2 failed" in reported[0] and "2 failed" in reported[1] and "1 failed" in reported[2], reported
     outcomes = [re.findall(r"^E +AssertionError: (\[b'hello .*)$", text, flags=re.MULTILINE) for text in reported]
     assert len(outcomes[0]) == 2, reported[0]
-    assert outcomes[0][1:] == outcomes[1]
-    assert re.search(r"_\nseed 2 .*\n *Faults:\n(.+\n)*.*: isolate app", reported[1])
+    assert outcomes[0] == outcomes[1]
+    assert outcomes[0][1:] == outcomes[2]
+    assert re.search(r"_\nseed 2 .*\n *Faults:\n(.+\n)*.*: isolate app", reported[2])
 
 
 PROGRAM = """

@@ -651,7 +651,7 @@ def test_running_cluster_can_be_broken_and_healed_from_the_page(
     assert run_in_process("run", "by-hand.yaml", "--no-report", directory=tmp_path).returncode == 0
 
 
-@pytest.mark.extended
+@pytest.mark.thorough
 def test_live_view_shows_external_clients_records_and_lag(
     page: Page, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

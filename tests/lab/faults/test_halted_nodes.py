@@ -18,7 +18,7 @@ from fencepost.runtime.live.processes.launcher import NodeExit
 pytestmark = pytest.mark.live
 
 
-@pytest.mark.extended
+@pytest.mark.thorough
 def test_healing_restarts_broker_that_exited_on_its_registration_timeout(tmp_path: Path) -> None:
     spec = replace(numbered_cluster(1, 1), properties={"initial.broker.registration.timeout.ms": "10000"})
 

@@ -123,7 +123,6 @@ def test_observed_client_example_runs(tmp_path: Path) -> None:
 @pytest.mark.live
 @pytest.mark.thorough
 @pytest.mark.skipif(shutil.which("prometheus") is None, reason="Prometheus is not installed")
-@pytest.mark.extended
 def test_an_alert_fires_and_clears_in_prometheus(tmp_path: Path) -> None:
     def fencepost(*words: str) -> str:
         environment = {**os.environ, "FENCEPOST_HOME": str(tmp_path)}
