@@ -136,6 +136,19 @@ def test_conflict_names_both_checks_and_the_value_that_each_needs(length_ms):
     assert set(values(finding)) == {"broker", "session"}
 
 
+def test_each_bound_of_a_conflict_holds_on_every_seed():
+    def rarely_longer_pause(session, seed, **_):
+        return [Checked("no-rebalance", session > (26000 if seed == 17 else 20000))]
+
+    def rarely_slower_reads(session, seed, **_):
+        return [under("reads", session + (5000 if seed == 12 else 0), 18000)]
+
+    conflict = Model([SESSION], zone=rarely_slower_reads, pause=rarely_longer_pause).solve().conflict
+    needs = {side.check.id: side.value for side in (conflict.wanted, conflict.broken)}
+    assert 11500 <= needs["reads"] < 13000
+    assert 26000 < needs["no-rebalance"] <= 29000
+
+
 def test_narrow_window_is_no_conflict():
     finding = Model(zone=zone, pause=pause(14500)).solve()
     assert finding.kind == "confirmed" and 15500 < values(finding)["session"] < 17000

@@ -494,29 +494,44 @@ class _Search:
         variants, seeds = (wanted.variant, broken.variant), self._problem.seeds[:PROBE_SEEDS]
         further = (self._cheapest(variant, seed) for variant in variants for seed in seeds)
         cases = list(dict.fromkeys([*(case for case in self._cases if case.variant in variants), *further]))
-
-        def side(check: CheckName, passing: Decimal, failing: Decimal) -> Side:
-            assert isinstance(setting, Number)
-            own_cases = [case for case in cases if case.variant == check.variant]
-
-            def passes(value: Decimal) -> bool:
-                penalties = self._penalties(changed(others, setting, value), own_cases)
-                return check not in penalties and not _is_rejected(penalties)
-
-            if passes(passing):
-                return Side(check, _edge(setting, passing, failing, passes))
-            end = setting.span.high if passing > failing else setting.span.low  # it passed on fewer seeds
-            return Side(check, _edge(setting, end, passing, passes) if passes(end) else passing)
-
         conflict = Conflict(setting, Side(wanted, after), Side(broken, before))
         if isinstance(setting, Number):
             start = _start(setting, configuration.get(setting, setting.own), after)
+            side = partial(self._side, setting=setting, others=others, cases=cases)
             conflict = Conflict(setting, side(wanted, after, start), side(broken, start, after))
         for _, value in (conflict.wanted, conflict.broken):  # the answer states each check's figure at both values
             self._trials_of(changed(others, setting, value), cases)
         best = changed(others, setting, conflict.broken.value)
         self._trials_of(best)
         return Finding("conflict", best, cases, conflict=conflict)
+
+    def _side(
+        self,
+        check: CheckName,
+        passing: Decimal,
+        failing: Decimal,
+        *,
+        setting: Number,
+        others: Configuration,
+        cases: Sequence[Case],
+    ) -> Side:
+        """Bisect on a few cases, and try the result on all seeds. Those that fail join the next bisection."""
+        own_cases = [case for case in cases if case.variant == check.variant]
+        every_seed = [self._cheapest(check.variant, seed) for seed in self._problem.seeds]
+        end = setting.span.high if passing > failing else setting.span.low
+
+        def passes(value: Decimal) -> bool:
+            penalties = self._penalties(changed(others, setting, value), own_cases)
+            return check not in penalties and not _is_rejected(penalties)
+
+        while passes(passing) or passes(end):
+            good, bad = (passing, failing) if passes(passing) else (end, passing)
+            edge = _edge(setting, good, bad, passes)
+            trials = self._trials_of(changed(others, setting, edge), every_seed)
+            if not (failed := [trial.run.case for trial in trials if check in penalties_of([trial])]):
+                return Side(check, edge)
+            own_cases.extend(failed)
+        return Side(check, passing)
 
 
 def _is_alike(screened: Trial, full: Trial) -> bool:
