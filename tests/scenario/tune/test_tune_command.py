@@ -115,7 +115,7 @@ def command(tmp_path, monkeypatch):
 def formulas(command, monkeypatch):
     """Run the example, in which reads resume after the session, and the pause needs a session over `pause_ms`."""
 
-    def invoke(*options, pause_ms=8000, runs_max=None, text=EXAMPLE):
+    def invoke(*options, pause_ms=8000, runs_max=None, text=EXAMPLE, unknown_up_to_ms=0):
         runs = []
 
         def simulate(document, overrides, run):
@@ -128,6 +128,8 @@ def formulas(command, monkeypatch):
                 "zone": (Checked("reads-resume", session_ms < 22000, Margin(session_ms / 1000, 22, "s")),),
                 "pause": (Checked("no-rebalance", session_ms > pause_ms, Margin(session_ms <= pause_ms, 0)),),
             }
+            if session_ms <= unknown_up_to_ms:
+                checks["pause"] += (Checked("caught-up", passes=False, is_unknown=True),)
             return Trial(run, checks[run.case.variant], account=("Why a record waited",))
 
         monkeypatch.setattr(problem_module, "simulate", simulate)
@@ -148,6 +150,12 @@ def test_configuration_has_its_window_and_the_checks_on_both_sides(formulas):
     assert "zone reads-resume 22 s 45 s ✖ 15 s" in output
     assert "--all-variants --seeds 20 --set what-if=true --set session.timeout.ms=15000" in output
     assert "trade-off" not in output
+
+
+@pytest.mark.parametrize(("pause_ms", "named"), [(8000, ["no-rebalance"]), (0, ["caught-up"])])
+def test_unknown_check_limits_a_window_only_if_no_other_check_fails_there(formulas, pause_ms, named):
+    (change,) = json.loads(formulas(SESSION, "--json", pause_ms=pause_ms, unknown_up_to_ms=8000)[1])["changes"]
+    assert change["too_low_breaks"] == named
 
 
 def test_cost_that_no_variant_shows_is_named(formulas):

@@ -6,7 +6,6 @@ import shlex
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import asdict, dataclass
 from decimal import Decimal
-from operator import attrgetter
 from typing import Any, Literal
 
 from fencepost.analysis.report.result import Margin
@@ -200,8 +199,10 @@ def _change(setting: Setting, finding: Finding, trials: Trials) -> TunedSetting:
 
     def broken_at(edge: Decimal | None) -> tuple[str, ...]:
         assignments = None if edge is None else assignments_of(changed(finding.configuration, setting, edge))
-        failing = penalties_of(trial for run, trial in trials.items() if run.assignments == assignments)
-        return tuple(sorted(set(map(attrgetter("id"), failing))))
+        at_edge = (trial for run, trial in trials.items() if run.assignments == assignments)
+        failures = [check for trial in at_edge for check in trial.failures]
+        decided = [check for check in failures if not check.is_unknown]
+        return tuple(sorted({check.id for check in decided or failures}))
 
     too_low, too_high = broken_at(window.below), broken_at(window.above)
     is_cost_shown = too_low if setting.own is not None and value < setting.own else too_high
