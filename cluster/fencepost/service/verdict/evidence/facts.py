@@ -76,20 +76,14 @@ class InputStopped(InputFact, frozen=True):
     """The test stopped sending input."""
 
     seen_by = "feed"
-
-    @property
-    def text(self) -> str:
-        return "The input stops."
+    text = "The input stops."
 
 
 class InputResumed(InputFact, frozen=True):
     """The test sent input again, after a silence."""
 
     seen_by = "feed"
-
-    @property
-    def text(self) -> str:
-        return "It still lacks output. More input is sent."
+    text = "It still lacks output. More input is sent."
 
 
 class Fetched(InputFact, frozen=True):
@@ -369,9 +363,7 @@ class WriteUnanswered(WriteFact, frozen=True):
 class TransactionAborted(InputFact, frozen=True):
     """One of the service's transactions ended with an abort."""
 
-    @property
-    def text(self) -> str:
-        return "A transaction of the service is aborted."
+    text = "A transaction of the service is aborted."
 
 
 class OffsetOmitted(InputFact, frozen=True):
@@ -410,10 +402,7 @@ class RowSeen(InputFact, frozen=True):
     """The results command first printed the input's ID. It runs about once a second."""
 
     seen_by = "results"
-
-    @property
-    def text(self) -> str:
-        return "The results have a row with its ID."
+    text = "The results have a row with its ID."
 
 
 class FinalRead(InputFact, frozen=True):
@@ -453,20 +442,14 @@ class StillHeld(InputFact, frozen=True):
     """The simulator found the input in an unfinished handler when its process ended."""
 
     seen_by = "fault"
-
-    @property
-    def text(self) -> str:
-        return "An unfinished handler still holds it."
+    text = "An unfinished handler still holds it."
 
 
 class StopRequested(InputFact, frozen=True):
     """A step began to stop the service gracefully."""
 
     seen_by = "fault"
-
-    @property
-    def text(self) -> str:
-        return "The service gets SIGTERM."
+    text = "The service gets SIGTERM."
 
 
 class Faulted(InputFact, frozen=True):
