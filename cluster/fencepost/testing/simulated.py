@@ -106,8 +106,7 @@ def _conclude(tally: FaultTally, setup: Setup, new_run: NewRun, choice: FaultCho
         has_gap = tally.lack_of_hits() is not None or tally.lacks_failed_send or tally.lacks_commit_under_load
         if seed not in tally.seeds and has_gap:
             run = execute_seed(new_run, seed, choice).run  # that seed's own test reports a failure
-            assert run.faults is not None
-            tally.add(seed, run.faults)
+            tally.add(seed, run.player)
     error = tally.lack_of_hits()
     if error is None and choice.listed is None and not os.environ.get(SEED_VARIABLE):
         for text in omission_warnings(tally.seeds[seeds[-1]]["coverage"], len(seeds)):

@@ -113,6 +113,12 @@ class SimulatedRun:
         return self._failure()
 
     @property
+    def player(self) -> FaultPlayer:
+        """The faults of a run that is known to have `faults=`."""
+        assert self.faults is not None
+        return self.faults
+
+    @property
     def warnings(self) -> list[str]:
         """What to warn about if the run has passed."""
         if self._sim is None or self._lab is None:

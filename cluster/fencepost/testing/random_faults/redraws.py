@@ -96,8 +96,7 @@ def execute_seed(new_run: NewRun, seed: int, choice: FaultChoice | None) -> Seed
         error = run.execute()
         if error is None or choice is None or choice.listed is not None:
             break
-        assert run.faults is not None
-        playback = run.faults.playback
+        playback = run.player.playback
         if playback is not None and playback.is_unstated_scale_out and playback.shared_identity:
             reason = f"the instances share one {playback.shared_identity}"
         elif _is_own_failure_with_gaps(run, error):
@@ -147,8 +146,7 @@ def _headline(error: BaseException) -> str:
 
 
 def _is_own_failure_with_gaps(run: SimulatedRun, error: BaseException) -> bool:
-    assert run.faults is not None
-    playback = run.faults.playback
+    playback = run.player.playback
     is_failed_goal = isinstance(error, CheckFailed) and "findings" in error.result
     return playback is not None and playback.schedule.name == INPUT_GAPS and not is_failed_goal and not run.fatal_errors
 
@@ -166,8 +164,7 @@ def _is_error_of_tests_client(run: SimulatedRun, error: BaseException) -> bool:
 
 
 def _timed_out_in_long_wait(run: SimulatedRun, error: BaseException) -> bool:
-    assert run.faults is not None
-    playback = run.faults.playback
+    playback = run.player.playback
     is_waiting = playback is not None and playback.schedule.name in LONG_SCHEDULES and not playback.has_hit
     has_failed = bool(run.fatal_errors) or run.has_crashes or run.has_violated_check
     return is_waiting and isinstance(error, TimeoutError) and not has_failed
@@ -175,8 +172,7 @@ def _timed_out_in_long_wait(run: SimulatedRun, error: BaseException) -> bool:
 
 def _idle_warning(run: SimulatedRun, error: BaseException) -> str:
     """Return the warning for an application that ends with its input. Empty if the failure stands."""
-    assert run.faults is not None
-    playback = run.faults.playback
+    playback = run.player.playback
     has_ended = playback is not None and playback.schedule.name == IDLE_KILL and playback.has_found_no_process
     has_failed = bool(run.fatal_errors) or run.has_crashes or run.has_violated_check or _shows_harm(error)
     is_unfinished = isinstance(error, CheckFailed | Inconclusive | TimeoutError)
@@ -185,8 +181,7 @@ def _idle_warning(run: SimulatedRun, error: BaseException) -> str:
 
 def _outage_warning(run: SimulatedRun, error: BaseException) -> str:
     """Return the warning for a test that was not written for its schedule's outage. Empty if the failure stands."""
-    assert run.faults is not None
-    playback = run.faults.playback
+    playback = run.player.playback
     if playback is None or not playback.strikes_brokers or run.has_violated_check or _shows_harm(error):
         return ""
     cannot_connect = run.fatal_errors and all(isinstance(crash, KafkaConnectionError) for crash in run.fatal_errors)
@@ -196,55 +191,48 @@ def _outage_warning(run: SimulatedRun, error: BaseException) -> str:
 
 
 def _timed_out_without_broker(run: SimulatedRun, error: BaseException) -> bool:
-    assert run.faults is not None
-    playback = run.faults.playback
-    if playback is None or not playback.strikes_brokers or not run.faults.ended_without_broker:
+    playback = run.player.playback
+    if playback is None or not playback.strikes_brokers or not run.player.ended_without_broker:
         return False
     return isinstance(error, TimeoutError) and not (run.has_crashes or run.has_violated_check or playback.stall)
 
 
 def _draw_warning(run: SimulatedRun, error: BaseException) -> str:
     """Return the warning for faults whose timing kept the test from a verdict. Empty if the failure stands."""
-    assert run.faults is not None
     if run.lacks_only_evidence and _has_ended_process(run):
         return _NO_EVIDENCE
     is_only_timeout = isinstance(error, TimeoutError) and not run.has_crashes and not run.has_violated_check
-    return _STALE_METADATA if is_only_timeout and run.faults.ended_with_stale_metadata else ""
+    return _STALE_METADATA if is_only_timeout and run.player.ended_with_stale_metadata else ""
 
 
 def _has_ended_process(run: SimulatedRun) -> bool:
-    assert run.faults is not None
-    counts = run.faults.exercised_counts()
+    counts = run.player.exercised_counts()
     return bool(counts["kill"] or counts["stop"])
 
 
 def _is_undecided_by_aimed_kill(run: SimulatedRun, error: BaseException) -> bool:
-    assert run.faults is not None
     is_only_undecided = isinstance(error, Inconclusive) and not run.has_crashes and not run.has_violated_check
-    return is_only_undecided and run.faults.has_aimed_at_permitted_commit
+    return is_only_undecided and run.player.has_aimed_at_permitted_commit
 
 
 def _has_harmless_failed_sends(run: SimulatedRun, error: BaseException) -> bool:
-    assert run.faults is not None
-    has_failed_sends = run.faults.has_aimed_at_sends and bool(run.faults.exercised.send_errors)
+    has_failed_sends = run.player.has_aimed_at_sends and bool(run.player.exercised.send_errors)
     return has_failed_sends and not run.has_violated_check and not _shows_harm(error)
 
 
 def _has_stalled_on_broken_producer(run: SimulatedRun, error: BaseException) -> bool:
     """Whether the application went on using a producer that can never write again, and did not finish."""
-    assert run.faults is not None
     is_unfinished = isinstance(error, CheckFailed | Inconclusive | TimeoutError)
     is_only_unfinished = is_unfinished and not run.has_crashes and not run.fatal_errors
-    has_retried = run.faults.exercised.sends_on_broken_producer > 0
+    has_retried = run.player.exercised.sends_on_broken_producer > 0
     return has_retried and is_only_unfinished and _has_harmless_failed_sends(run, error)
 
 
 def _failed_send_warning(run: SimulatedRun, error: BaseException) -> str:
     """Return the warning for failed sends that kept the test from a verdict. Empty if the failure stands."""
-    assert run.faults is not None
     if not _has_harmless_failed_sends(run, error):
         return ""
-    if any(_is_caused_by(crash, run.faults.exercised.send_errors) for crash in run.fatal_errors):
+    if any(_is_caused_by(crash, run.player.exercised.send_errors) for crash in run.fatal_errors):
         return _ENDED
     if isinstance(error, Inconclusive) and not run.has_crashes:
         return f"A run with failed sends was inconclusive, and was repeated without them. {error}"

@@ -35,11 +35,10 @@ def shrunk_failure(
     run: SimulatedRun, error: BaseException, new_run: Callable[[FaultChoice], SimulatedRun], choice: FaultChoice
 ) -> Failed:
     """Return the run to report and its error, with a note on the faults. Listed faults are reported as they are."""
-    assert run.faults is not None
     injections: list[tuple[Listed, bool]] = [
-        (injection.fault, injection.has_hit) for injection in run.faults.injections.values()
+        (injection.fault, injection.has_hit) for injection in run.player.injections.values()
     ]
-    if playback := run.faults.playback:
+    if playback := run.player.playback:
         injections.insert(0, (playback.schedule.name, playback.has_hit))
     hit = [fault for fault, has_hit in injections if has_hit]
     lines = [f"  {'hit' if has_hit else 'hit nothing'}: {fault_text(fault)}" for fault, has_hit in injections]
