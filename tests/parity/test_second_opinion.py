@@ -16,7 +16,7 @@ from fencepost.lab.targets.kafka.observations import JvmTimes, KafkaObservations
 from fencepost.parity.outcome import MISSED, UNACKNOWLEDGED, faults_began_s, firings, outcome_of
 from fencepost.parity.rerun import rerun
 from fencepost.parity.second_opinion import opinion_text, reproduce
-from fencepost.parity.tolerances import differences, group_differences, is_covered
+from fencepost.parity.tolerances import group_differences, is_covered, outcome_findings
 from fencepost.scenario import make_plan, read_document, run_in
 
 SCENARIO = """
@@ -318,7 +318,7 @@ def test_only_a_short_interruption_of_a_state_may_be_missing(returns_s, differs)
     steady = [[0.0, "leader b1"]]
     timelines = steady, [*steady, [10.0, "leader none"], [returns_s, "leader b1"]]
     outcomes = ({"partitions": {"orders-0": timeline}, "producers": {}} for timeline in timelines)
-    assert bool(differences(make_plan(read_document(SCENARIO)), *outcomes)) == differs
+    assert any(outcome_findings(make_plan(read_document(SCENARIO)), *outcomes)) == differs
 
 
 def test_missing_kafka_is_reported_with_a_way_to_get_it(monkeypatch, tmp_path):

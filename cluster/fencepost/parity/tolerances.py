@@ -54,22 +54,6 @@ class Finding(NamedTuple):
         return f"{self.subject}: {self.text}"
 
 
-def loss_differences(plan: Plan, kafka: Outcome, simulated: Outcome) -> list[str]:
-    """Compare only lost and duplicated records, which decide verdicts."""
-    return [
-        f"{name}: {difference}"
-        for name, theirs in kafka["producers"].items()
-        for difference in _count_differences(
-            plan.clients[name], theirs, simulated["producers"][name], ("lost", "duplicates")
-        )
-    ]
-
-
-def differences(plan: Plan, kafka: Outcome, simulated: Outcome) -> list[str]:
-    """Return a sentence for each difference between Kafka's outcome of a plan and the simulator's."""
-    return list(map(str, outcome_findings(plan, kafka, simulated)))
-
-
 def outcome_findings(plan: Plan, kafka: Outcome, simulated: Outcome) -> Iterator[Finding]:
     """Compare the partitions, the producers and the groups."""
     for partition in sorted({*kafka["partitions"], *simulated["partitions"]}):
@@ -206,9 +190,10 @@ def _unmatched(timeline: Timeline, other: Timeline) -> Iterator[str]:
             yield f"'{state}' from {began_s} s"
 
 
-def _count_differences(
+def count_differences(
     client: Client, kafka: ProducerOutcome, simulated: ProducerOutcome, counts: Sequence[_Count]
 ) -> Iterator[str]:
+    """Compare some counts of one producer's records."""
     slack = _slack(client, max(map(_sent, (kafka, simulated))))
     # These two decide verdicts, so that none and one are different. With acks=1, or with retries that are not
     # idempotent, a single record in flight during a failover decides whether the count is zero.
@@ -220,7 +205,7 @@ def _count_differences(
 
 
 def _record_differences(client: Client, kafka: ProducerOutcome, simulated: ProducerOutcome) -> Iterator[str]:
-    yield from _count_differences(client, kafka, simulated, ("acknowledged", "lost", "duplicates"))
+    yield from count_differences(client, kafka, simulated, ("acknowledged", "lost", "duplicates"))
     slack = _slack(client, max(map(_sent, (kafka, simulated))))
     for error in sorted({*kafka["errors"], *simulated["errors"]}):
         theirs, ours = kafka["errors"].get(error, 0), simulated["errors"].get(error, 0)

@@ -24,9 +24,8 @@ from tests.parity.schedules.capture import capture
 from tests.parity.schedules.generator import generate
 from tests.parity.schedules.group_cases import copies_of, generate_group_cases
 from tests.parity.schedules.races import varies_on_kafka
-from tests.parity.schedules.replay import closest_run, unreproduced_groups
+from tests.parity.schedules.replay import closest_run, loss_differences, unreproduced_groups
 
-from fencepost.parity.tolerances import loss_differences
 from fencepost.scenario import read_document
 
 _COPIES = 8

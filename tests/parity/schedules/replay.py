@@ -9,12 +9,26 @@ from tests.parity.schedules.group_cases import only_cases
 
 from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.parity.outcome import group_of, outcome_of
-from fencepost.parity.tolerances import differences, group_differences
+from fencepost.parity.tolerances import count_differences, group_differences, outcome_findings
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.run.backends.launch import run_in_simulation
 
 ATTEMPTS = 16
 """Kafka's own outcome varies with the phase of its timers, so one of this many simulated runs must agree in full."""
+
+
+def differences(plan, kafka, simulated):
+    """Return a sentence for each difference between Kafka's outcome of a plan and the simulator's."""
+    return list(map(str, outcome_findings(plan, kafka, simulated)))
+
+
+def loss_differences(plan, kafka, simulated):
+    """Compare only lost and duplicated records, which decide verdicts."""
+    return [
+        f"{name}: {text}"
+        for name, theirs in kafka["producers"].items()
+        for text in count_differences(plan.clients[name], theirs, simulated["producers"][name], ("lost", "duplicates"))
+    ]
 
 
 def with_jvm_delays(fixture):

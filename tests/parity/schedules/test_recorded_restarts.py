@@ -2,10 +2,9 @@
 
 import pytest
 from tests.parity.schedules import fixtures
-from tests.parity.schedules.replay import ATTEMPTS, _with_other_phases
+from tests.parity.schedules.replay import ATTEMPTS, _with_other_phases, differences
 
 from fencepost.parity.outcome import outcome_of
-from fencepost.parity.tolerances import differences
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.run.backends.launch import run_in_simulation
 

@@ -3,11 +3,10 @@
 import pytest
 from tests.parity.schedules import fixtures
 from tests.parity.schedules.races import varies_on_kafka
-from tests.parity.schedules.replay import closest_run, simulate, with_jvm_delays
+from tests.parity.schedules.replay import closest_run, differences, loss_differences, simulate, with_jvm_delays
 
 from fencepost.base.trace.events import BrokerStateChanged
 from fencepost.base.trace.selection import select
-from fencepost.parity.tolerances import differences, loss_differences
 from fencepost.scenario.language.document import patched
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.run.backends.launch import run_in_simulation
