@@ -13,13 +13,11 @@ from typing import IO, Any
 
 import pytest
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
-from tests.cli.in_process import run_in_process
+from tests.cli.in_process import CLUSTER_CALLS, run_in_process
 from tests.doubles.waiting import SOON_S, eventually
 
 ROOT = Path(__file__).resolve().parents[2]
 COMMAND = [sys.executable, "-c", "from fencepost.cli import main; main()"]
-_SUPERVISOR_CALLS = ("break", "down", "faults", "heal", "logs", "ps", "sample", "topic")
-_TOOLS = ("configs", "consumer-groups", "get-offsets", "topics")
 
 
 class Shell:
@@ -47,7 +45,7 @@ class QuickShell(Shell):
     """Runs the commands that only call the cluster in the test's process, which saves an interpreter's startup."""
 
     def run(self, *arguments: str) -> subprocess.CompletedProcess[str]:
-        if arguments[0] not in (*_SUPERVISOR_CALLS, *_TOOLS):
+        if arguments[0] not in CLUSTER_CALLS:
             return super().run(*arguments)
         return run_in_home(self.home, *arguments)
 

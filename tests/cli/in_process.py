@@ -13,6 +13,11 @@ from unittest.mock import patch
 
 from fencepost.cli import _run
 
+_SUPERVISOR_CALLS = ("break", "down", "faults", "heal", "logs", "ps", "sample", "topic")
+_TOOLS = ("configs", "consumer-groups", "get-offsets", "topics")
+CLUSTER_CALLS = (*_SUPERVISOR_CALLS, *_TOOLS)
+"""The commands that only call a running cluster, and so need no process of their own."""
+
 
 def run_in_process(*arguments: object, directory: Path = Path(), typed: str = "") -> CompletedProcess[str]:
     """A command that supervises a cluster or starts a pool of simulations needs a process of its own instead."""

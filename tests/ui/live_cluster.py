@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
 from confluent_kafka import Producer
-from tests.cli.in_process import run_in_process
+from tests.cli.in_process import CLUSTER_CALLS, run_in_process
 from tests.doubles.waiting import eventually
 
 from fencepost.lab.schemas.schema_tree import SchemaTree
@@ -32,8 +32,8 @@ _COORDINATOR_TOPICS = ("offsets.topic", "transaction.state.log", "share.coordina
 
 
 def fencepost(*words):
-    """Return what a command prints. One that only calls the supervisor runs in this process."""
-    if words[0] not in ("break", "down", "heal", "sample", "topic"):
+    """Return what a command prints. One that only calls the cluster runs in this process."""
+    if words[0] not in CLUSTER_CALLS:
         return subprocess.run([*FENCEPOST, *words], check=True, stdout=subprocess.PIPE, text=True).stdout
     done = run_in_process(*words)
     assert done.returncode == 0, done.stderr
