@@ -5,13 +5,14 @@ By the time this module is imported, `prestart` has detached the process and beg
 
 from __future__ import annotations
 
+import asyncio
 import shlex
 import sys
 from collections.abc import Callable, Sequence
 from contextlib import nullcontext, suppress
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any, Literal, NamedTuple
+from typing import TYPE_CHECKING, Annotated, Any, Literal
 
 import typer
 
@@ -31,7 +32,7 @@ from fencepost.cli.ignored_configs import warn_of_ignored
 from fencepost.cli.min_isr_note import note_capped_min_isr
 from fencepost.cli.options import DEFAULT, JsonOption, NameOption, read_listeners
 from fencepost.cli.show import say, show_json
-from fencepost.lab import USAGE, ClusterSpec, LabError
+from fencepost.lab import USAGE, LabError
 from fencepost.lab.faults.parsing import duration_us
 from fencepost.lab.home import SCHEMAS_FILE, SUPERVISOR_LOG, cluster_home, own_data_directory
 from fencepost.lab.quantities import parse_size_bytes
@@ -43,7 +44,7 @@ from fencepost.lab.targets.local.data_directory import holds_data, stored_topolo
 from fencepost.runtime.collector import ProcessKind, keep_existing_objects, tune_collector
 
 if TYPE_CHECKING:
-    from fencepost.base.security.listeners import Listener
+    from fencepost.lab.supervisor.server import Supervisor
     from fencepost.lab.targets.local.node_status import OfflinePartition
     from fencepost.lab.targets.local.target import LocalTarget
     from fencepost.runtime.live.processes.launcher import NodeExit
@@ -266,24 +267,28 @@ def up(
     kept = "removed" if lifetime.is_temporary else "kept"
     image, trace = image if on == "docker" else "", trace or http is not None
     had_stated_ports = chosen.stored is not None and bool(chosen.stored.port or chosen.stored.listeners)
-    start = _Start(
+    from fencepost.lab.supervisor.server import Supervisor
+
+    make_supervisor = partial(
+        Supervisor,
         name,
         starting_spec(chosen, topology) if applies else spec,
-        data,
-        settings.port,
-        not had_stated_ports,
-        several,
-        trace,
-        trace_limit_bytes,
-        ui,
-        lifetime,
-        image,
-        users,
-        server,
-        published,
-        companions,
+        data_directory=data,
+        kafka_port=settings.port,
+        reuses_ports=not had_stated_ports,
+        listeners=several,
+        users_file=users,
+        trace=trace,
+        trace_limit_bytes=trace_limit_bytes,
+        is_watched=ui,
+        make_target=_target_type(image),
+        on_crash=_report_crash,
+        lifetime=lifetime,
+        command=shlex.join(["fencepost", *sys.argv[1:]]),
     )
-    was_ready = _run(start, on_ready)
+    keep_existing_objects()
+    tune_collector(ProcessKind.SUPERVISOR)
+    was_ready = asyncio.run(_supervise(make_supervisor, companions, server, published, on_ready, trace=trace))
     keep_existing_objects()  # `down` waits for this process, and the collection at exit is slow
     if not was_ready:
         say(f"Interrupted before the cluster was ready; the data is {kept}.")
@@ -314,74 +319,35 @@ def _store(data: Path, settings: ClusterSettings) -> None:
         _log(f"The settings could not be stored: {error.strerror}. Give all options again at the next start.")
 
 
-class _Start(NamedTuple):
-    """The startup options that `_run` takes from the command line."""
-
-    name: str
-    spec: ClusterSpec
-    data: Path
-    port: int
-    reuses_ports: bool
-    listeners: Sequence[Listener]
-    trace: bool
-    trace_limit_bytes: int
-    ui: bool
-    lifetime: Lifetime
-    image: str
-    """The nodes' container image. Empty if they run as processes."""
-    users: Path | None
-    server: ClusterServer | None
-    published: str
-    companions: Companions
-
-
-def _run(start: _Start, on_ready: Callable[[dict[str, Any], Sequence[OfflinePartition]], None]) -> bool:
+async def _supervise(
+    make_supervisor: Callable[[], Supervisor],
+    companions: Companions,
+    server: ClusterServer | None,
+    published: str,
+    on_ready: Callable[[dict[str, Any], Sequence[OfflinePartition]], None],
+    *,
+    trace: bool,
+) -> bool:
     """Supervise the cluster until it stops. Return whether it ever became ready."""
-    import asyncio
+    supervisor = make_supervisor()
+    companions.add_to(supervisor)
+    service = None
+    if trace:
+        from fencepost.testing.condition_service import ConditionService
 
-    from fencepost.lab.supervisor.server import Supervisor
+        service = ConditionService(supervisor)
+        supervisor.commands.update(service.commands)
 
-    make_target = _target_type(start.image)
-    keep_existing_objects()
-    tune_collector(ProcessKind.SUPERVISOR)
+    def ready(status: dict[str, Any]) -> None:
+        if service is not None:
+            service.on_ready()
+        on_ready(status, supervisor.target.offline_at_start)
 
-    async def supervise() -> bool:
-        supervisor = Supervisor(
-            start.name,
-            start.spec,
-            data_directory=start.data,
-            kafka_port=start.port,
-            reuses_ports=start.reuses_ports,
-            listeners=start.listeners,
-            users_file=start.users,
-            trace=start.trace,
-            trace_limit_bytes=start.trace_limit_bytes,
-            is_watched=start.ui,
-            make_target=make_target,
-            on_crash=_report_crash,
-            lifetime=start.lifetime,
-            command=shlex.join(["fencepost", *sys.argv[1:]]),
-        )
-        start.companions.add_to(supervisor)
-        service = None
-        if start.trace:
-            from fencepost.testing.condition_service import ConditionService
-
-            service = ConditionService(supervisor)
-            supervisor.commands.update(service.commands)
-
-        def ready(status: dict[str, Any]) -> None:
-            if service is not None:
-                service.on_ready()
-            on_ready(status, supervisor.target.offline_at_start)
-
-        async with start.server.serving(supervisor, start.published) if start.server else nullcontext():
-            was_ready = await supervisor.run(ready)
-        for warning in supervisor.stop_warnings:
-            _log(f"Warning: {warning}")
-        return was_ready
-
-    return asyncio.run(supervise())
+    async with server.serving(supervisor, published) if server else nullcontext():
+        was_ready = await supervisor.run(ready)
+    for warning in supervisor.stop_warnings:
+        _log(f"Warning: {warning}")
+    return was_ready
 
 
 def _report_crash(end: NodeExit) -> None:
