@@ -79,3 +79,8 @@ def loss_cause(activity, tracker, **keys):
     """Explain why the last input has no output."""
     timelines = Timelines(Verify.model_validate(keys or {"input": "in", "output": "out"}), tracker, activity)
     return explain_loss(timelines, timelines.of(tracker.inputs[2], ANYWHERE))
+
+
+def mentioned_inputs(records, record, count):
+    """Return which of the first `count` inputs have their IDs where a record may hold one."""
+    return records.numbers_in(" ".join(text for _, text in records.id_parts(record)), count)

@@ -1,6 +1,7 @@
 """Input keys with a schema, and null keys."""
 
 import pytest
+from service_traces import mentioned_inputs
 
 from fencepost.lab.errors import LabError
 from fencepost.scenario.language.programs.program import Verify
@@ -27,7 +28,7 @@ def test_id_is_found_in_an_avro_key_also_once_the_schema_is_gone(tmp_path):
     assert b"ride" not in sent.key
     assert field_text(sent, "key") == field_text(output, "key") == f'{{"ride": {FIRST_ID + 1}}}'
     schema.unlink()
-    assert RecordFormat.for_recording(verify, FIRST_ID, 60).numbers(output, 3) == (1,)
+    assert mentioned_inputs(RecordFormat.for_recording(verify, FIRST_ID, 60), output, 3) == (1,)
 
 
 def test_one_topic_can_have_null_keys():

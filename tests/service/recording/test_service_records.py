@@ -3,6 +3,7 @@
 import json
 
 import pytest
+from service_traces import mentioned_inputs
 
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.scenario.language.programs.program import Verify
@@ -18,7 +19,7 @@ def format_of(**keys):
 @pytest.mark.parametrize("location", ["auto", "key", "value", "header:trace", "field:order.id"])
 def test_a_copied_record_is_recognized(location):
     records = format_of(id=location)
-    assert records.numbers(records.make(7), 10) == (7,)
+    assert mentioned_inputs(records, records.make(7), 10) == (7,)
 
 
 @pytest.mark.parametrize(
@@ -31,7 +32,7 @@ def test_a_copied_record_is_recognized(location):
     ],
 )
 def test_only_whole_ids_of_this_run_match(value, numbers):
-    assert format_of().numbers(ServiceRecord(None, value.encode()), 10) == numbers
+    assert mentioned_inputs(format_of(), ServiceRecord(None, value.encode()), 10) == numbers
 
 
 @pytest.mark.parametrize(
@@ -52,7 +53,7 @@ def test_a_numeric_id_is_found_in_protobuf(tmp_path):
     schema.write_text('syntax = "proto3"; message Order { int64 order_id = 1; }')
     encoding = {"format": "protobuf", "schema": str(schema)}
     records = format_of(id="field:order_id", **{"input-encoding": encoding, "output-encoding": encoding})
-    assert records.numbers(ServiceRecord(None, records.make(3).value, topic="out"), 10) == (3,)
+    assert mentioned_inputs(records, ServiceRecord(None, records.make(3).value, topic="out"), 10) == (3,)
 
 
 @pytest.mark.parametrize(
@@ -89,7 +90,7 @@ def test_each_input_topic_has_its_own_format_and_can_refer_to_the_first():
 @pytest.mark.parametrize("location", ["auto", "key"])
 def test_id_is_found_in_a_binary_key(key_format, location):
     records = format_of(id=location, **{"key-format": key_format})
-    assert records.numbers(ServiceRecord(records.make(7).key, b"done"), 10) == (7,)
+    assert mentioned_inputs(records, ServiceRecord(records.make(7).key, b"done"), 10) == (7,)
 
 
 def test_text_key_in_a_numeric_format_is_a_usage_error():

@@ -6,6 +6,7 @@ from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
+from service_traces import mentioned_inputs
 from tests.service.simulated_services import FIRST_ID, SHAPES, simulate
 
 from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted, RecordsFetched
@@ -190,7 +191,7 @@ def test_sign_may_precede_a_currency_sign(text, number):
 def test_integer_value_whose_bytes_are_all_printable_still_has_its_id():
     record_id = int.from_bytes(b"0abc")
     records = RecordFormat(Verify(input="in", output=["out"]), record_id - 1)
-    assert records.numbers(ServiceRecord(None, b"0abc", topic="out"), 3) == (1,)
+    assert mentioned_inputs(records, ServiceRecord(None, b"0abc", topic="out"), 3) == (1,)
 
 
 def balances(amount_of, *, start=0, replayed=1):

@@ -328,10 +328,6 @@ class RecordFormat:
             **({"time": time_ms, "iso-time": iso_time(time_ms)} if self._step_ms else {}),
         }
 
-    def numbers(self, record: ServiceRecord, count: int, *, anywhere: bool = False) -> tuple[int, ...]:
-        """Return which of the first `count` inputs a record mentions. `anywhere` ignores the location of the ID."""
-        return self.numbers_in(" ".join(text for _, text in self.id_parts(record, anywhere=anywhere)), count)
-
     def numbers_in(self, text: str, count: int) -> tuple[int, ...]:
         """Return those of the first `count` inputs whose IDs are in a text."""
         return tuple(dict.fromkeys(match.number for match in self.find_ids(text, count)))
