@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from pathlib import Path
 
 from fencepost.analysis.report import CheckResult
 from fencepost.analysis.report.html.page import ReportedRun, render_page
 from fencepost.analysis.report.html.replay import replay_of
-from fencepost.lab.output_files import write_page
 from fencepost.scenario import Document, Run
 
 
@@ -22,9 +20,3 @@ def render_report(document: Document, run: Run) -> str:
     """Return the report as one self-contained page."""
     document = {"clients": {}, **document}
     return render_page(document, [ReportedRun(run.result, replay_of(run.result, document, run.trace).packed)])
-
-
-def write_report(path: Path, document: Document, run: Run) -> Path:
-    """Write the report to a file, and create its directory if necessary."""
-    write_page(path, render_report(document, run))
-    return path

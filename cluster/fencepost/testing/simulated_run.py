@@ -22,6 +22,7 @@ from fencepost.analysis.report.account_text import harm_lines
 from fencepost.base.trace.event import TraceEvent
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.faults.parsing import duration_us
+from fencepost.lab.output_files import write_page
 from fencepost.runtime.sim import SimTimeExhausted
 from fencepost.runtime.sim.patches import current_loop, patched, remove_stale_patches
 from fencepost.scenario import Document, Lab, Run, run_story
@@ -37,7 +38,7 @@ from fencepost.testing.expectations import (
 )
 from fencepost.testing.feeding.feeds import Feeds
 from fencepost.testing.goals.in_simulation import commit_order_warnings
-from fencepost.testing.html_report import with_failure, write_report
+from fencepost.testing.html_report import render_report, with_failure
 from fencepost.testing.processes.held_records import HeldRecords
 from fencepost.testing.processes.localhost import route_localhost
 from fencepost.testing.processes.reliance import Reliance
@@ -197,7 +198,8 @@ class SimulatedRun:
         run = self._run or self._aborted_run(self._lab)
         if (error := self._exception()) is not None:
             run = with_failure(run, f"{type(error).__name__}: {error}")
-        return write_report(path, self._document, run)
+        write_page(path, render_report(self._document, run))
+        return path
 
     def _aborted_run(self, lab: Lab) -> Run:
         """Evaluate the partial trace of an aborted run, as for a running cluster."""

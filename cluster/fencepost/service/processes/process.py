@@ -330,7 +330,8 @@ class Instance:
     async def _change(self, before: ClientState, after: ClientState, number: int) -> None:
         if self.state == before:
             self.state = after
-            self._send(number)
+            for tree in self._trees.values():
+                tree.send(number)
             await self._signals_sent()
 
     async def _signals_sent(self) -> None:
@@ -344,10 +345,6 @@ class Instance:
         for part, tree in trees.items():
             if self._trees.get(part) is tree:  # another fault may have ended it meanwhile
                 self._reap(part, requested=True)
-
-    def _send(self, number: int) -> None:
-        for tree in self._trees.values():
-            tree.send(number)
 
     def _supervise(self) -> None:
         for launch in self._launches:

@@ -67,14 +67,11 @@ def has_any_value(record: ServiceRecord, values: Mapping[str, Iterable[str]]) ->
 def field_names(record: ServiceRecord) -> list[str]:
     """Return `key`, and the top-level fields of a value that is a JSON object."""
     document = json_field(field_text(record, "value") or "", "")
-    return ["key", *(f"field:{name}" if name in ("key", "value") or ":" in name else name for name in _keys(document))]
+    names = filter(None, document) if isinstance(document, dict) else ()
+    return ["key", *(f"field:{name}" if name in ("key", "value") or ":" in name else name for name in names)]
 
 
 def field_values(text: str) -> list[str]:
     """Return the top-level values of a JSON object, or else the columns of a row."""
     document = json_field(text, "")
     return [json.dumps(value) for value in document.values()] if isinstance(document, dict) else separated_columns(text)
-
-
-def _keys(document: object) -> list[str]:
-    return list(filter(None, document)) if isinstance(document, dict) else []

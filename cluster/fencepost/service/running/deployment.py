@@ -115,11 +115,6 @@ class Deployment:
         self.sinks = [HttpSink(*sink) for sink in program.verify.sinks.items()] if program.verify else []
         self._teardown: Sequence[str] | None = None
 
-    @property
-    def registry_url(self) -> str:
-        """The schema registry's own URL, which no fault affects, or an empty string."""
-        return self.surroundings.registry_url
-
     async def set_up(self, registry_url: str, resources: AsyncExitStack) -> None:
         """Prepare everything that the program needs, until `resources` closes. Raises LabError."""
         await self.surroundings.open(registry_url, resources)

@@ -50,6 +50,7 @@ class Surroundings:
         self.mask = mask
         self.scratch = scratch.resolve()
         self.registry_url = ""
+        """The schema registry's own URL, which no fault affects, or an empty string."""
         self.proxies: dict[str, Proxy] = {}
         self.ports: list[int] = []
         self._chosen_ports = HeldPorts()

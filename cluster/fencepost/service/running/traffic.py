@@ -124,7 +124,7 @@ class Traffic:
                 failure = error
         first_id = verify.learned.first_id or choose_first_id(seed, earlier)
         first_time_ms = verify.learned.first_time or int(time.time()) // 60 * 60_000
-        records = RecordFormat(verify, first_id, deployment.registry_url, first_time_ms, schemas)
+        records = RecordFormat(verify, first_id, deployment.surroundings.registry_url, first_time_ms, schemas)
         check_input(verify, records)
         traffic = cls(verify, target, deployment, activity, records, submit=submit, earlier_results=earlier)
         traffic.results_error = failure  # a command that hangs may not time out again before the start-up does

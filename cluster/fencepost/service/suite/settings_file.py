@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Annotated, Any
@@ -154,9 +154,5 @@ def _type_of(setting: ServiceSetting) -> Any:
 
 def _normalized(setting: ServiceSetting, value: Any) -> Any:
     if setting.kind == "names":
-        return _names(value)
+        return list(dict.fromkeys(name.strip() for text in value for name in text.split(",")))
     return as_arguments(value) if setting.kind == "command" else value
-
-
-def _names(given: Sequence[str]) -> list[str]:
-    return list(dict.fromkeys(name.strip() for text in given for name in text.split(",")))

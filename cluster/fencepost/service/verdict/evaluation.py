@@ -51,6 +51,7 @@ from fencepost.service.verdict.comparison.final_values import value_findings
 from fencepost.service.verdict.comparison.findings import crash_findings
 from fencepost.service.verdict.comparison.first_start import first_start_findings
 from fencepost.service.verdict.comparison.missing_output import MissingOutput
+from fencepost.service.verdict.comparison.required_fields import why_fields_are_unchecked
 from fencepost.service.verdict.diagnosis import causes
 from fencepost.service.verdict.diagnosis.causes import explain_no_recovery
 from fencepost.service.verdict.diagnosis.stall_causes import explain_waiting
@@ -424,7 +425,7 @@ class _Evaluation:
         if (
             reason := self._why_recovery_is_unproven()
             or why_state_is_unchecked
-            or comparison.why_fields_are_unchecked()
+            or why_fields_are_unchecked(verify, self._tracker)
         ):
             return reason
         # A retry topic gets records only after a failure, but a topic that is not even read may be misspelled.

@@ -28,11 +28,7 @@ from fencepost.service.result import (
 )
 from fencepost.service.verdict.comparison.expectation import is_ignored
 from fencepost.service.verdict.comparison.first_start import skipped_at_first_start
-from fencepost.service.verdict.comparison.required_fields import (
-    explain_wrong_field,
-    why_fields_are_unchecked,
-    wrong_fields,
-)
+from fencepost.service.verdict.comparison.required_fields import explain_wrong_field, wrong_fields
 from fencepost.service.verdict.diagnosis import causes
 from fencepost.service.verdict.diagnosis.duplicate_causes import (
     explain_duplicate,
@@ -135,10 +131,6 @@ class Comparison:
     def uncounted_findings(self) -> list[ServiceFinding]:
         """Return the findings that do not depend on how many outputs an input should have."""
         return [*self._reordered(), *self._phantoms(), *self._wrong_fields()]
-
-    def why_fields_are_unchecked(self) -> str:
-        """Return why the required fields were not checked, or an empty string."""
-        return why_fields_are_unchecked(self._verify, self._tracker)
 
     def with_timelines(
         self, finding: ServiceFinding, entries: Sequence[TrackedInput], topic: str = ANYWHERE

@@ -13,7 +13,7 @@ from fencepost.base.trace.clients import (
     RecordsFetched,
     RequestFailed,
 )
-from fencepost.base.trace.events import BrokerStateChanged, Traced
+from fencepost.base.trace.events import BrokerStateChanged
 from fencepost.base.trace.groups import JoinRequested, OffsetFetched, TxnOffsetCommitted
 from fencepost.base.trace.programs import ProgramExited, ProgramStarted
 from fencepost.base.trace.transactions import TransactionStateChanged
@@ -422,21 +422,14 @@ def last_failure(activity: Activity, start_us: int, end_us: int) -> ErrorReturne
     return None
 
 
-def _refetched(activity: Activity, fetch: Traced[RecordsFetched]) -> Fetched:
-    """Return the fact that a fetch delivered its first record again."""
-    run, event = RunFacts(activity), fetch.event
-    process = run.process(fetch.time_us, fetch.node, event.connection)
-    return Fetched(
-        run.of(fetch), process, TopicPartition(event.topic, event.partition), event.first_offset, is_again=True
-    )
-
-
 def _first_redelivery(activity: Activity) -> Fetched | None:
     """Return the first fetch that went back to an offset which the previous fetch of its partition had reached."""
-    last_offsets: dict[tuple[str, int], int] = {}
+    last_offsets: dict[TopicPartition, int] = {}
     for fetch in activity.select(RecordsFetched):
-        partition = fetch.event.topic, fetch.event.partition
+        partition = TopicPartition(fetch.event.topic, fetch.event.partition)
         if fetch.event.first_offset <= last_offsets.get(partition, -1):
-            return _refetched(activity, fetch)
+            run = RunFacts(activity)
+            process = run.process(fetch.time_us, fetch.node, fetch.event.connection)
+            return Fetched(run.of(fetch), process, partition, fetch.event.first_offset, is_again=True)
         last_offsets[partition] = fetch.event.last_offset
     return None
