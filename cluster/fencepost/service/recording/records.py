@@ -367,8 +367,8 @@ class RecordFormat:
 
     def _parts_at(self, record: ServiceRecord, location: str) -> list[tuple[str, str]]:
         kind, _, name = location.partition(":")
-        keys = [("key", text) for text in (self._key_text(record) or _text(record.key), *_integer(record.key))]
-        headers = [(f"header:{header}", _text(content)) for header, content in record.headers]
+        keys = [("key", text) for text in (self._key_text(record) or lossy_text(record.key), *_integer(record.key))]
+        headers = [(f"header:{header}", lossy_text(content)) for header, content in record.headers]
         if kind == "key":
             return keys
         if kind == "header":
@@ -475,7 +475,8 @@ def _serialization(encoding: Encoding, registry_url: str, *, is_readable: bool) 
     return Serialization(encoding.format, schema, encoding.message, registry, is_readable=is_readable)
 
 
-def _text(content: bytes | None) -> str:
+def lossy_text(content: bytes | None) -> str:
+    """Return bytes as text, with a replacement character for each part that is not UTF-8."""
     return (content or b"").decode(errors="replace")
 
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from fencepost.base.units import US_PER_SECOND
-from fencepost.client.errors import RETRIABLE
 from fencepost.service.recording.activity import NEVER_US, Activity, Write
 from fencepost.service.recording.live_activity import LiveActivity
 from fencepost.service.recording.tracker import TrackedInput
@@ -11,11 +10,10 @@ from fencepost.service.running.feed import Feeder
 from fencepost.service.running.steps import StepProgress
 from fencepost.service.verdict.checks import dead_letters
 from fencepost.service.verdict.comparison.assessment import Assessment
+from fencepost.service.verdict.evidence.write_facts import RETRIABLE_ERROR_NAMES
 
 GIVE_UP_S = 30
 """How long a service gets to give up on a denied write. One that retries forever costs this time in each schedule."""
-
-_RETRIABLE_ERRORS = frozenset(code.name for code in RETRIABLE)
 
 
 class GiveUpWait:
@@ -52,7 +50,7 @@ class GiveUpWait:
         return [
             time_us
             for time_us, event in self._activity.rejections()
-            if event.error not in _RETRIABLE_ERRORS and time_us >= starts_us.get(event.error, NEVER_US)
+            if event.error not in RETRIABLE_ERROR_NAMES and time_us >= starts_us.get(event.error, NEVER_US)
         ]
 
     def _is_on_error_path(self) -> bool:

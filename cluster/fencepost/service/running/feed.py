@@ -21,7 +21,7 @@ from fencepost.scenario.language.programs.feed import Feed
 from fencepost.service.processes.commands import run_command, with_output
 from fencepost.service.processes.process import Instance
 from fencepost.service.recording.placeholders import fill
-from fencepost.service.recording.records import ServiceRecord
+from fencepost.service.recording.records import ServiceRecord, lossy_text
 from fencepost.service.running.deployment import Deployment
 
 _TIMEOUT_S = 30.0
@@ -79,7 +79,7 @@ class Feeder:
         self, number: int, record: ServiceRecord, placeholders: Mapping[str, object]
     ) -> _SubmitFailure | None:
         assert self._feed.run is not None
-        values = {**placeholders, "key": _text(record.key), "value": _text(record.value)}
+        values = {**placeholders, "key": lossy_text(record.key), "value": lossy_text(record.value)}
         launch = self._deployment.surroundings.helper(self._feed.run, number, values)
         variables = {f"FENCEPOST_{name.upper().replace('-', '_')}": str(value) for name, value in values.items()}
         usable = {name: text for name, text in variables.items() if "\0" not in text and len(text) < _VARIABLE_MAX}
@@ -126,8 +126,4 @@ def _send(method: str, url: str, record: ServiceRecord) -> tuple[int, str]:
     with closing(kind(parts.hostname or "", parts.port, timeout=_TIMEOUT_S)) as connection:
         connection.request(method, path, None if method == "GET" else body, headers)
         with connection.getresponse() as response:
-            return response.status, _text(response.read(_BODY_BYTES_MAX))
-
-
-def _text(content: bytes | None) -> str:
-    return (content or b"").decode(errors="replace")
+            return response.status, lossy_text(response.read(_BODY_BYTES_MAX))

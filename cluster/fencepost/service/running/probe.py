@@ -10,7 +10,6 @@ import asyncio
 import time
 from contextlib import nullcontext, suppress
 
-from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import Traced
 from fencepost.base.trace.groups import OffsetCommitAsked, TxnOffsetCommitted
 from fencepost.lab import Target
@@ -91,6 +90,6 @@ class CommitProbe:
         missing = [entry for entry in tracker.inputs if tracker.lacks_output(entry)]
         positions = [(entry.source, entry.offsets[-1]) for entry in missing if entry.offsets and not entry.relayed]
         relayed = (entry.relayed[-1] for entry in missing if entry.relayed)
-        positions += [(TopicPartition(last.topic, last.partition), last.offset) for last in relayed]
+        positions += [(last.source, last.offset) for last in relayed]
         commits = (self._activity.commit_past(*position) for position in positions)
         return any(commit is not None and commit.time_us >= since_us for commit in commits)

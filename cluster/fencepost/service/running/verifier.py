@@ -17,6 +17,7 @@ from fencepost.scenario.language.programs.contract import Contract
 from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.activity import InjectedFault
 from fencepost.service.recording.live_activity import LiveActivity
+from fencepost.service.recording.produced import names_id
 from fencepost.service.recording.recording import OUTAGE, Ending, Recording, Silence
 from fencepost.service.recording.tracker import TrackedInput
 from fencepost.service.result import Profile, ServiceFinding, ServiceResult, Severity
@@ -322,8 +323,7 @@ class Verifier:
     def _may_aggregate(self) -> bool:
         """Whether this run may switch to comparing output by value. Only the first baseline can."""
         verify = self._verify
-        has_id_location = (verify.output_id or verify.id) != "auto"
-        is_allowed = verify.compare == "values" or (verify.compares("final-values") and not has_id_location)
+        is_allowed = verify.compare == "values" or (verify.compares("final-values") and not names_id(verify))
         return is_allowed and verify.input is not None and verify.is_baseline and self._seen.total is None
 
     def _has_keyed_output(self) -> bool:

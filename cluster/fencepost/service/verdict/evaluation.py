@@ -22,7 +22,6 @@ from functools import cache
 
 from fencepost.base.trace.clients import RequestFailed
 from fencepost.base.units import US_PER_SECOND
-from fencepost.client.errors import RETRIABLE
 from fencepost.scenario.language.programs.contract import RESULTS, Contract
 from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.recording import Recording
@@ -55,6 +54,7 @@ from fencepost.service.verdict.comparison.required_fields import why_fields_are_
 from fencepost.service.verdict.diagnosis import causes
 from fencepost.service.verdict.diagnosis.causes import explain_no_recovery
 from fencepost.service.verdict.diagnosis.stall_causes import explain_waiting
+from fencepost.service.verdict.evidence.write_facts import RETRIABLE_ERROR_NAMES
 from fencepost.service.verdict.expired_waits import expired_waits
 from fencepost.service.verdict.like_baseline import comparison as like_baseline
 from fencepost.service.verdict.like_baseline.filled_fields import missing_field_findings
@@ -274,8 +274,7 @@ class _Evaluation:
         A producer hides a retriable error from the service's code. That is not enough for a topic that the user has not
         named, because only a named one gets its own schedule with an error that is not retried.
         """
-        retriable = {code.name for code in RETRIABLE}
-        denied = {event.topic for _, event in self._activity.rejections() if event.error not in retriable}
+        denied = {event.topic for _, event in self._activity.rejections() if event.error not in RETRIABLE_ERROR_NAMES}
         return self._activity.rejected_topics() & {*denied, *self._verify.output, *self._verify.via}
 
     def _skip_reason(self) -> str:

@@ -55,7 +55,7 @@ def producer_findings(
         count, cause = sum(batch.write.event.count for batch in lost), causes.explain_lost_batch(activity, lost[0])
         yield ServiceFinding("lost", loss_severity(verify, cause), count, f"{counted(count, 'record')} lost", cause)
     stored = stored_outputs(verify, outputs, activity, identify)
-    yield from _duplicates(verify, stored, activity, has_id=names_id(verify))
+    yield from _duplicates(verify, stored, activity)
     yield from _never_stored(verify, outputs, stored, activity, until_us)
 
 
@@ -149,13 +149,11 @@ def _gap_at_restart(stored: Sequence[StoredOutput]) -> range | None:
     return range(max(earlier) + 1, min(later))
 
 
-def _duplicates(
-    verify: Verify, stored: Sequence[StoredOutput], activity: Activity, *, has_id: bool
-) -> Iterator[ServiceFinding]:
+def _duplicates(verify: Verify, stored: Sequence[StoredOutput], activity: Activity) -> Iterator[ServiceFinding]:
     """Report the records that a service without input stored twice, with one finding for each cause.
 
-    With `has_id`, the user has said which field identifies a record, so every copy counts. Without it, equal records
-    may be intended. They all count only if each has a known cause. Otherwise only the producer's retries do.
+    If the user has said which field identifies a record, every copy counts. Without that, equal records may be
+    intended. They all count only if each has a known cause. Otherwise only the producer's retries do.
     """
     duplicates: list[_Duplicate] = []
     for copy in activity.copies(identities_by_batch(stored)):
@@ -165,7 +163,7 @@ def _duplicates(
             cause = (None if copy.is_in_one_batch else causes.explain_retry(activity, copy.repeat)) or causes.UNKNOWN
         duplicates.append(_Duplicate(cause, copy.description, is_producer_retry=copy.repeat.kind == "retry"))
     # Where equal content is normal, as with heartbeats, only a retry is certainly the same record.
-    content_identifies_record = has_id or all(duplicate.cause != causes.UNKNOWN for duplicate in duplicates)
+    content_identifies_record = names_id(verify) or all(duplicate.cause != causes.UNKNOWN for duplicate in duplicates)
     by_cause: dict[Cause, list[str]] = defaultdict(list)
     for duplicate in duplicates:
         if content_identifies_record or (duplicate.cause != causes.UNKNOWN and duplicate.is_producer_retry):

@@ -412,8 +412,7 @@ class _TotalChecker(_Checker):
             return False
         fetches = self._comparison.timelines.of(self.inputs[key][-1], self._topic).select(Fetched)
         batches = (
-            self._assessment.activity.batch_at(TopicPartition(output.topic, output.partition), output.offset)
-            for output in self.outputs.get(key, ())
+            self._assessment.activity.batch_at(output.source, output.offset) for output in self.outputs.get(key, ())
         )
         written_us = max((batch.appended_us if batch else NEVER_US for batch in batches), default=0)
         return any(fetch.is_again and fetch.time_us > written_us for fetch in fetches)

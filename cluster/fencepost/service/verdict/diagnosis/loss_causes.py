@@ -21,7 +21,6 @@ from fencepost.base.trace.events import NodeFaulted
 from fencepost.base.trace.groups import JoinRequested, OffsetCommitted, OffsetFetched, TxnOffsetCommitted
 from fencepost.base.trace.histories import LATEST
 from fencepost.base.trace.programs import RecordsHeld
-from fencepost.client.errors import RETRIABLE
 from fencepost.service.recording.activity import NEVER_US
 from fencepost.service.recording.tracker import ANYWHERE, TrackedInput
 from fencepost.service.result import Cause, Kind
@@ -30,12 +29,11 @@ from fencepost.service.verdict.diagnosis.advice import reset_remedy, setting
 from fencepost.service.verdict.evidence import facts
 from fencepost.service.verdict.evidence.facts import because
 from fencepost.service.verdict.evidence.timeline import FactTimeline, Stage, Timelines
-from fencepost.service.verdict.evidence.write_facts import batch_key
+from fencepost.service.verdict.evidence.write_facts import RETRIABLE_ERROR_NAMES, batch_key
 
 _TIMER_INTERVAL_US = 500_000
 """Input arrives several times a second, so a service that commits after each batch does so more often than this."""
 
-_RETRIABLE_ERRORS = frozenset(code.name for code in RETRIABLE)
 _RETRY_OR_EXIT = "retry until the write succeeds, or exit without committing."
 
 
@@ -119,7 +117,7 @@ def _unlisted_topic(timelines: Timelines, timeline: FactTimeline) -> str:
 def _is_final_failure(write: facts.WriteFact) -> bool:
     """Whether a write failed in a way that no producer retries."""
     if isinstance(write, facts.WriteRejected):
-        return write.event.acks == 0 or write.event.error not in _RETRIABLE_ERRORS
+        return write.event.acks == 0 or write.event.error not in RETRIABLE_ERROR_NAMES
     return isinstance(write, facts.WriteDropped)
 
 

@@ -13,6 +13,7 @@ from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted
 from fencepost.base.trace.events import PartitionRoleChanged
 from fencepost.base.trace.programs import BatchReceived
+from fencepost.client.errors import RETRIABLE
 from fencepost.service.recording.activity import Activity, Write
 from fencepost.service.recording.tracker import TrackedInput
 from fencepost.service.verdict.evidence.facts import (
@@ -24,6 +25,7 @@ from fencepost.service.verdict.evidence.facts import (
 )
 from fencepost.service.verdict.evidence.run_facts import RunFacts
 
+RETRIABLE_ERROR_NAMES = frozenset(code.name for code in RETRIABLE)
 _DENIED = "TOPIC_AUTHORIZATION_FAILED"
 
 _Rejection = tuple[int, ProduceCompleted]
