@@ -139,10 +139,11 @@ class ProcessActivity:
             self._in_goals += self._in_reports(goal.input, forbids_repeats, forbids_losses)
             return
         self._in_goals += self._in_values(goal)
+        write_facts = assessment.comparison.timelines.writes  # each access indexes the whole run again
         for entry in assessment.tracker.inputs:
             positions = [(entry.record.topic, entry.record.partition, offset) for offset in entry.offsets]
             # The program may pass an input on to itself, as through a retry topic.
-            writes = assessment.comparison.timelines.writes.of(entry)
+            writes = write_facts.of(entry)
             positions += [(*write.partition, write.offset) for write in writes if isinstance(write, WriteStored)]
             for output in entry.outputs:
                 sources = [position for position in positions if position[0] != output.topic]
