@@ -146,21 +146,6 @@ def test_run_has_no_verdict_after_a_subscriber_raised_an_error_in_a_background_t
 
 
 @pytest.mark.thorough
-def test_tap_sees_each_event_applied_and_does_not_change_the_run(finished):
-    plan, run, _ = finished
-    seen = []
-
-    def tap(cluster, events):
-        for traced in events:
-            yield traced
-            seen.append(cluster.now_us)
-
-    again = run_in_simulation(plan, 1, "", tap=tap)
-    assert replace(again.result, wall_s=run.result.wall_s) == run.result
-    assert seen == [traced.time_us for traced in run.trace]
-
-
-@pytest.mark.thorough
 def test_a_compressed_run_opens_like_a_plain_one(finished, tmp_path, monkeypatch, capfd):
     plan, run, messages = finished
     monkeypatch.setattr(run_folder, "PLAIN_EVENTS_MAX", 0)

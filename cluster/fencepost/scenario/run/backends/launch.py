@@ -42,7 +42,7 @@ from fencepost.scenario.language.programs.secret_values import saved_override
 from fencepost.scenario.run.phases.external_programs import launcher_of
 from fencepost.scenario.run.phases.lab import Lab
 from fencepost.scenario.run.phases.overtime import SIMULATED_S_MAX
-from fencepost.scenario.run.phases.runner import ModelListener, Recorder, Run, Tap, record_plan, run_plan
+from fencepost.scenario.run.phases.runner import ModelListener, Recorder, Run, record_plan, run_plan
 from fencepost.scenario.run.survival.repeats import further_seeds
 from fencepost.scenario.workloads.libraries import library_of
 from fencepost.server.restart_times import RECOVERY_RATE, SHUTDOWN_TIME, STARTUP_TIME
@@ -68,7 +68,6 @@ def run_in(
     on_message: Listener | None = None,
     on_model: ModelListener | None = None,
     capture: Callable[[Simulation, Listener | None], None] | None = None,
-    tap: Tap | None = None,
     kafka: Path | None = None,
     image: str = IMAGE,
     bootstrap: str = "",
@@ -90,7 +89,7 @@ def run_in(
         return run_on_attached(plan, seed, replay, on_event, cluster=cluster)
     require_backend(plan, world, is_attached=bool(bootstrap))
     if world == "sim":
-        simulate = partial(run_in_simulation, plan, seed, replay, on_event, on_model=on_model, tap=tap)
+        simulate = partial(run_in_simulation, plan, seed, replay, on_event, on_model=on_model)
         if capture is None:
             return simulate(on_message=on_message)
         return simulate(on_simulation=lambda simulation: capture(simulation, on_message))
@@ -155,7 +154,6 @@ def run_in_simulation(
     *,
     on_message: Listener | None = None,
     on_model: ModelListener | None = None,
-    tap: Tap | None = None,
     is_hashing: bool = True,
     on_simulation: Callable[[Simulation], None] | None = None,
     measures_waits: bool = True,
@@ -189,7 +187,6 @@ def run_in_simulation(
             target,
             seed,
             replay,
-            tap,
             on_model=on_model,
             has_overtime=True,
             measures_waits=measures_waits,
