@@ -16,7 +16,7 @@ from fencepost.scenario.language.conditions.comparisons import Value
 from fencepost.scenario.language.conditions.expressions import Expression, Scope, Term
 from fencepost.scenario.language.planning.plan import PlannedCheck
 from fencepost.scenario.run.checks.verdicts import CheckEvaluator
-from fencepost.scenario.run.checks.watches import MomentTimes, Watch, measured_terms, scope_of, window_of
+from fencepost.scenario.run.checks.watches import StepTimes, Watch, measured_terms, scope_of, window_of
 
 _OF_INVARIANT = {
     "no-lost-acks": "lost",
@@ -114,7 +114,7 @@ def compared_figures(check: PlannedCheck) -> Iterator[Figure]:
 
 
 def checked_values(
-    check: PlannedCheck, watch: Watch | None, moments: MomentTimes, scope: Scope, compared_counts: Mapping[str, Value]
+    check: PlannedCheck, watch: Watch | None, moments: StepTimes, scope: Scope, compared_counts: Mapping[str, Value]
 ) -> Iterator[tuple[Figure, float]]:
     """Yield the value of each measured term: the final one, or else the extreme that decides a check over time.
 

@@ -29,7 +29,7 @@ from fencepost.scenario.run.checks.run_end import RunEnd
 from fencepost.scenario.run.checks.runner_stalls import RunnerStalls, may_have_changed
 from fencepost.scenario.run.checks.skipped_time import doubt_about_check
 from fencepost.scenario.run.checks.verdicts import CheckEvaluator
-from fencepost.scenario.run.checks.watches import MomentTimes, Watch, scope_of, window_of
+from fencepost.scenario.run.checks.watches import StepTimes, Watch, scope_of, window_of
 
 CLIENTS_RECOVER = "clients-recover"
 CAPACITY_LIFTED = "when the duration ended, so the run does not show that it recovers within cluster/capacity"
@@ -168,7 +168,7 @@ def skipped_record(found: Found) -> Doubt | None:
     return doubt
 
 
-def _first_in_scope(skips: Iterable[Skip], check: PlannedCheck, moments: MomentTimes) -> Skip | None:
+def _first_in_scope(skips: Iterable[Skip], check: PlannedCheck, moments: StepTimes) -> Skip | None:
     """Return the first skip in a check's scope. One in overtime counts, unless its records came after the duration."""
     since_us = window_of(check, moments).since_us
     end_us = scope_of(check, moments)[1] if check.moments else None

@@ -59,7 +59,7 @@ from fencepost.scenario.run.checks.guarantees import cluster_setting
 from fencepost.scenario.run.checks.kafka_notes import kafka_notes
 from fencepost.scenario.run.checks.lower_bounds import LongerWaits
 from fencepost.scenario.run.checks.margins import margin_of_condition, margin_of_invariant
-from fencepost.scenario.run.checks.observer import Observer, StepTimes
+from fencepost.scenario.run.checks.observer import Observer
 from fencepost.scenario.run.checks.recovery_watch import watch_for
 from fencepost.scenario.run.checks.releases import release_warnings, traced_versions
 from fencepost.scenario.run.checks.run_end import RunEnd
@@ -73,7 +73,7 @@ from fencepost.scenario.run.checks.verdicts import (
     require_one_observable,
     unfired_steps,
 )
-from fencepost.scenario.run.checks.watches import Watch, window_of
+from fencepost.scenario.run.checks.watches import StepTimes, Watch, window_of
 from fencepost.scenario.run.checks.without_load import awaits_without_load
 
 SAMPLE_US = 100_000

@@ -14,14 +14,14 @@ from fencepost.analysis.report import CheckResult
 from fencepost.scenario.language.planning.plan import PlannedCheck, PlannedStep, StepTime
 from fencepost.scenario.run.checks.checked_figures import with_window, worst_values
 from fencepost.scenario.run.checks.doubts import Found, settle
-from fencepost.scenario.run.checks.watches import MomentTimes, scope_of
+from fencepost.scenario.run.checks.watches import StepTimes, scope_of
 
 _WORST_FIRST = ("violated", "unknown", "holds")
 _CUT_SHORT = "the run ended before its scope did. Raise `duration`"
 
 
 def for_firing(
-    check: PlannedCheck, firing: int, moments: MomentTimes, steps: Sequence[PlannedStep]
+    check: PlannedCheck, firing: int, moments: StepTimes, steps: Sequence[PlannedStep]
 ) -> PlannedCheck | None:
     """Return a check's copy for a later firing of the step that opens its window, or None if it needs none."""
     start = replace(check.moments[0], firing=firing)
@@ -40,7 +40,7 @@ def for_firing(
     return replace(copy, between=(start, end)) if _may_occur(end, steps) else None
 
 
-def _next_occurrence(moment: StepTime, after_us: int, moments: MomentTimes) -> StepTime:
+def _next_occurrence(moment: StepTime, after_us: int, moments: StepTimes) -> StepTime:
     """Return a moment for the first firing of its step with which it comes after a time. That may never happen."""
     while (time_us := moments.time_us(moment)) is not None and time_us <= after_us:
         moment = replace(moment, firing=moment.firing + 1)

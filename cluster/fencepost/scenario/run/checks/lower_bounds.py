@@ -17,7 +17,7 @@ from fencepost.scenario.language.conditions.comparisons import Value
 from fencepost.scenario.language.conditions.expressions import Expression, Scope, Sensitivity
 from fencepost.scenario.language.planning.plan import PlannedCheck
 from fencepost.scenario.run.checks.recovery_watch import RecoveryWatch
-from fencepost.scenario.run.checks.watches import MomentTimes, Watch, window_of
+from fencepost.scenario.run.checks.watches import StepTimes, Watch, window_of
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,7 +33,7 @@ class LongerWaits:
     """Whether a `duration` ends the run, and not a test."""
 
     def that_could_change(
-        self, check: PlannedCheck, moments: MomentTimes, watch: Watch | None, *, holds: bool
+        self, check: PlannedCheck, moments: StepTimes, watch: Watch | None, *, holds: bool
     ) -> Iterator[UnfinishedWait]:
         """Yield each unfinished wait that could change the outcome of a check if it went on.
 

@@ -14,40 +14,22 @@ import asyncio
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from functools import partial
-from math import inf
 
 from msgspec import Struct
 
 from fencepost.analysis.clients.ledger import Ledger
 from fencepost.analysis.cluster.leader_gaps import LeaderGaps
-from fencepost.analysis.cluster.steps import Steps
 from fencepost.analysis.invariants.invariant import Invariant
 from fencepost.analysis.invariants.invariant_set import InvariantSet
 from fencepost.base.trace.events import PhaseBegan, StepEnded, StepFired, Traced
 from fencepost.base.trace.faults import HealingBegan
 from fencepost.scenario.language.conditions.expressions import Expression, Scope
-from fencepost.scenario.language.planning.plan import StepTime
-from fencepost.scenario.run.checks.watches import Watch
+from fencepost.scenario.run.checks.watches import StepTimes, Watch
+
+__all__ = ["Observer", "StepTimes"]
 
 _BATCH_SIZE = 10_000
 _SCHEDULE_KINDS = (StepFired.kind, HealingBegan.kind, StepEnded.kind, PhaseBegan.kind)
-
-
-class StepTimes(Steps):
-    """The steps of a run, which also resolve the times that a scenario states relative to them."""
-
-    origin_us: int | None = None
-    """When the fault phase began."""
-    limits_until_us: float = inf
-
-    def time_us(self, moment: StepTime) -> int | None:
-        """Return the time of a moment, or None if it has not occurred."""
-        base_us = self.origin_us
-        if moment.is_end:
-            base_us = self.ended_us(moment.step, moment.firing)
-        elif moment.step:
-            base_us = self.fired_us(moment.step, moment.firing)
-        return None if base_us is None else base_us + moment.plus_us
 
 
 class _ConditionWaiter(Struct):

@@ -21,7 +21,7 @@ from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.scenario.language.conditions.expressions import RATE_WINDOW_US, Scope
 from fencepost.scenario.language.planning.plan import PlannedCheck
-from fencepost.scenario.run.checks.watches import MomentTimes, Watch, scope_of
+from fencepost.scenario.run.checks.watches import StepTimes, Watch, scope_of
 
 _DISTURBING_VERBS = BY_VERB.keys() - {"start", "resume", "grant", "produce"}
 
@@ -69,12 +69,12 @@ class RecoveryWatch(Watch):
         """Whether the condition was true in its scope, and has not been false."""
         return self.first_true_us is not None and self.first_false_us is None
 
-    def is_finished(self, now_us: int, moments: MomentTimes) -> bool:
+    def is_finished(self, now_us: int, moments: StepTimes) -> bool:
         """Whether its deadline has passed, and it is not followed beyond that."""
         is_followed = self.is_undisturbed or self.may_have_only_dipped
         return super().is_finished(now_us, moments) and not is_followed
 
-    def evaluate(self, scope: Scope, moments: MomentTimes) -> None:
+    def evaluate(self, scope: Scope, moments: StepTimes) -> None:
         """Take note of new faults, and evaluate an `eventually` condition if that can change the verdict.
 
         Before the check's time window, it matters only whether a fault made the condition false. After the deadline,

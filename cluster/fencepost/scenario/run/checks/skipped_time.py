@@ -22,7 +22,7 @@ from fencepost.lab import selectors
 from fencepost.scenario.language.conditions.expressions import Expression, Scope, Sensitivity
 from fencepost.scenario.language.planning.plan import PlannedCheck, StepTime
 from fencepost.scenario.run.checks.recovery_watch import RecoveryWatch
-from fencepost.scenario.run.checks.watches import MomentTimes, Watch, window_of
+from fencepost.scenario.run.checks.watches import StepTimes, Watch, window_of
 
 _UNMEASURED = "waits are not measured during skip-time. Use between to check the time before or after it"
 _NO_TIMEOUT = "a send was waiting during skip-time, in which it cannot time out. Skip when no send is waiting"
@@ -63,7 +63,7 @@ def _advice_to_wait(failed: set[str], condition: str) -> str:
 
 
 def doubt_about_check(
-    result: CheckResult, check: PlannedCheck, watch: Watch | None, moments: MomentTimes, scope: Scope
+    result: CheckResult, check: PlannedCheck, watch: Watch | None, moments: StepTimes, scope: Scope
 ) -> str:
     """Return why skipped time could change a check's waits or either end of its scope, or an empty string."""
     window = window_of(check, moments)
@@ -125,7 +125,7 @@ def _has_send_waited_in_skip(client: str, scope: Scope) -> bool:
     )
 
 
-def _is_delayed_by_skip(moment: StepTime, moments: MomentTimes, scope: Scope) -> bool:
+def _is_delayed_by_skip(moment: StepTime, moments: StepTimes, scope: Scope) -> bool:
     """Whether time was skipped during the 10 s of a moment such as `STEP + 10s`."""
     if moment.step not in moments.executions or moment.plus_us <= 0:
         return False
@@ -133,7 +133,7 @@ def _is_delayed_by_skip(moment: StepTime, moments: MomentTimes, scope: Scope) ->
     return scope.view.skips.total_us(time_us - moment.plus_us, time_us - 1) > 0
 
 
-def _earliest_skip_us(moment: StepTime, moments: MomentTimes) -> float:
+def _earliest_skip_us(moment: StepTime, moments: StepTimes) -> float:
     """Return from when a skip follows a moment. The moment of a `skip-time` step is the end of its skip."""
     time_us, step = moments.time_us(moment), moments.execution(moment.step, moment.firing)
     is_skip = step is not None and step.event.action == "skip-time"

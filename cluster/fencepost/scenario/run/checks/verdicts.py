@@ -20,9 +20,8 @@ from fencepost.lab.quantities import seconds_text
 from fencepost.scenario.language.conditions.comparisons import Value
 from fencepost.scenario.language.conditions.expressions import RATE_WINDOW_US, Expression, Scope
 from fencepost.scenario.language.planning.plan import PlannedCheck, PlannedStep, StepTime
-from fencepost.scenario.run.checks.observer import StepTimes
 from fencepost.scenario.run.checks.recovery_watch import RecoveryWatch
-from fencepost.scenario.run.checks.watches import MomentTimes, Watch, current_values, scope_of
+from fencepost.scenario.run.checks.watches import StepTimes, Watch, current_values, scope_of
 
 NOT_READ_BACK = "not everything could be read back"
 NEEDS_READ_BACK = f"{NOT_READ_BACK}. To decide it, remove the cause that the check `recovered` reports"
@@ -49,7 +48,7 @@ def is_observable(needs: type[Invariant] | Expression, *, sees_inside: bool, see
 class CheckEvaluator:
     """Evaluates the checks of one run after it has ended."""
 
-    moments: MomentTimes
+    moments: StepTimes
     start_us: int
     faults_end_us: int
     evidence: Evidence

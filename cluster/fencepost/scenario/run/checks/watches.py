@@ -4,34 +4,31 @@ from __future__ import annotations
 
 from dataclasses import replace
 from math import inf
-from typing import Protocol
 
 from fencepost.analysis.cluster import unnoticed
-from fencepost.analysis.cluster.steps import StepExecution
+from fencepost.analysis.cluster.steps import Steps
 from fencepost.analysis.outages.wait_times import Window
 from fencepost.scenario.language.conditions.comparisons import Value
 from fencepost.scenario.language.conditions.expressions import RATE_WINDOW_US, Expression, Scope, Term
 from fencepost.scenario.language.planning.plan import PlannedCheck, StepTime
 
 
-class MomentTimes(Protocol):
-    """When steps fired and ended."""
+class StepTimes(Steps):
+    """The steps of a run, which also resolve the times that a scenario states relative to them."""
 
-    executions: dict[str, StepExecution]
-    limits_until_us: float
+    origin_us: int | None = None
+    """When the fault phase began."""
+    limits_until_us: float = inf
     """When the duration ended, if the load went on beyond it. That load must not break a limit on waits."""
 
     def time_us(self, moment: StepTime) -> int | None:
         """Return the time of a moment, or None if it has not occurred."""
-
-    def execution(self, step: str, firing: int = 0) -> StepExecution | None:
-        """Return an execution of a step, if it has fired."""
-
-    def active_until_us(self, step: str, firing: int = 0) -> int | None:
-        """Return until when a step's fault was in effect on every node, if that time has come."""
-
-    def times_fired(self, step: str) -> int:
-        """Return how often a step has fired."""
+        base_us = self.origin_us
+        if moment.is_end:
+            base_us = self.ended_us(moment.step, moment.firing)
+        elif moment.step:
+            base_us = self.fired_us(moment.step, moment.firing)
+        return None if base_us is None else base_us + moment.plus_us
 
 
 _MEASURED = ("lag", "consumed", "latency", "delay", "outage", "rate", "metric", "errors")
@@ -148,7 +145,7 @@ class Watch:
         if needs_numbers and check.kind == "never":
             self._awaited += self.expression.names
 
-    def evaluate(self, scope: Scope, moments: MomentTimes) -> None:
+    def evaluate(self, scope: Scope, moments: StepTimes) -> None:
         """Evaluate the condition if the check's time window is open."""
         if self.is_load_over and (self.ended_us is not None or self._lacks_number(scope)):
             return  # a latency has no value without recent records
@@ -183,15 +180,15 @@ class Watch:
         """Whether one observation has settled the check, whatever happened at other times."""
         return (self.first_false_us if self.check.kind == "always" else self.first_true_us) is not None
 
-    def is_finished(self, now_us: int, moments: MomentTimes) -> bool:
+    def is_finished(self, now_us: int, moments: StepTimes) -> bool:
         """Whether no later event can change what it saw."""
         _, end_us = scope_of(self.check, moments)
         return end_us is not None and end_us < now_us
 
-    def _in_window(self, scope: Scope, moments: MomentTimes) -> Scope:
+    def _in_window(self, scope: Scope, moments: StepTimes) -> Scope:
         return replace(scope, window=window_of(self.check, moments)) if self.expression.waits else scope
 
-    def _is_due(self, scope: Scope, moments: MomentTimes, *, is_in_gap: bool) -> bool:
+    def _is_due(self, scope: Scope, moments: StepTimes, *, is_in_gap: bool) -> bool:
         """Whether to evaluate the condition now: its time window is open, and the values that it needs have appeared.
 
         `_awaited` has the terms that never had a value. `is_in_gap` means that the trace lacks a needed node's events.
@@ -241,7 +238,7 @@ class Watch:
                 self.seen.note(scope)
 
 
-def window_of(check: PlannedCheck, moments: MomentTimes) -> Window:
+def window_of(check: PlannedCheck, moments: StepTimes) -> Window:
     """Return the time whose waits a check is about. It is empty until its start is known."""
     until_us = inf if check.kind == "eventually" else moments.limits_until_us
     if not check.moments:
@@ -250,7 +247,7 @@ def window_of(check: PlannedCheck, moments: MomentTimes) -> Window:
     return Window(inf if start_us is None else start_us, until_us if end_us is None else min(end_us, until_us))
 
 
-def scope_of(check: PlannedCheck, moments: MomentTimes) -> tuple[int | None, int | None]:
+def scope_of(check: PlannedCheck, moments: StepTimes) -> tuple[int | None, int | None]:
     """Return the start and end of a check's time window. Each is None if it has not occurred or is unbounded."""
     if check.between is not None:
         start, end = check.between
