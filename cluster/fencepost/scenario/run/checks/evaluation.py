@@ -120,7 +120,7 @@ def evaluate_trace(
     if (state := state_at_mark()) is not None:
         observer.view.restore(state)
     for traced in (Traced(start_us, LAB, PhaseBegan("faults")), *trace[start:]):
-        while evaluation.has_watches and sampled_us + SAMPLE_US <= traced.time_us:
+        while evaluation.watches and sampled_us + SAMPLE_US <= traced.time_us:
             sampled_us += SAMPLE_US
             observer.sample(sampled_us)
         observer.on_event(traced)
@@ -193,7 +193,7 @@ class Evaluation:
         self.bindings: dict[str, tuple[str, ...]] = {}
         scope = Scope(view, self.bindings, acknowledgements=self.ledger.acknowledgements, clients=self.ledger.clients)
         self.outages = scope.outages = OutageTracker(self.invariants.model, is_traced=sees_inside)
-        self.observer = Observer(self.invariants, (), scope)
+        self.observer = Observer(self.invariants, scope)
         self.checks: list[PlannedCheck] = []
         self.watches: dict[str, Watch] = {}
         self.end = RunEnd(self.observer, self.outages, self.checks, self.watches, steps)
@@ -215,11 +215,6 @@ class Evaluation:
     def ledger(self) -> Ledger:
         """The record ledger, which is up to date whenever the observer is."""
         return self.invariants.ledger
-
-    @property
-    def has_watches(self) -> bool:
-        """Whether any check is a condition over time."""
-        return bool(self.watches)
 
     def expect(self, check: PlannedCheck, now_us: int | None = None) -> None:
         """Add a check. An invariant also covers the past. Raises ScenarioError for an ID that is in use."""
@@ -322,7 +317,7 @@ class Evaluation:
             consumed=counts["consumed"],
             lost=invariants.by_name[_TOTALS["lost"]].count,
             duplicates=invariants.by_name[_TOTALS["duplicates"]].count,
-            leaderless_s=to_seconds(observer.leader_gaps.total_us(end_us)),
+            leaderless_s=to_seconds(observer.view.leader_gaps.total_us(end_us)),
             history=story_of(invariants, start_us),
             replay="",
             virtual_s=to_seconds(evidence.time_us - start_us),

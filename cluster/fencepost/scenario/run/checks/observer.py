@@ -18,7 +18,6 @@ from functools import partial
 from msgspec import Struct
 
 from fencepost.analysis.clients.ledger import Ledger
-from fencepost.analysis.cluster.leader_gaps import LeaderGaps
 from fencepost.analysis.invariants.invariant import Invariant
 from fencepost.analysis.invariants.invariant_set import InvariantSet
 from fencepost.base.trace.events import PhaseBegan, StepEnded, StepFired, Traced
@@ -40,7 +39,7 @@ class _ConditionWaiter(Struct):
 class Observer:
     """Processes every event in order. `trace` keeps them all, for record histories and the report."""
 
-    def __init__(self, panel: InvariantSet, watches: Iterable[Watch], scope: Scope) -> None:
+    def __init__(self, panel: InvariantSet, scope: Scope) -> None:
         self.model = panel.model
         self.view = panel.model.state
         self.scope = scope
@@ -56,19 +55,12 @@ class Observer:
         panel.model.subscribe_first(dict.fromkeys((StepFired.kind, PhaseBegan.kind), self._before_step))
         self._watches: list[Watch] = []
         self._watches_by_kind: dict[str, list[Watch]] = {}
-        for watch in watches:
-            self.watch(watch)
         self._waiters: list[_ConditionWaiter] = []
         self._waiters_by_kind: dict[str, list[_ConditionWaiter]] = {}
         self._backlog: list[Traced] = []
         self._samples: list[tuple[int, int]] = []  # the length of the backlog, and the time
         self._backlog_max = 0
         self._failure: Exception | None = None
-
-    @property
-    def leader_gaps(self) -> LeaderGaps:
-        """The periods in which partitions had no leader."""
-        return self.view.leader_gaps
 
     @property
     def ledger(self) -> Ledger:
@@ -177,14 +169,11 @@ class Observer:
         """Wait until a condition is true. Return False on timeout."""
         self.catch_up()
         self.scope.now_us = self.view.now_us
-        return await self._until(expression.wait_predicate(self.scope), sorted(expression.kinds), timeout_us)
+        return await self.until_true(expression.wait_predicate(self.scope), sorted(expression.kinds), timeout_us)
 
     async def until_true(self, is_true: Callable[[], bool], kinds: Iterable[str], timeout_us: int) -> bool:
         """Wait until a predicate is true, re-evaluating it on the given kinds of event. Return False on timeout."""
         self.catch_up()
-        return await self._until(is_true, list(kinds), timeout_us)
-
-    async def _until(self, is_true: Callable[[], bool], kinds: list[str], timeout_us: int) -> bool:
         if is_true():
             return True
         waiter = _ConditionWaiter(is_true, asyncio.get_running_loop().create_future())
