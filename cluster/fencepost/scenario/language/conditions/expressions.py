@@ -59,17 +59,6 @@ from fencepost.scenario.language.conditions.values import (
 from fencepost.scenario.language.conditions.wait_terms import SUBJECT_KINDS, WAIT_TERMS, WaitTerm, metric_term
 from fencepost.scenario.language.programs.program import PROGRAM_VALUES
 
-__all__ = [
-    "RATE_WINDOW_US",
-    "Expression",
-    "ExtraValue",
-    "Scope",
-    "Sensitivity",
-    "Term",
-    "Vocabulary",
-    "parse_expression",
-]
-
 
 @dataclass(slots=True)
 class Scope:

@@ -14,12 +14,13 @@ from __future__ import annotations
 from itertools import islice
 from math import inf
 
+from fencepost.analysis.cluster.meters import RATE_WINDOW_US
 from fencepost.analysis.cluster.steps import StepExecution
 from fencepost.analysis.outages.queries.growing_lags import growing_lags
 from fencepost.analysis.outages.queries.unfinished import unfinished_waits
 from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.base.fault_catalogue import BY_VERB
-from fencepost.scenario.language.conditions.expressions import RATE_WINDOW_US, Scope
+from fencepost.scenario.language.conditions.expressions import Scope
 from fencepost.scenario.language.planning.plan import PlannedCheck
 from fencepost.scenario.run.checks.watches import StepTimes, Watch, scope_of
 

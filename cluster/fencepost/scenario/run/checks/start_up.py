@@ -10,6 +10,7 @@ from dataclasses import replace
 from math import ceil, inf
 from typing import NamedTuple, Protocol
 
+from fencepost.analysis.cluster.meters import RATE_WINDOW_US
 from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.analysis.outages.tracking.tracker import OutageTracker
 from fencepost.analysis.outages.wait_times import WaitTimes, Window
@@ -18,7 +19,7 @@ from fencepost.base.plain_text import shown
 from fencepost.base.trace.clients import RequestFailed
 from fencepost.base.trace.selection import select
 from fencepost.base.units import US_PER_SECOND
-from fencepost.scenario.language.conditions.expressions import RATE_WINDOW_US, Expression
+from fencepost.scenario.language.conditions.expressions import Expression
 from fencepost.scenario.language.planning.plan import PlannedCheck, StepTime
 from fencepost.scenario.language.programs.program import PROGRAM_VALUES
 from fencepost.scenario.run.checks.observer import Observer

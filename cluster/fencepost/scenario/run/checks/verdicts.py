@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from fencepost.analysis.cluster import unnoticed
+from fencepost.analysis.cluster.meters import RATE_WINDOW_US
 from fencepost.analysis.invariants.invariant import Invariant, Violation
 from fencepost.analysis.invariants.registry import INVARIANTS, WHITE_BOX
 from fencepost.analysis.outcomes.evidence import Evidence
@@ -18,7 +19,7 @@ from fencepost.analysis.report import CheckResult, Outcome, ViolationLocation
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.quantities import seconds_text
 from fencepost.scenario.language.conditions.comparisons import Value
-from fencepost.scenario.language.conditions.expressions import RATE_WINDOW_US, Expression, Scope
+from fencepost.scenario.language.conditions.expressions import Expression, Scope
 from fencepost.scenario.language.planning.plan import PlannedCheck, PlannedStep, StepTime
 from fencepost.scenario.run.checks.recovery_watch import RecoveryWatch
 from fencepost.scenario.run.checks.watches import StepTimes, Watch, current_values, scope_of

@@ -6,10 +6,11 @@ from dataclasses import replace
 from math import inf
 
 from fencepost.analysis.cluster import unnoticed
+from fencepost.analysis.cluster.meters import RATE_WINDOW_US
 from fencepost.analysis.cluster.steps import Steps
 from fencepost.analysis.outages.wait_times import Window
 from fencepost.scenario.language.conditions.comparisons import Value
-from fencepost.scenario.language.conditions.expressions import RATE_WINDOW_US, Expression, Scope, Term
+from fencepost.scenario.language.conditions.expressions import Expression, Scope, Term
 from fencepost.scenario.language.planning.plan import PlannedCheck, StepTime
 
 
