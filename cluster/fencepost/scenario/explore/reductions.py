@@ -110,7 +110,8 @@ def fewer_partitions(document: Document) -> Iterator[Document]:
     topics = document.get("cluster", {}).get("topics", {})
     yield from _without_keys(document, ("cluster", "topics"), tuple(topics))
     for name, topic in topics.items():
-        yield from _smaller(document, ("cluster", "topics", name, "partitions"), topic.get("partitions", 1))
+        for smaller in _halvings(topic.get("partitions", 1)):
+            yield _with(document, ("cluster", "topics", name, "partitions"), smaller)
 
 
 def fewer_records(document: Document) -> Iterator[Document]:
@@ -214,11 +215,6 @@ def _with_brokers(document: Document, brokers: int) -> Document:
         if topic.get("replication-factor", 1) > brokers:
             topic["replication-factor"] = brokers
     return changed
-
-
-def _smaller(document: Document, path: tuple[str | int, ...], number: int) -> Iterator[Document]:
-    for smaller in _halvings(number):
-        yield _with(document, path, smaller)
 
 
 def _halvings(number: int) -> tuple[int, ...]:

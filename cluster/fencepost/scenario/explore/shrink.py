@@ -5,7 +5,7 @@ Candidates are tried in batches, so that all cores are used.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from itertools import islice
 
@@ -77,7 +77,7 @@ def _exhaust(
     tried = 0
     candidates = reduction(document)
     while tried < tries_max:
-        batch_now = _next(candidates, min(batch, tries_max - tried))
+        batch_now = list(islice(candidates, min(batch, tries_max - tried)))
         if not batch_now:
             break
         tried += len(batch_now)
@@ -86,7 +86,3 @@ def _exhaust(
             document = batch_now[winner]
             candidates = reduction(document)
     return document, tried
-
-
-def _next(candidates: Iterator[Document], count: int) -> list[Document]:
-    return list(islice(candidates, count))
