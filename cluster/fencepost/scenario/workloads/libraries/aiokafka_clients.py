@@ -42,16 +42,15 @@ def make_producer(target: Target, name: str, client: Client) -> AIOKafkaProducer
     return new_producer(target, acks=client.acks, transactional_id=client.transactional_id, **options)
 
 
-def make_consumer(
-    target: Target, name: str, group: str | None = None, kind: Any = AIOKafkaConsumer, **options: Any
-) -> AIOKafkaConsumer:
+def make_consumer(target: Target, name: str, client: Client) -> AIOKafkaConsumer:
     """Return an unstarted consumer. By default it starts at the earliest offset and does not commit automatically."""
     defaults = {
         "auto_offset_reset": "earliest",
         "enable_auto_commit": False,
         "request_timeout_ms": max(REQUEST_TIMEOUT_MS[target.spec.profile], 5_000),
     }
-    consumer = kind(group_id=group, **_connection(target, name), **(defaults | options))
+    options = arguments(client.config, CONSUMER_CONFIGS)
+    consumer = WorkloadConsumer(group_id=client.group, **_connection(target, name), **(defaults | options))
     patch_consumer(consumer, options.get("retry_backoff_ms", 100))
     return consumer
 
@@ -83,10 +82,6 @@ def check_installed_version(_: Target, name: str, client: Client) -> None:
             raise LabError(f"{name}: the installed aiokafka does not support {config}.", "Upgrade aiokafka.", USAGE)
 
 
-def _workload_consumer(target: Target, name: str, client: Client) -> AIOKafkaConsumer:
-    return make_consumer(target, name, client.group, WorkloadConsumer, **arguments(client.config, CONSUMER_CONFIGS))
-
-
 def _code_of(error: BaseException) -> ErrorCode:
     if isinstance(error, kafka_errors.ProducerFenced | kafka_errors.InvalidProducerEpoch):
         return ErrorCode.PRODUCER_FENCED  # aiokafka cannot recover from either
@@ -107,7 +102,7 @@ def _limits_of(target: Target, client: Client, error: BaseException) -> tuple[st
 LIBRARY = Library(
     check=check_installed_version,
     producer=make_producer,
-    consumer=_workload_consumer,
+    consumer=make_consumer,
     partition=TopicPartition,
     error=kafka_errors.KafkaError,
     error_for=lambda code: kafka_errors.for_code(code)(),

@@ -19,10 +19,10 @@ def new_producer(target: Target, **arguments: Any) -> AIOKafkaProducer:
     """Return `AIOKafkaProducer(**arguments)`, with safeguards if the cluster is external."""
     if arguments.get("transactional_id") is not None:
         arguments["transactional_id"] = own_transactional_id(target, arguments["transactional_id"])
-    if not isinstance(target, ExternalCluster):
-        return producer_with_backoff(**arguments)
-    cluster: ExternalCluster = target
     producer = producer_with_backoff(**arguments)
+    if not isinstance(target, ExternalCluster):
+        return producer
+    cluster: ExternalCluster = target
     send = producer.client.send
 
     async def verified_send(node_id: int, request: Any, **options: Any) -> Any:
