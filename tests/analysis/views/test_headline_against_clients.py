@@ -12,6 +12,8 @@ from fencepost.scenario import make_plan, run_in_simulation
 from fencepost.scenario.explore.generate import ScheduleGenerator
 
 SECOND = 1_000_000
+UNAVAILABLE = (Condition.NO_LEADER, Condition.LEADER_DOWN, Condition.REJECTING)
+"""The headlines which state that no acks=all write can succeed."""
 OUTCOMES = events.RecordAcknowledged, events.RecordFailed, events.RecordUnknown
 
 
@@ -50,7 +52,7 @@ def assert_agreement(sends, frames, overdue_us):
         while_overdue = conditions(called_us + overdue_us, ended_us - SECOND // 10)
         assert not any(condition.is_working for condition in while_overdue), (called_us, ended_us, changes)
         if is_acknowledged:
-            assert not all(condition.is_unavailable for condition in conditions(called_us, ended_us)), called_us
+            assert not all(condition in UNAVAILABLE for condition in conditions(called_us, ended_us)), called_us
 
 
 @pytest.mark.thorough

@@ -162,8 +162,6 @@ class ObservedClient(Struct):
     name: str
     is_verifier: bool = False
     """Whether it is an internal client, which fills topics before the faults, or probes and reads them afterwards."""
-    software: str = ""
-    principal: str = ""
     owners: dict[str, None] = field(default_factory=dict)
     """The hosts that it connected from, and the programs that use it. A simulated client's host is its name."""
     connections: dict[tuple[str, int], str] = field(default_factory=dict)

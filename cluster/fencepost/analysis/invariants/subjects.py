@@ -203,10 +203,9 @@ def _replicated(evidence: Evidence) -> Iterator[tuple[int, int]]:
 ACKNOWLEDGED = Subject("acknowledged record", _acknowledged, gaps=coverage.unacknowledged_producers)
 ACKNOWLEDGED_BY_ALL = Subject("acks=all record", lambda evidence: _acknowledged(evidence, only_acks_all=True))
 STORED = Subject("stored record", _stored, gaps=coverage.producers_without_records)
-KEYED = Subject(
-    "keyed record", lambda evidence: _stored(evidence, only_keyed=True), gaps=coverage.producers_without_records
+KEYED_IN_ORDER = Subject(
+    "keyed record", partial(_stored, only_keyed=True), gaps=coverage.without_order, extent=coverage.unreported_order
 )
-KEYED_IN_ORDER = replace(KEYED, gaps=coverage.without_order, extent=coverage.unreported_order)
 STORED_IN_ORDER = replace(STORED, extent=coverage.unordered_processing)
 _DELIVERED = Subject("consumer group record", _consumed, gaps=coverage.idle_groups)
 DELIVERED_AT_LEAST_ONCE = replace(

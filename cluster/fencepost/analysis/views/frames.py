@@ -22,7 +22,7 @@ from fencepost.analysis.views.folds.client_errors import ClientErrorFold
 from fencepost.analysis.views.folds.clients import ClientFold
 from fencepost.analysis.views.folds.connections import ConnectionFold
 from fencepost.analysis.views.folds.forgotten_keys import remove_forgotten_keys
-from fencepost.analysis.views.folds.frame import Frame, FrameBuilder, Mark
+from fencepost.analysis.views.folds.frame import Frame, FrameBuilder
 from fencepost.analysis.views.folds.groups import GroupFold
 from fencepost.analysis.views.folds.headlines import HeadlineFold
 from fencepost.analysis.views.folds.metrics import MetricFold
@@ -49,7 +49,7 @@ from fencepost.base.trace.messages import MessageArrived, MessageLost
 from fencepost.base.trace.shares import ShareEvent
 from fencepost.base.trace_lines import decode_line
 
-__all__ = ["Frame", "Frames", "Mark", "merged", "model_for_frames", "read_trace"]
+__all__ = ["Frame", "Frames", "merged", "model_for_frames", "read_trace"]
 
 _DRAWN_IN_PARTITIONS = (
     PartitionMetadataApplied,

@@ -49,7 +49,6 @@ def _on_retired(cluster: ClusterView, traced: Traced, event: ClientRetired) -> N
 
 def _on_connected(cluster: ClusterView, traced: Traced, event: ClientConnected) -> None:
     client = cluster.observed_client(event.client)
-    client.software, client.principal = event.software or client.software, event.principal
     client.owners[event.host] = None
     client.connections[traced.node, event.connection] = event.host
 

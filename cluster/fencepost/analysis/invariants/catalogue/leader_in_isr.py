@@ -10,8 +10,6 @@ from fencepost.analysis.invariants.subjects import METADATA
 from fencepost.base.ids import NO_NODE, TopicPartition
 from fencepost.base.trace.events import PartitionMetadataApplied, Traced
 
-Key = tuple[str, int]
-
 
 class LeaderInIsr(Invariant):
     """The leader that the metadata names is in the ISR."""

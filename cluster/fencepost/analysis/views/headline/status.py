@@ -34,11 +34,6 @@ class Condition(IntEnum):
     HEALTHY = auto()
 
     @property
-    def is_unavailable(self) -> bool:
-        """Whether the headline states that no acks=all write can succeed."""
-        return self <= Condition.REJECTING
-
-    @property
     def is_working(self) -> bool:
         """Whether the headline reports nothing that delays or fails a write, and no loss."""
         return self >= Condition.SINGLE_COPY
