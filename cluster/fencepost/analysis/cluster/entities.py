@@ -20,8 +20,10 @@ from fencepost.base.trace.events import (
 )
 
 RUNNING_STATES = ("started", "resumed", "paused", "running", "unreachable")
-"""A node that a watcher cannot reach keeps its last known roles, until other nodes report a change."""
-"""The node states in which the process exists. To other nodes, a paused leader is still the leader."""
+"""The node states in which the process exists. To other nodes, a paused leader is still the leader.
+
+A node that a watcher cannot reach keeps its last known roles, until other nodes report a change.
+"""
 
 
 class ObservedVoter(Struct):
