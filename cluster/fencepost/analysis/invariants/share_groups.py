@@ -44,8 +44,7 @@ def violation(traced: Traced, event: ShareEvent, offset: int, problem: str) -> V
 def _deliveries(evidence: Evidence) -> Iterator[tuple[int, int]]:
     """Yield the time and the number of records of each delivery to a share consumer."""
     for traced in select(evidence.trace, ShareRecordsAcquired):
-        if isinstance(traced.event, ShareRecordsAcquired):
-            yield traced.time_us, len(offsets_of(traced.event))
+        yield traced.time_us, len(offsets_of(traced.event))
 
 
 DELIVERIES = Subject("delivered share record", _deliveries)

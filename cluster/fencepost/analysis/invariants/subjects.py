@@ -120,7 +120,7 @@ def _stored(evidence: Evidence, only_keyed: bool = False) -> Iterator[tuple[int,
     }
     if sent_us_by_value:
         for traced in select(evidence.trace, RecordConsumed):
-            if type(traced.event) is RecordConsumed and traced.event.value in sent_us_by_value:
+            if traced.event.value in sent_us_by_value:
                 yield sent_us_by_value.pop(traced.event.value), 1
     for batch in _in_scope(evidence):
         if evidence.ledger.transactions.is_visible(batch):
@@ -161,11 +161,7 @@ def _fetched(evidence: Evidence, only_committed: bool = False) -> Observations:
 
     The brokers' trace shows the fetches. Without any there, the reports of built-in consumers are used instead.
     """
-    fetches = [
-        (traced.time_us, traced.event)
-        for traced in select(evidence.trace, RecordsFetched)
-        if type(traced.event) is RecordsFetched
-    ]
+    fetches = [(traced.time_us, traced.event) for traced in select(evidence.trace, RecordsFetched)]
     if fetches:
         return ((time_us, fetch.count) for time_us, fetch in fetches if fetch.committed_only or not only_committed)
     # A `final` record is from the read of all topics at the end of the run, which uses read_committed.
