@@ -17,6 +17,11 @@ def listed(names: Sequence[str]) -> str:
     return names[0] if len(names) == 1 else ", ".join(names[:-1]) + " and " + names[-1] if names else "none"
 
 
+def first_few(names: Sequence[str], limit: int) -> Sequence[str]:
+    """Return up to `limit` names, followed by an item such as `2 more` if there are others."""
+    return names if len(names) <= limit else [*names[:limit], f"{len(names) - limit} more"]
+
+
 def span(first: int, end: int) -> str:
     """Format the offsets from `first` up to `end`, exclusive."""
     return str(first) if end - first == 1 else f"{first}–{end - 1}"

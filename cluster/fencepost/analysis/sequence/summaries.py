@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 
 from fencepost.analysis.cluster.event_text import Name
-from fencepost.analysis.cluster.wording import count, span
+from fencepost.analysis.cluster.wording import count, first_few, span
 from fencepost.protocol.capture.message import CapturedMessage, Fields, errors_in, partitions_in, structs_in
 
 _ITEMS_MAX = 3
@@ -36,9 +36,7 @@ def _errors(fields: Fields) -> str:
 
 def _few(texts: Iterable[str]) -> str:
     distinct = list(dict.fromkeys(texts))
-    if len(distinct) > _ITEMS_MAX:
-        distinct[_ITEMS_MAX:] = [f"{len(distinct) - _ITEMS_MAX} more"]
-    return "; ".join(distinct)
+    return "; ".join(first_few(distinct, _ITEMS_MAX))
 
 
 def _isr(members: Iterable[int], name: Name) -> str:

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from operator import attrgetter
 from typing import Any
 
-from fencepost.analysis.cluster.wording import listed
+from fencepost.analysis.cluster.wording import first_few, listed
 from fencepost.analysis.sequence.conversation import Conversation
 from fencepost.analysis.sequence.query import Query, QueryError
 from fencepost.base.trace.events import NodeFaulted, StepEnded, StepFired, Traced
@@ -78,9 +78,7 @@ def follows_fault(conversation: Conversation, events: Events) -> bool:
 def some(names: Iterable[str]) -> str:
     """List the first few distinct names."""
     distinct = list(dict.fromkeys(names))
-    if len(distinct) > _NAMES_MAX:
-        distinct[_NAMES_MAX:] = [f"{len(distinct) - _NAMES_MAX} more"]
-    return listed(distinct)
+    return listed(first_few(distinct, _NAMES_MAX))
 
 
 def partition_of(event: Any) -> str:

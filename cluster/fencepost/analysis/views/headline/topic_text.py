@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from fencepost.analysis.cluster.wording import count, listed
+from fencepost.analysis.cluster.wording import count, first_few, listed
 from fencepost.analysis.views.headline.monitor import QuorumStatus
 from fencepost.analysis.views.headline.partition_text import Headline, count_is, names_are, partition_headline
 from fencepost.analysis.views.headline.status import Condition, PartitionStatus
@@ -113,7 +113,7 @@ def _abandoned(partitions: Sequence[PartitionStatus], around: Surroundings) -> H
     for group, owned in around.abandoned:
         if names := [status.partition for status in partitions if status.partition in owned]:
             return Headline(
-                text=f"A member of {group} has disconnected, but still owns {listed(_first_few(names))}.",
+                text=f"A member of {group} has disconnected, but still owns {listed(first_few(names, _NAMES_MAX))}.",
                 detail="It did not leave the group, so no other member takes over until its session times out.",
                 plain=f"A consumer of {group} has gone, and no other has taken over yet.",
             )
@@ -124,8 +124,4 @@ def _trouble(troubled: Sequence[tuple[str, str]]) -> str:
     by_state: dict[str, list[str]] = {}
     for name, state in troubled:
         by_state.setdefault(state, []).append(name)
-    return listed([f"{names_are(_first_few(names))} {state}" for state, names in by_state.items()])
-
-
-def _first_few(names: list[str]) -> list[str]:
-    return names if len(names) <= _NAMES_MAX else [*names[:_NAMES_MAX], f"{len(names) - _NAMES_MAX} more"]
+    return listed([f"{names_are(first_few(names, _NAMES_MAX))} {state}" for state, names in by_state.items()])
