@@ -43,7 +43,7 @@ class DesiredState:
     config_names: Collection[str] = ()
     """The broker configs that must have the values of `spec`. Only a reset changes the others."""
     stated_fields: Mapping[str, Collection[str]] = field(default_factory=dict)
-    """For each topic outside `contents`, the fields of `TopicSpec` that apply if the topic exists."""
+    """For each topic outside `contents`, the counts of `TopicSpec` that apply if the topic exists."""
     keeps_extra_partitions: bool = False
     """Whether a topic outside `contents` may have more partitions than it states."""
     needs_restart: Sequence[str] = ()

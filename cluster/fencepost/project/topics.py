@@ -66,7 +66,7 @@ class TopicPlanner:
         self._load = Counter(name for _, state in image.partitions() for name in self._assigned(state))
 
     def completed(self, topic: TopicSpec, stated: Collection[str]) -> TopicSpec:
-        """Return a topic whose fields that are not `stated` have the existing topic's values."""
+        """Return a topic with the existing topic's configs, and with its counts unless they are `stated`."""
         if topic.name not in self._image.topics:
             return topic
         partitions = self._image.topics[topic.name].partitions
@@ -76,7 +76,7 @@ class TopicPlanner:
             replication_factor=(
                 topic.replication_factor if "replication_factor" in stated else len(self._assigned(partitions[0]))
             ),
-            configs=topic.configs if "configs" in stated else self._own_configs(topic),
+            configs=self._own_configs(topic),
         )
 
     def with_coordinator_configs(self, topic: TopicSpec) -> TopicSpec:

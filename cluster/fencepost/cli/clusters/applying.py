@@ -58,14 +58,13 @@ def desired_state(
     held_back = [
         name for name in DELETING_CONFIGS if started_with.properties.get(name) != chosen.spec.properties.get(name)
     ]
-    counts = {text.partition(":")[0]: text.count(":") for text in given.get("topic", ())}
     return DesiredState(
         chosen.spec,
         chosen.contents,
         is_from_file=chosen.file is not None,
         states_nodes=chosen.file is not None or any(name in given for name in _NODE_OPTIONS),
         config_names={*edited, *of_file, *held_back, *before.applied.dynamic_configs},
-        stated_fields={name: ("partitions", "replication_factor")[:count] for name, count in counts.items()},
+        stated_fields={topic.spec.name: topic.fields for topic in chosen.topic_options},
         # A container cannot edit its variables, and must be able to restart.
         keeps_extra_partitions="environment_configs" in given,
         needs_restart=needs_restart,

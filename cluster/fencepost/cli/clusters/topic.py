@@ -9,6 +9,7 @@ from typing import Annotated, Any
 import typer
 
 from fencepost.analysis.cluster.wording import count
+from fencepost.cli.clusters.stated_topic import parse_topic
 from fencepost.cli.command_list import FullHelpGroup
 from fencepost.cli.min_isr_note import note_capped_min_isr
 from fencepost.cli.options import DEFAULT, JsonOption, NameOption, properties
@@ -51,10 +52,9 @@ def create(
     as_json: JsonOption = False,
 ) -> None:
     """Create a topic; return when every replica is in sync."""
-    topic = _required(topic, flag, "create")
-    given = TopicSpec.parse(topic)
+    given, stated = parse_topic(_required(topic, flag, "create"))
     brokers = [node for node in send_command(name, "ps")["nodes"] if "broker" in node["roles"]]
-    default = given.replication_factor if topic.count(":") == 2 else min(3, len(brokers))
+    default = given.replication_factor if "replication_factor" in stated else min(3, len(brokers))
     spec = TopicSpec(
         given.name,
         partitions or given.partitions,

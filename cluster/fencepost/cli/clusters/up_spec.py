@@ -31,6 +31,7 @@ from fencepost.cli.clusters.settings import (
     security_option,
     stored_options,
 )
+from fencepost.cli.clusters.stated_topic import StatedTopic, parse_topic
 from fencepost.cli.options import check_profile, name_flag, node_configs, version_config
 from fencepost.cli.show import say
 from fencepost.lab import USAGE, ClusterSpec, LabError, TopicSpec, numbered_cluster
@@ -60,6 +61,7 @@ class ChosenCluster(NamedTuple):
     file: Path | None
     contents: Mapping[str, TopicFiles]
     stored: ClusterSettings | None
+    topic_options: Sequence[StatedTopic]
 
 
 def cluster_of(context: typer.Context, data: Path) -> ChosenCluster:
@@ -137,11 +139,12 @@ def choose_cluster(
         dynamic_configs=(*base.applied.dynamic_configs, *dropped),
     )
     settings = replace(base.overridden(overrides), applied=applied)
-    spec = _with_settings(cluster, settings, given)
+    topics = [parse_topic(text) for text in given.get("topic", ())]
+    spec = _with_settings(replace(cluster, topics=_with_topic_options(cluster.topics, topics)), settings, given)
     if stored and not is_running:
         for notice in notices(stored, settings, overrides):
             notify(notice)
-    return ChosenCluster(spec, settings, given, file, _contents(section, spec) if section else {}, stored)
+    return ChosenCluster(spec, settings, given, file, _contents(section, spec) if section else {}, stored, topics)
 
 
 def starting_spec(chosen: ChosenCluster, topology: ClusterSpec | None) -> ClusterSpec:
@@ -297,16 +300,15 @@ def _with_scenario(overrides: Mapping[str, Any], cluster: ClusterSpec) -> dict[s
     return {**own, **overrides, "config": {**cluster.properties, **overrides["config"]}}
 
 
-def _with_topic_options(of_file: Sequence[TopicSpec], texts: Sequence[str]) -> tuple[TopicSpec, ...]:
+def _with_topic_options(of_file: Sequence[TopicSpec], options: Sequence[StatedTopic]) -> tuple[TopicSpec, ...]:
     """Add the topics of `--topic`. For one that the file has too, it replaces the counts that it states."""
     topics = {topic.name: topic for topic in of_file}
     added = []
-    for text in texts:
-        topic, counts = TopicSpec.parse(text), text.count(":")
+    for topic, stated in options:
         if topic.name not in topics:
             added.append(topic)
-        elif counts:
-            factor = (topic if counts == 2 else topics[topic.name]).replication_factor
+        elif stated:
+            factor = (topic if "replication_factor" in stated else topics[topic.name]).replication_factor
             topics[topic.name] = replace(topic, replication_factor=factor, configs=topics[topic.name].configs)
     return (*topics.values(), *added)
 
@@ -326,6 +328,5 @@ def _with_settings(cluster: ClusterSpec, settings: ClusterSettings, given: Mappi
         rack_cycle=settings.rack,
         profile=settings.profile,
         properties={SAFEGUARDS: "true", **cluster.properties, **configs, **version},
-        topics=_with_topic_options(cluster.topics, given.get("topic", ())),
         protocol=security_protocol(security, Path(given["users"]) if "users" in given else None),
     )
