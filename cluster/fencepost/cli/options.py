@@ -9,12 +9,17 @@ from typing import Annotated
 import typer
 
 from fencepost.base.features import BROKER_VERSIONS, VERSION_CONFIG
+from fencepost.base.limits import PORT_MAX
 from fencepost.base.security.listeners import PLAINTEXT, Listener, parse_listeners
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.home import DEFAULT_NAME
 
 NameOption = Annotated[str, typer.Option("--name", help="The cluster's name.", show_default=True)]
 JsonOption = Annotated[bool, typer.Option("--json", help="Print JSON.")]
+HttpOption = Annotated[
+    int | None,
+    typer.Option(metavar="PORT", min=0, max=PORT_MAX, help="Port for the HTTP API, metrics and web UI; 0 picks one."),
+]
 
 DEFAULT = DEFAULT_NAME
 

@@ -17,7 +17,6 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal
 import typer
 
 from fencepost.base.config.configs import DEFINITIONS, TOPIC_DEFINITIONS
-from fencepost.base.limits import PORT_MAX
 from fencepost.base.units import US_PER_SECOND
 from fencepost.cli.clusters import prestart
 from fencepost.cli.clusters.announcement import announce, show_addresses, suggest_next
@@ -30,7 +29,7 @@ from fencepost.cli.clusters.up_spec import cluster_of, starting_spec
 from fencepost.cli.command_list import with_option_sections
 from fencepost.cli.ignored_configs import warn_of_ignored
 from fencepost.cli.min_isr_note import note_capped_min_isr
-from fencepost.cli.options import DEFAULT, JsonOption, NameOption, read_listeners
+from fencepost.cli.options import DEFAULT, HttpOption, JsonOption, NameOption, read_listeners
 from fencepost.cli.show import say, show_json
 from fencepost.lab import USAGE, LabError
 from fencepost.lab.faults.parsing import duration_us
@@ -155,12 +154,7 @@ def up(
         str, typer.Option(metavar="SIZE", help="Disk space for the trace; older events are deleted.")
     ] = "50MB",
     ui: Annotated[bool, typer.Option("--ui", help="Serve the web UI and print its URL.")] = False,
-    http: Annotated[
-        int | None,
-        typer.Option(
-            metavar="PORT", min=0, max=PORT_MAX, help="Port for the HTTP API, metrics and web UI; 0 picks one."
-        ),
-    ] = None,
+    http: HttpOption = None,
     http_host: Annotated[
         str, typer.Option(help="The address that --http and --schema-registry listen on.")
     ] = "127.0.0.1",

@@ -22,7 +22,7 @@ import typer
 from fencepost.analysis.verdicts import RUN_VERDICTS
 from fencepost.cli.runs.consent import AllowExec, Port, consent_options, with_consent
 from fencepost.cli.runs.progress_bar import clear_progress, show_status
-from fencepost.cli.runs.scenario_files import exit_with_problems, load
+from fencepost.cli.runs.scenario_files import SetOption, exit_with_problems, load
 from fencepost.lab.quantities import SEEDS_MAX
 from fencepost.runtime.worker import silence_clients
 
@@ -50,9 +50,7 @@ def explore(
         bool, typer.Option("--shrink/--no-shrink", help="Reduce each failure to a small scenario file.")
     ] = True,
     seed: Annotated[int | None, typer.Option(help="Replay one seed and show its schedule.")] = None,
-    override: Annotated[
-        list[str] | None, typer.Option("--set", metavar="PATH=VALUE", help="Override a value: clients/p1/acks=1.")
-    ] = None,
+    override: SetOption = None,
     jobs: Annotated[int | None, typer.Option(min=1, help="Worker processes. Default: one per core.")] = None,
     scheduler: Annotated[
         str, typer.Option(metavar="ADDRESS", help="Try the seeds on the workers of a Dask scheduler, tcp://host:8786.")

@@ -26,7 +26,7 @@ from fencepost.cli.runs.consent import AllowExec, Port, with_consent
 from fencepost.cli.runs.input_files import note_inputs
 from fencepost.cli.runs.process_setup import prepare
 from fencepost.cli.runs.run_paths import saved_run_folder
-from fencepost.cli.runs.scenario_files import exit_with_problems, load
+from fencepost.cli.runs.scenario_files import SetOption, exit_with_problems, load
 from fencepost.cli.summary_file import SummaryOption, prepare_summary, withdraw_summary
 from fencepost.lab.output_files import require_folder_of, require_new, require_replaceable
 from fencepost.lab.quantities import SEEDS_MAX
@@ -116,9 +116,7 @@ def run(
     scheduler: Annotated[
         str, typer.Option(metavar="ADDRESS", help="Run seeds, a sweep or --why on the workers of this Dask scheduler.")
     ] = "",
-    override: Annotated[
-        list[str] | None, typer.Option("--set", metavar="PATH=VALUE", help="Override a value: clients/p1/acks=1.")
-    ] = None,
+    override: SetOption = None,
     verbose: Annotated[bool, typer.Option("--verbose", "-v", help="Print every check, variant and figure.")] = False,
     as_json: Annotated[bool, typer.Option("--json", help="Print one JSON object per run.")] = False,
     summary: SummaryOption = None,

@@ -12,7 +12,7 @@ from fencepost.base.plain_text import shown
 from fencepost.cli.options import DEFAULT, NameOption
 from fencepost.cli.runs.process_setup import prepare
 from fencepost.cli.runs.run_paths import saved_run_folder
-from fencepost.cli.runs.scenario_files import exit_with_problems, load
+from fencepost.cli.runs.scenario_files import SetOption, exit_with_problems, load
 from fencepost.cli.show import print_error
 from fencepost.lab.errors import USAGE
 from fencepost.runtime.collector import keep_existing_objects
@@ -51,9 +51,7 @@ def trace(
     end: Annotated[str | None, typer.Option("--to", metavar="TIME", help="End at a time.")] = None,
     seed: Annotated[int | None, typer.Option(help="The random seed. Default: the scenario's.")] = None,
     variant: Annotated[str | None, typer.Option(help="Run a variant of the scenario.")] = None,
-    override: Annotated[
-        list[str] | None, typer.Option("--set", metavar="PATH=VALUE", help="Override a value: clients/p1/acks=1.")
-    ] = None,
+    override: SetOption = None,
     name: NameOption = DEFAULT,
     as_json: Annotated[bool, typer.Option("--json", help="Print one JSON object per line, with all fields.")] = False,
     as_mermaid: Annotated[bool, typer.Option("--mermaid", help="Print a Mermaid diagram.")] = False,

@@ -4,13 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from pathlib import Path
-from typing import NoReturn
+from typing import Annotated, NoReturn
 
 import typer
 
 from fencepost.cli.show import print_error
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.text_files import read_text
+
+SetOption = Annotated[
+    list[str] | None, typer.Option("--set", metavar="PATH=VALUE", help="Override a value: clients/p1/acks=1.")
+]
 
 
 def load(file: Path, *, is_saved: bool = False) -> dict[str, object]:

@@ -11,9 +11,8 @@ from typing import TYPE_CHECKING, Annotated, Any, cast
 
 import typer
 
-from fencepost.base.limits import PORT_MAX
 from fencepost.cli.clusters import prestart
-from fencepost.cli.options import DEFAULT, name_flag
+from fencepost.cli.options import DEFAULT, HttpOption, name_flag
 from fencepost.cli.show import say
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.home import SUPERVISOR_LOG, cluster_home, last_data_directory, own_data_directory
@@ -43,12 +42,7 @@ def attach(
     security_dir: Annotated[
         Path | None, typer.Option(help="With an address: a copy of the nodes' --security-dir.")
     ] = None,
-    http: Annotated[
-        int | None,
-        typer.Option(
-            metavar="PORT", min=0, max=PORT_MAX, help="Port for the HTTP API, metrics and web UI; 0 picks one."
-        ),
-    ] = None,
+    http: HttpOption = None,
     http_host: Annotated[str, typer.Option(help="The address that --http listens on.")] = "127.0.0.1",
     detach: Annotated[bool, typer.Option("-d", "--detach", help="Return when ready for faults.")] = False,
 ) -> None:

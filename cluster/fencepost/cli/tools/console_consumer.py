@@ -10,29 +10,14 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from fencepost.cli.show import say
-from fencepost.cli.tools import kafka_options, serialisation_options
-from fencepost.cli.tools.record_printing import (
-    ConsumerConfigOption,
-    ConsumerPropertyOption,
-    DeserializerOption,
-    FormatterConfigOption,
-    FormatterOption,
-    MaxOption,
-    PropertyOption,
-    SilenceOption,
-    make_printer,
-    named_group,
-    print_records,
-)
+from fencepost.cli.tools import kafka_options, record_printing, serialisation_options
+from fencepost.cli.tools.record_printing import make_printer, named_group, print_records
 from fencepost.tools.errors import usage
 
 if TYPE_CHECKING:
     from fencepost.tools.records.message_formatter import Printer
     from fencepost.tools.records.record_source import Selection
 
-IncludeOption = Annotated[
-    str | None, typer.Option(help="Consume the topics that match this regular expression.", metavar="REGEX")
-]
 PartitionOption = Annotated[
     int | None, typer.Option(help="Read one partition, from its end unless --offset is given.", min=0)
 ]
@@ -53,23 +38,23 @@ def console_consumer(
     *,
     bootstrap_server: kafka_options.BootstrapOption = None,
     topic: kafka_options.TopicOption = None,
-    include: IncludeOption = None,
+    include: kafka_options.IncludeOption = None,
     partition: PartitionOption = None,
     offset: OffsetOption = None,
     from_beginning: BeginningOption = False,
-    max_messages: MaxOption = -1,
-    timeout_ms: SilenceOption = -1,
+    max_messages: record_printing.MaxOption = -1,
+    timeout_ms: record_printing.SilenceOption = -1,
     group: GroupOption = None,
     isolation_level: IsolationOption = None,
     skip_message_on_error: SkipOption = False,
-    formatter: FormatterOption = None,
-    formatter_property: PropertyOption = None,
-    formatter_config: FormatterConfigOption = None,
-    key_deserializer: DeserializerOption = None,
-    value_deserializer: DeserializerOption = None,
-    consumer_property: ConsumerPropertyOption = None,
+    formatter: record_printing.FormatterOption = None,
+    formatter_property: record_printing.PropertyOption = None,
+    formatter_config: record_printing.FormatterConfigOption = None,
+    key_deserializer: record_printing.DeserializerOption = None,
+    value_deserializer: record_printing.DeserializerOption = None,
+    consumer_property: record_printing.ConsumerPropertyOption = None,
     command_property: kafka_options.CommandPropertyOption = None,
-    consumer_config: ConsumerConfigOption = None,
+    consumer_config: record_printing.ConsumerConfigOption = None,
     command_config: kafka_options.CommandConfigOption = None,
     key_format: serialisation_options.KeyFormatOption = "string",
     value_format: serialisation_options.ValueFormatOption = "string",

@@ -55,10 +55,6 @@ ReaderConfigOption = Annotated[Path | None, typer.Option(help="A file with --pro
 ProducerPropertyOption = Annotated[
     list[str] | None, typer.Option(help="A producer property, such as linger.ms=5; repeatable.", metavar="PROP")
 ]
-ProducerConfigOption = Annotated[
-    Path | None,
-    typer.Option("--producer.config", "--producer-config", help="A file with client properties.", metavar="FILE"),
-]
 
 _PROBE_TIMEOUT_S = 0.3
 _LAST_FLUSH_S = 5.0
@@ -92,7 +88,7 @@ def console_producer(
     reader_config: ReaderConfigOption = None,
     producer_property: ProducerPropertyOption = None,
     command_property: kafka_options.CommandPropertyOption = None,
-    producer_config: ProducerConfigOption = None,
+    producer_config: kafka_options.ProducerConfigOption = None,
     command_config: kafka_options.CommandConfigOption = None,
     key_format: serialisation_options.KeyFormatOption = "string",
     value_format: serialisation_options.ValueFormatOption = "string",

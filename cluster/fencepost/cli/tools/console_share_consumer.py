@@ -9,20 +9,8 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from fencepost.cli.show import say
-from fencepost.cli.tools import kafka_options, serialisation_options
-from fencepost.cli.tools.record_printing import (
-    ConsumerConfigOption,
-    ConsumerPropertyOption,
-    DeserializerOption,
-    FormatterConfigOption,
-    FormatterOption,
-    MaxOption,
-    PropertyOption,
-    SilenceOption,
-    make_printer,
-    named_group,
-    print_records,
-)
+from fencepost.cli.tools import kafka_options, record_printing, serialisation_options
+from fencepost.cli.tools.record_printing import make_printer, named_group, print_records
 from fencepost.lab.errors import LabError
 from fencepost.lab.installation import install_advice
 from fencepost.tools.errors import usage
@@ -46,18 +34,18 @@ def console_share_consumer(
     bootstrap_server: kafka_options.BootstrapOption = None,
     topic: kafka_options.TopicOption = None,
     group: GroupOption = None,
-    max_messages: MaxOption = -1,
-    timeout_ms: SilenceOption = -1,
+    max_messages: record_printing.MaxOption = -1,
+    timeout_ms: record_printing.SilenceOption = -1,
     release: ReleaseOption = False,
     reject: RejectOption = False,
-    formatter: FormatterOption = None,
-    formatter_property: PropertyOption = None,
-    formatter_config: FormatterConfigOption = None,
-    key_deserializer: DeserializerOption = None,
-    value_deserializer: DeserializerOption = None,
-    consumer_property: ConsumerPropertyOption = None,
+    formatter: record_printing.FormatterOption = None,
+    formatter_property: record_printing.PropertyOption = None,
+    formatter_config: record_printing.FormatterConfigOption = None,
+    key_deserializer: record_printing.DeserializerOption = None,
+    value_deserializer: record_printing.DeserializerOption = None,
+    consumer_property: record_printing.ConsumerPropertyOption = None,
     command_property: kafka_options.CommandPropertyOption = None,
-    consumer_config: ConsumerConfigOption = None,
+    consumer_config: record_printing.ConsumerConfigOption = None,
     command_config: kafka_options.CommandConfigOption = None,
     key_format: serialisation_options.KeyFormatOption = "string",
     value_format: serialisation_options.ValueFormatOption = "string",

@@ -21,9 +21,6 @@ if TYPE_CHECKING:
 CountOption = Annotated[
     int | None, typer.Option("--messages", "--num-records", help="Number of records to consume.", min=1)
 ]
-IncludeOption = Annotated[
-    str | None, typer.Option(help="Consume the topics that match this regular expression.", metavar="REGEX")
-]
 GroupOption = Annotated[str | None, typer.Option(help="The consumer group. Default: a new one.")]
 FetchSizeOption = Annotated[int, typer.Option(help="max.partition.fetch.bytes.")]
 LatestOption = Annotated[
@@ -52,7 +49,7 @@ def consumer_perf_test(
     bootstrap_server: kafka_options.BootstrapOption = None,
     broker_list: kafka_options.BrokerListOption = None,
     topic: kafka_options.TopicOption = None,
-    include: IncludeOption = None,
+    include: kafka_options.IncludeOption = None,
     messages: CountOption = None,
     group: GroupOption = None,
     fetch_size: FetchSizeOption = 1024 * 1024,

@@ -50,6 +50,13 @@ BrokerListOption = Annotated[
     str | None, typer.Option("--broker-list", help="Deprecated name of --bootstrap-server.", metavar="SERVER")
 ]
 TopicOption = Annotated[str | None, typer.Option("--topic", help="Topic name.")]
+IncludeOption = Annotated[
+    str | None, typer.Option(help="Consume the topics that match this regular expression.", metavar="REGEX")
+]
+ProducerConfigOption = Annotated[
+    Path | None,
+    typer.Option("--producer.config", "--producer-config", help="A file with client properties.", metavar="FILE"),
+]
 CommandConfigOption = Annotated[
     Path | None, typer.Option("--command-config", help="A file of client properties.", metavar="FILE")
 ]

@@ -32,10 +32,6 @@ MonotonicOption = Annotated[bool, typer.Option("--payload-monotonic", help="Reco
 PropsOption = Annotated[
     list[str] | None, typer.Option(help="Producer properties, name=value name=value.", metavar="PROP...")
 ]
-ConfigOption = Annotated[
-    Path | None,
-    typer.Option("--producer.config", "--producer-config", help="A file with client properties.", metavar="FILE"),
-]
 TransactionalOption = Annotated[str | None, typer.Option(help="Send in transactions with this ID.")]
 DurationOption = Annotated[int | None, typer.Option(help="Transaction duration in ms. Default: 3000.", min=1)]
 IntervalOption = Annotated[int, typer.Option(help="Reporting interval in ms.", min=1)]
@@ -61,7 +57,7 @@ def producer_perf_test(
     payload_monotonic: MonotonicOption = False,
     bootstrap_server: kafka_options.BootstrapOption = None,
     producer_props: PropsOption = None,
-    producer_config: ConfigOption = None,
+    producer_config: kafka_options.ProducerConfigOption = None,
     command_property: kafka_options.CommandPropertyOption = None,
     command_config: kafka_options.CommandConfigOption = None,
     transactional_id: TransactionalOption = None,
