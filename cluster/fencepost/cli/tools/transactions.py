@@ -3,16 +3,13 @@
 from __future__ import annotations
 
 import time
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 import typer
 
 from fencepost.cli.show import show_lines
 from fencepost.cli.tools import kafka_options
 from fencepost.tools.errors import usage
-
-if TYPE_CHECKING:
-    from fencepost.tools.admin.transactions import TransactionCalls
 
 ACTIONS = (
     "list",
@@ -68,11 +65,14 @@ def transactions(
 ) -> None:
     """List, describe and end transactions, as kafka-transactions does."""
     from fencepost.tools.admin.transactions import (
+        DESCRIBE_COLUMNS,
         HANGING_COLUMNS,
         LIST_COLUMNS,
+        PRODUCER_COLUMNS,
         AbortTransactionSpec,
         TransactionCalls,
         hanging_row,
+        producer_row,
         table,
     )
 
@@ -91,22 +91,24 @@ def transactions(
         calls = TransactionCalls(client, now_ms)
         if action == "list":
             show_lines(table(LIST_COLUMNS, calls.listings(duration_filter, transactional_id_pattern)))
+        elif action == "describe" and transactional_id is not None:
+            show_lines(table(DESCRIBE_COLUMNS, [calls.describe(transactional_id)]))
         elif action in _ACTIONS_ON_ONE_ID and transactional_id is not None:
-            _one_id(action, calls, transactional_id)
+            calls.force_terminate(transactional_id)
         elif action == "find-hanging":
             partitions = calls.partitions_to_search(broker_id, topic, partition)
             hanging = calls.hanging(partitions, broker_id, max_transaction_timeout * 60_000)
             show_lines(table(HANGING_COLUMNS, [hanging_row(*transaction, now_ms) for transaction in hanging]))
         else:
             assert topic is not None and partition is not None, "the options were validated above"
-            given = None
-            if producer_id is not None and producer_epoch is not None and coordinator_epoch is not None:
-                given = AbortTransactionSpec(producer_id, producer_epoch, max(coordinator_epoch, 0))
             if action == "describe-producers":
-                _producers(calls, topic, partition, broker_id)
-            else:
-                marker = given or calls.marker_of(topic, partition, start_offset or 0)
+                rows = [producer_row(producer) for producer in calls.producers(topic, partition, broker_id)]
+                show_lines(table(PRODUCER_COLUMNS, rows))
+            elif producer_id is not None and producer_epoch is not None and coordinator_epoch is not None:
+                marker = AbortTransactionSpec(producer_id, producer_epoch, max(coordinator_epoch, 0))
                 calls.abort(topic, partition, marker)
+            else:
+                calls.abort(topic, partition, calls.marker_of(topic, partition, start_offset or 0))
 
 
 def _check_options(
@@ -126,19 +128,3 @@ def _check_options(
         )
     if action == "find-hanging" and not has_scope:
         raise usage("find-hanging needs --broker-id or --topic.", "Add one of them.")
-
-
-def _one_id(action: str, calls: TransactionCalls, transactional_id: str) -> None:
-    from fencepost.tools.admin.transactions import DESCRIBE_COLUMNS, table
-
-    if action == "describe":
-        show_lines(table(DESCRIBE_COLUMNS, [calls.describe(transactional_id)]))
-    else:
-        calls.force_terminate(transactional_id)
-
-
-def _producers(calls: TransactionCalls, topic: str, partition: int, broker_id: int | None) -> None:
-    from fencepost.tools.admin.transactions import PRODUCER_COLUMNS, producer_row, table
-
-    rows = [producer_row(producer) for producer in calls.producers(topic, partition, broker_id)]
-    show_lines(table(PRODUCER_COLUMNS, rows))

@@ -233,7 +233,8 @@ class GroupCalls:
         return ends
 
     def _offsets(self, partitions: Sequence[TopicAndPartition], timestamp: int) -> dict[TopicAndPartition, int]:
-        offsets = self._list_offsets(partitions, timestamp)
+        found = self._offsets_or_errors(partitions, timestamp)
+        offsets = {partition: or_raise(found[partition]) for partition in partitions if partition in found}
         if unresolved := [partition for partition in partitions if partition not in offsets]:
             absent = sorted({*unresolved} - {*self._client.leaders()})
             what = "there is no partition" if absent else "without a leader:"
@@ -242,14 +243,10 @@ class GroupCalls:
             raise failure(f"{ERROR_PREFIX}: {what} {names}", remedy)
         return offsets
 
-    def _list_offsets(self, partitions: Sequence[TopicAndPartition], timestamp: int) -> dict[TopicAndPartition, int]:
-        """Return an offset for each partition that has a leader."""
-        offsets = self._offsets_or_errors(partitions, timestamp)
-        return {partition: or_raise(offsets[partition]) for partition in partitions if partition in offsets}
-
     def _offsets_or_errors(
         self, partitions: Sequence[TopicAndPartition], timestamp: int
     ) -> dict[TopicAndPartition, int | LabError]:
+        """Leave out the partitions that have no leader."""
         keys = dict.fromkeys(TopicPartition(*partition) for partition in partitions)
         request_for = partial(list_offsets_request, timestamp=timestamp)
         offsets: dict[TopicAndPartition, int | LabError] = {}

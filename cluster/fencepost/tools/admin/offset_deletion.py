@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from fencepost.base.errors import ErrorCode
+from fencepost.client.consumer.wire import by_topic
 from fencepost.protocol.wire import ApiKey
 from fencepost.tools.admin.group_text import TopicAndPartition
 from fencepost.tools.admin.groups import ERROR_PREFIX
@@ -16,10 +17,8 @@ def delete_offsets(
     client: ProtocolClient, group: str, partitions: Sequence[TopicAndPartition]
 ) -> dict[TopicAndPartition, str]:
     """Delete offsets and return an error for each partition, empty on success. Raises LabError for a group error."""
-    topics: dict[str, list[dict[str, int]]] = {}
-    for topic, partition in partitions:
-        topics.setdefault(topic, []).append({"partition_index": partition})
-    request = {"group_id": group, "topics": [{"name": topic, "partitions": parts} for topic, parts in topics.items()]}
+    entries = ((topic, {"partition_index": partition}) for topic, partition in partitions)
+    request = {"group_id": group, "topics": by_topic(entries, "name")}
     response = client.send_to_coordinator(group, ApiKey.OFFSET_DELETE, request, ERROR_PREFIX)
     error = ErrorCode(response.error_code)
     if error is ErrorCode.GROUP_ID_NOT_FOUND:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass
+from itertools import combinations
 
 from fencepost.tools.errors import failure, usage
 
@@ -112,7 +113,7 @@ def is_true(text: str) -> bool:
 
 def _check_separators_differ(chosen: Mapping[str, str]) -> None:
     names = ("headers.delimiter", "headers.separator", "headers.key.separator")
-    pairs = [(name, other) for index, name in enumerate(names) for other in names[index + 1 :]]
+    pairs = list(combinations(names, 2))
     if "null.marker" in chosen:
         pairs += [("null.marker", other) for other in ("key.separator", *names)]
     for first, other in pairs:

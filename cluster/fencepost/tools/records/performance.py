@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from datetime import UTC, datetime, tzinfo
+from itertools import groupby
 
 WINDOW_MS = 5_000
 LATENCIES_MAX = 500_000
@@ -119,12 +120,7 @@ class ConsumerStatistics:
 
 def date_formatter(pattern: str, zone: tzinfo | None) -> Callable[[int], str]:
     """Return a formatter for epoch milliseconds. Supports SimpleDateFormat's y M d H m s S and quoted text."""
-    runs: list[str] = []
-    for character in pattern:
-        if runs and runs[-1][0] == character:
-            runs[-1] += character
-        else:
-            runs.append(character)
+    runs = ["".join(run) for _, run in groupby(pattern)]
 
     def show(time_ms: int) -> str:
         moment = datetime.fromtimestamp(time_ms / 1000, UTC).astimezone(zone)

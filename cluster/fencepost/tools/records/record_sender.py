@@ -101,12 +101,9 @@ class RecordSender:
     def _on_delivery(self, error: Any, message: Any) -> None:
         self._reported += 1
         if error is not None:
-            self._report_delivery_error(message.key(), message.value(), error)
-
-    def _report_delivery_error(self, key: bytes | None, value: bytes | None, error: Any) -> None:
-        name = error.name()
-        keyless = "; a compacted topic requires a key" if key is None and name == "INVALID_RECORD" else ""
-        self._report_failure(key, value, f"{name.lstrip('_')}: {error.str()}{keyless}")
+            key, name = message.key(), error.name()
+            keyless = "; a compacted topic requires a key" if key is None and name == "INVALID_RECORD" else ""
+            self._report_failure(key, message.value(), f"{name.lstrip('_')}: {error.str()}{keyless}")
 
     def _report_failure(self, key: bytes | None, value: bytes | None, reason: str) -> None:
         """Report a failed record without stopping the others."""
