@@ -95,7 +95,8 @@ def check(
         setting = setting_from_json(_with_defaults(reader.setting or {"type": "setting"}, client, topic))
         report = check_history(operations, setting)
     except (HistoryError, SettingError) as error:
-        _exit_with_problem(file, str(error))
+        print_error(f"{file}: {error}")
+        raise typer.Exit(USAGE) from None
     for warning in _unused_names(setting, operations):
         say(f"{file}: {warning}")
     summaries = summarize_history(report, setting, lambda _: DiskFault(power_losses, damaged_disks))
@@ -152,11 +153,6 @@ def _with_defaults(row: dict[str, Any], client: Mapping[str, Any], topic: Mappin
         own = changed.get(part, {})
         changed[part] = {**given, **own} if isinstance(own, dict) else own
     return changed
-
-
-def _exit_with_problem(file: Path, problem: str) -> None:
-    print_error(f"{file}: {problem}")
-    raise typer.Exit(USAGE)
 
 
 def _text(file: Path, report: HistoryReport, summaries: tuple[AnomalySummary, ...]) -> str:

@@ -31,7 +31,7 @@ from fencepost.runtime.collector import keep_existing_objects
 if TYPE_CHECKING:
     from fencepost.analysis.report import RunResult
     from fencepost.course.moments import LocatedMoment
-    from fencepost.scenario import Document, Lesson, Plan, Run
+    from fencepost.scenario import Document, Plan, Run
     from fencepost.scenario.language.keys.lesson import GuidedMoment, Question
     from fencepost.scenario.library import KnownScenario
     from fencepost.scenario.run.output.capture import MessageStore
@@ -234,7 +234,10 @@ class _LessonSession:
             self._scenario = check_schema(self._document)
         except ScenarioError as error:
             exit_with_problems(lesson.path, error.problems)
-        self._lesson = _lesson_of(self._document, lesson.path)
+        if self._scenario.lesson is None:
+            typer.echo(f"{lesson.path} is not a lesson: it has no `lesson` section.", err=True)
+            raise typer.Exit(USAGE)
+        self._lesson = self._scenario.lesson
         self._seed = self._scenario.seed if seed is None else seed
         self._answer = answer
         self._variants = variants
@@ -481,16 +484,6 @@ def _timeline(
     return list(
         zip(moments, pictures(plan, run.trace, moments, lesson_pages.picture_width(), conversation), strict=True)
     )
-
-
-def _lesson_of(document: Document, path: Path) -> Lesson:
-    from fencepost.scenario import check_schema
-
-    lesson = check_schema(document).lesson
-    if lesson is None:
-        typer.echo(f"{path} is not a lesson: it has no `lesson` section.", err=True)
-        raise typer.Exit(USAGE)
-    return lesson
 
 
 def _is_at_terminal() -> bool:
