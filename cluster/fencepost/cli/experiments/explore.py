@@ -19,12 +19,12 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from fencepost.analysis.verdicts import RUN_VERDICTS
+from fencepost.analysis.verdicts import FAIL, INCONCLUSIVE, PASS, RUN_VERDICTS, VerdictWords
 from fencepost.cli.runs.consent import AllowExec, Port, consent_options, with_consent
+from fencepost.cli.runs.process_setup import prepare
 from fencepost.cli.runs.progress_bar import clear_progress, show_status
 from fencepost.cli.runs.scenario_files import SetOption, exit_with_problems, load
 from fencepost.lab.quantities import SEEDS_MAX
-from fencepost.runtime.worker import silence_clients
 
 if TYPE_CHECKING:
     from fencepost.scenario import Document, Exploration, Failure, Trial
@@ -64,7 +64,6 @@ def explore(
     from fencepost.scenario.explore.budget import schedules_of
     from fencepost.scenario.explore.omissions import omissions
     from fencepost.scenario.explore.pools import open_pool
-    from fencepost.scenario.explore.process_pool import handle_sigterm
     from fencepost.scenario.explore.search import ProgramTrials, TrialPool
     from fencepost.scenario.language.setting_names import with_setting
 
@@ -83,8 +82,7 @@ def explore(
         exit_with_problems(file, error.problems, override or ())
     if plan.execution is not None and (scheduler or (jobs or 1) > 1):
         raise typer.BadParameter("Programs run on this machine, one seed at a time: leave out --jobs and --scheduler.")
-    silence_clients()
-    handle_sigterm()
+    prepare()
     command = ["fencepost", "explore", str(file), *consent_options(plan)]
     for assignment in override or ():
         command += ["--set", assignment]
@@ -103,7 +101,7 @@ def explore(
         if plan.execution is not None:
             pool, shrinking = ProgramTrials(plan.execution), False
         else:
-            pool = stack.push(open_pool(jobs or os.cpu_count() or 1, scheduler or ""))
+            pool = stack.push(open_pool(jobs or os.cpu_count() or 1, scheduler))
         exploration = Exploration(document, pool, lambda seed: _replay(command, seed), is_hashing=as_json)
         reporter.explore(exploration, range(begin, begin + seeds), keep_going=keep_going, shrinking=shrinking)
     _print_warnings(reporter.trials, reporter.printed)
@@ -142,7 +140,6 @@ class _Reporter:
 
     wanted: int
     as_json: bool
-    verdicts: list[str] = field(default_factory=list)
     trials: list[Trial] = field(default_factory=list)
     printed: list[Trial] = field(default_factory=list)
     virtual_s: float = 0.0
@@ -157,16 +154,16 @@ class _Reporter:
                     _shrink(exploration, trial, trial.failure)
                 if not keep_going:
                     break
-            _show(self._count(), len(self.verdicts))
+            _show(self._count(), len(self.trials))
         clear_progress()
         elapsed_s = time.perf_counter() - self.began_s
-        typer.echo(f"{len(self.verdicts)} seeds, {self._failed()} failed, in {elapsed_s:.0f} s", err=self.as_json)
+        typer.echo(f"{len(self.trials)} seeds, {self._failed()} failed, in {elapsed_s:.0f} s", err=self.as_json)
 
     def _failed(self) -> int:
-        return sum(verdict != "as-expected" for verdict in self.verdicts)
+        return sum(trial.verdict != "as-expected" for trial in self.trials)
 
     def _count(self) -> str:
-        tried, elapsed_s = len(self.verdicts), time.perf_counter() - self.began_s
+        tried, elapsed_s = len(self.trials), time.perf_counter() - self.began_s
         left_s = (self.wanted - tried) * elapsed_s / tried
         return (
             f"{tried}/{self.wanted} seeds · {self._failed()} failed · {tried / elapsed_s:.1f} seeds/s · "
@@ -174,7 +171,6 @@ class _Reporter:
         )
 
     def _report_trial(self, trial: Trial) -> None:
-        self.verdicts.append(trial.verdict)
         self.trials.append(replace(trial, text=""))
         self.virtual_s += trial.virtual_s
         if self.as_json:
@@ -203,9 +199,8 @@ def _replay(command: Sequence[str], seed: int) -> str:
 def _conclude(trials: Sequence[Trial], required: Sequence[str], *, as_json: bool) -> int:
     """Print the verdict of all seeds together, and return the exit code."""
     from fencepost.analysis.cluster.wording import count
-    from fencepost.analysis.verdicts import BY_EXIT_CODE, FAIL, INCONCLUSIVE, PASS
 
-    verdict, seeds = BY_EXIT_CODE[_exit_code(trials, required)], count(len(trials), "seed")
+    verdict, seeds = _verdict(trials, required), count(len(trials), "seed")
     reasons = {
         PASS: f"no failure in {seeds}.",
         INCONCLUSIVE: f"too little evidence in {seeds}.",
@@ -216,20 +211,20 @@ def _conclude(trials: Sequence[Trial], required: Sequence[str], *, as_json: bool
     return verdict.exit_code
 
 
-def _exit_code(trials: Sequence[Trial], required: Sequence[str]) -> int:
-    """Report the checks that lacked evidence, and return the exit code."""
+def _verdict(trials: Sequence[Trial], required: Sequence[str]) -> VerdictWords:
+    """Report the checks that lacked evidence, and return the verdict."""
     from fencepost.scenario.explore.trial import missing_evidence
 
     verdicts = {trial.verdict for trial in trials}
     if not verdicts.isdisjoint(("different", "crashed")):
-        return 1
+        return FAIL
     if reason := missing_evidence(trials, required):
         typer.echo(f"inconclusive: in all seeds together, {reason}. `fencepost run` on the file shows why.", err=True)
-        return 3
+        return INCONCLUSIVE
     checks = dict.fromkeys(name for trial in trials for name in trial.evidence)
     if unproven := [name for name in checks if not any(trial.evidence.get(name) for trial in trials)]:
         typer.echo(f"warning: no seed had evidence for {', '.join(unproven)}", err=True)
-    return 3 if "inconclusive" in verdicts else 0
+    return INCONCLUSIVE if "inconclusive" in verdicts else PASS
 
 
 def _row(trial: Trial) -> dict[str, Any]:
