@@ -45,6 +45,12 @@ def partitions_in_order(state: State, topic: str) -> list[str]:
     return sorted(names, key=lambda name: (topic_of(name), len(name), name))
 
 
+def nodes_with_role(state: State, role: str) -> list[str]:
+    """Return the brokers or the controllers, with b10 after b9."""
+    names = [node for node in state.get("nodes") or () if role in (state.get(f"node/{node}/roles") or ())]
+    return sorted(names, key=lambda name: (len(name), name))
+
+
 def node_trouble(state: State, node: str) -> str:
     """Return why a node does not work, such as `killed`, or an empty string."""
     process = state.get(f"node/{node}/state") or "running"

@@ -13,7 +13,14 @@ from fencepost.analysis.views.headline.status import Condition
 from fencepost.analysis.views.headline.topic_text import internal_problem
 from fencepost.cli.top.clients import client_lines, client_names
 from fencepost.cli.top.lines import Line, Section, Span, Tone, allot, name_spans
-from fencepost.cli.top.replica_logs import State, node_trouble, partition_lines, partitions_in_order, topic_of
+from fencepost.cli.top.replica_logs import (
+    State,
+    node_trouble,
+    nodes_with_role,
+    partition_lines,
+    partitions_in_order,
+    topic_of,
+)
 from fencepost.cli.top.watch import ClusterWatch
 
 _HEALTH = {
@@ -54,11 +61,13 @@ def worst_first(state: State, choices: Choices) -> list[str]:
 def selectable(watch: ClusterWatch, choices: Choices) -> list[str]:
     """Return the nodes and clients in the order in which they appear on the screen."""
     if choices.shows_controllers:
-        return _nodes(watch.state, "controller")
+        return nodes_with_role(watch.state, "controller")
     state, shown = watch.state, worst_first(watch.state, choices)
     replicas = state[f"partition/{shown[0]}/replicas"] if shown else []
     return list(
-        dict.fromkeys([*replicas, *_nodes(state, "broker"), *_nodes(state, "controller"), *client_names(watch)])
+        dict.fromkeys(
+            [*replicas, *nodes_with_role(state, "broker"), *nodes_with_role(state, "controller"), *client_names(watch)]
+        )
     )
 
 
@@ -147,7 +156,7 @@ def _warnings(state: State) -> list[str]:
     is_in_headline = bool(state.get("health"))
     if _reaches_none(state, state.get("nodes") or ()):
         return ["No node can be reached. The cluster may still work; its last known state is shown."]
-    candidates = _nodes(state, "controller") if controller is None else [controller]
+    candidates = nodes_with_role(state, "controller") if controller is None else [controller]
     if any(node_trouble(state, name) == "unreachable" for name in candidates):
         warnings.append("No active controller can be reached, so leaders and ISRs may be outdated.")
     elif not is_in_headline and (controller is None or node_trouble(state, controller)):
@@ -157,7 +166,7 @@ def _warnings(state: State) -> list[str]:
         warnings.append(f"{count(offline, 'internal partition')} offline: some groups or transactions cannot work.")
     elif not is_in_headline and (problem := internal_problem(internal)):
         warnings.append(f"{problem}.")
-    brokers = _nodes(state, "broker")
+    brokers = nodes_with_role(state, "broker")
     if _reaches_none(state, brokers):
         warnings.append("No broker can be reached, so clients cannot be seen.")
     elif brokers and all(node_trouble(state, broker) for broker in brokers):
@@ -209,15 +218,12 @@ def _record_lines(watch: ClusterWatch, partition: str) -> list[Line]:
     return lines
 
 
-def _nodes(state: State, role: str) -> list[str]:
-    names = [node for node in state.get("nodes") or () if role in (state.get(f"node/{node}/roles") or ())]
-    return sorted(names, key=lambda name: (len(name), name))
-
-
 def _node_lines(state: State, width: int, selected: str) -> list[Line]:
     lines: list[Line] = []
     for role in ("broker", "controller"):
-        items = [[*name_spans(node, selected), *_node_notes(state, node, role)] for node in _nodes(state, role)]
+        items = [
+            [*name_spans(node, selected), *_node_notes(state, node, role)] for node in nodes_with_role(state, role)
+        ]
         lines += _flowed(f"{role}s", items, width)
     return lines
 

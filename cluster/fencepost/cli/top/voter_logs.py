@@ -12,7 +12,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from fencepost.cli.top.lines import Line, Span, Tone, name_spans, shortened
-from fencepost.cli.top.replica_logs import State, node_trouble
+from fencepost.cli.top.replica_logs import State, node_trouble, nodes_with_role
 
 LEGEND = "A controller's log shows the term of each entry. │ is its commit index."
 
@@ -47,8 +47,7 @@ class ShownVoter:
 
 def voters_of(state: State) -> list[ShownVoter]:
     """Return the controllers in order of name."""
-    names = [node for node in state.get("nodes") or () if "controller" in (state.get(f"node/{node}/roles") or ())]
-    return [_voter(state, name) for name in sorted(names, key=lambda name: (len(name), name))]
+    return [_voter(state, name) for name in nodes_with_role(state, "controller")]
 
 
 def _voter(state: State, name: str) -> ShownVoter:

@@ -8,7 +8,7 @@ from fencepost.analysis.cluster.wording import listed
 from fencepost.base.units import US_PER_SECOND
 from fencepost.cli.learning.pictures.layout import table
 from fencepost.cli.learning.pictures.scene import Scene
-from fencepost.cli.top.replica_logs import State, node_trouble
+from fencepost.cli.top.replica_logs import State, node_trouble, nodes_with_role
 
 _PARTITIONS_MAX = 4
 _QUEUE_LENGTH_MAX = 12
@@ -18,8 +18,7 @@ _HEALTH = {"offline": "offline", "under-min-isr": "too few in sync, so acks=all 
 def broker_lines(scene: Scene, partitions: Sequence[str]) -> list[str]:
     """Return a row for each broker with a column for each of the first partitions, then disks and request queues."""
     state = scene.state
-    brokers = [node for node in state.get("nodes") or () if "broker" in state[f"node/{node}/roles"]]
-    brokers.sort(key=lambda name: (len(name), name))
+    brokers = nodes_with_role(state, "broker")
     columns = [name for name in state.get("partitions") or () if name in partitions[:_PARTITIONS_MAX]]
     rows = [["", "", "", *columns]]
     for broker in brokers:
