@@ -10,7 +10,6 @@ from fencepost.analysis.clients.cursor import (
     Abort,
     ChangeCause,
     LedgerCommit,
-    PositionChange,
     ReadCursor,
     TimedOffset,
 )
@@ -100,18 +99,7 @@ class GroupCursors:
             return
         cursor.commits.by_log[log] = TimedOffset(commit.offset, commit.time_us)
         if commit.is_by_operator:
-            previous = cursor.position
-            cursor.set_position(
-                PositionChange(
-                    "operator-reset",
-                    commit.time_us,
-                    client="",
-                    previous=previous,
-                    offset=commit.offset,
-                    cause_us=commit.time_us,
-                ),
-                log,
-            )
+            cursor.set_position(commit.as_reset(previous=cursor.position), log)
 
     def _on_offset_added(self, traced: Traced, event: TxnOffsetCommitted) -> None:
         self._offsets_sent_by_producer[event.producer_id][event.group, event.topic, event.partition] = None

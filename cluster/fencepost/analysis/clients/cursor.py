@@ -68,6 +68,12 @@ class LedgerCommit(Struct):
     client: str
     is_by_operator: bool = False
 
+    def as_reset(self, previous: int) -> PositionChange:
+        """Return the jump from the position `previous` that an operator's commit causes."""
+        return PositionChange(
+            "operator-reset", self.time_us, client="", previous=previous, offset=self.offset, cause_us=self.time_us
+        )
+
 
 class PositionChange(Struct, frozen=True):
     """A jump of a consumer's position to `offset`, as opposed to advancing by reading.

@@ -244,17 +244,8 @@ class RecordedCursors:
         # The sort key is the time, then the step number, and then the offset. An operator's reset has only a time,
         # so it sorts before the members' events of the same time.
         events: list[tuple[tuple[int, ...], PositionChange | PolledOffset]] = []
-        for commit in cursor.commits.since_mark:
-            if commit.is_by_operator:
-                reset = PositionChange(
-                    "operator-reset",
-                    commit.time_us,
-                    client="",
-                    previous=-1,
-                    offset=commit.offset,
-                    cause_us=commit.time_us,
-                )
-                events.append(((commit.time_us,), reset))
+        resets = (commit for commit in cursor.commits.since_mark if commit.is_by_operator)
+        events += [((reset.time_us,), reset.as_reset(previous=-1)) for reset in resets]
         events += [((change.time_us, number), change) for number, change in changes]
         events += [((record.poll.time_us, record.poll.number, record.offset), record) for record in polled]
 
