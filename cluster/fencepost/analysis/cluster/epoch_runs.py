@@ -95,6 +95,11 @@ class EpochRuns:
             offset = min(run_end, other_end)
         return None
 
+    def matching_end(self, other: EpochRuns, end: int, *, since: int = 0) -> int:
+        """Return the lowest offset from `since` on that this log lacks or has differently, or at most `end`."""
+        different = self.first_difference(other, end, since=since)
+        return min(self.end, end) if different is None else different
+
     def _run_at(self, offset: int) -> tuple[int, int]:
         """Return the epoch and the end of the run that has an offset, which must be in the known range."""
         if offset >= self.starts[-1]:

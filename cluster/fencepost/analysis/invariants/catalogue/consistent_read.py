@@ -61,10 +61,8 @@ class ConsistentRead(Invariant):
             return
         consumed_end = min(self._consumed_ends[key], partition.committed.end)
         log = partition.replicas[traced.node].log
-        missing = log.first_difference(partition.committed, consumed_end)
-        if missing is None and log.end < consumed_end:
-            missing = log.end
-        if missing is not None:
+        missing = log.matching_end(partition.committed, consumed_end)
+        if missing < consumed_end:
             self._consumed_ends[key] = missing  # so that later leaders are not reported for the same loss
             where = partition.key
             message = (

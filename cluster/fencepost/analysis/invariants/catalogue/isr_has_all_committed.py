@@ -70,9 +70,7 @@ class IsrHasAllCommitted(Invariant):
             member = partition.members.get(broker_id)
             if member is None or (member.log.end >= end and member.log.epoch_at(end - 1) == epoch):
                 continue  # it is down, or has the last committed record and therefore all before it
-            missing = member.log.first_difference(committed, end, since=deleted_below)
-            if missing is None:
-                missing = member.log.end
+            missing = member.log.matching_end(committed, end, since=deleted_below)
             replica = self.model.incarnations.partition_of(traced), member.node
             if missing < end and self._reported_offsets.get(replica, -1) != missing:
                 self._reported_offsets[replica] = missing

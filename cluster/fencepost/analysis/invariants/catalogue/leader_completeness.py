@@ -33,10 +33,8 @@ class LeaderCompleteness(Invariant):
         if partition.metadata is not None and partition.metadata.leader_epoch > event.leader_epoch:
             return
         committed, log = partition.committed, partition.replicas[traced.node].log
-        missing = log.first_difference(committed, committed.end)
-        if missing is None and log.end < committed.end:
-            missing = log.end
-        if missing is not None:
+        missing = log.matching_end(committed, committed.end)
+        if missing < committed.end:
             key = TopicPartition(event.topic, event.partition)
             message = (
                 f"{traced.node} leads {key} in epoch {event.leader_epoch} without {committed.end - missing} committed "

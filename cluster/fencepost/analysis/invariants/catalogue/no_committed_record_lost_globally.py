@@ -34,9 +34,7 @@ class CommittedKeptSomewhere(Invariant):
         end = committed.end
         kept_end = 0  # the end of the longest prefix of the committed records that any replica has
         for replica in partition.replicas.values():
-            replica_end = min(replica.log.end, end)
-            first_difference = replica.log.first_difference(committed, end)
-            kept_end = max(kept_end, replica_end if first_difference is None else first_difference)
+            kept_end = max(kept_end, replica.log.matching_end(committed, end))
         identity = self.model.incarnations.partition_of(traced)
         if kept_end < end and self._reported_offsets.get(identity) != kept_end:
             self._reported_offsets[identity] = kept_end
