@@ -67,7 +67,7 @@ def _elections(name: str, description: str) -> Counter:
 
 
 def _of_quorum(name: str, unit: str, description: str, read: Callable[[ObservedNode], int]) -> Gauge:
-    kinds = (*changes.STATE_CHANGES, events.RaftVoted.kind, events.RaftSynced.kind, events.RaftCommitted.kind)
+    kinds = changes.QUORUM_CHANGES
     return Gauge(name, RAFT, unit, description, _NODE, kinds, per_controller(read), max, of_whole_cluster=True)
 
 

@@ -27,6 +27,7 @@ replicas, because the read-back cannot reach them.
 from __future__ import annotations
 
 from collections.abc import Container, Mapping
+from functools import cached_property
 
 from msgspec import Struct, field
 
@@ -103,14 +104,11 @@ class CompactionKeepsTheLatest(Invariant):
         """By consumer, whether it is the final read-back, and partition."""
         self._missing: list[_Missing] = []
         self._reversals: list[_Reversal] = []
-        self._keyed_records: KeyedRecords | None = None
 
-    @property
+    @cached_property
     def _records(self) -> KeyedRecords:
         """The keyed records that workloads sent. It is created on first use, because `begin` sets the configs later."""
-        if self._keyed_records is None:
-            self._keyed_records = KeyedRecords(self.setting)
-        return self._keyed_records
+        return KeyedRecords(self.setting)
 
     @property
     def handlers(self) -> Handlers:
@@ -185,7 +183,7 @@ class CompactionKeepsTheLatest(Invariant):
             reading = self._readings[(traced.node, event.final, partition)] = _Reading(-1 if event.final else None)
         if reading.position is not None and event.offset <= reading.position:
             message = f"{traced.node} received {_at(partition, event.offset)} after @{reading.position}"
-            self._violated(traced.time_us, message, partition, event.offset, event.value)
+            self.violated(Violation(traced.time_us, message, partition, event.offset, event.value))
             return
         self._note_skipped(partition, reading, event.offset, traced.node, traced.time_us)
         reading.position = event.offset
@@ -206,7 +204,7 @@ class CompactionKeepsTheLatest(Invariant):
             if record is not None or is_key_of_workload:
                 what = f"{event.value or 'nothing'} with key {event.key}"
                 message = f"{traced.node} received {what} at {_at(partition, event.offset)}, which no client sent"
-                self._violated(traced.time_us, message, partition, event.offset, event.value)
+                self.violated(Violation(traced.time_us, message, partition, event.offset, event.value))
             return
         reading.latest[record.key] = (event.offset, record.value)
         sequence = record.producer, record.key
@@ -258,7 +256,7 @@ class CompactionKeepsTheLatest(Invariant):
                     f"{record.key} reappeared: its tombstone at @{record.last_offset} is gone, "
                     f"and {reader} found {value} at {_at(partition, offset)}"
                 )
-                self._violated(time_us, message, partition, offset, value)
+                self.violated(Violation(time_us, message, partition, offset, value))
 
     def _check_missing(self, skipped: list[_Missing]) -> None:
         """Report each skipped record once, unless a later one with its key had superseded it."""
@@ -277,7 +275,7 @@ class CompactionKeepsTheLatest(Invariant):
             f"{record.value}, {what} of {record.key}, was acknowledged to {record.producer} at {where}, "
             f"and {missing.reader} did not find it"
         )
-        self._violated(missing.time_us, message, record.partition, record.offset, record.value)
+        self.violated(Violation(missing.time_us, message, record.partition, record.offset, record.value))
 
     # --- replicas ----------------------------------------------------------------------------------
 
@@ -297,13 +295,13 @@ class CompactionKeepsTheLatest(Invariant):
                 f"{traced.node} compacted {partition} up to @{event.end_offset}, "
                 f"above its high watermark, {high_watermark}"
             )
-            self._violated(traced.time_us, message, partition, event.end_offset, value="")
+            self.violated(Violation(traced.time_us, message, partition, event.end_offset))
         if event.end_offset > event.active_offset:
             message = (
                 f"{traced.node} compacted {partition} up to @{event.end_offset}, "
                 f"and writes to the segment that begins at @{event.active_offset}"
             )
-            self._violated(traced.time_us, message, partition, event.end_offset, value="")
+            self.violated(Violation(traced.time_us, message, partition, event.end_offset))
 
     def _compare_replicas(
         self, evidence: Evidence, partition: TopicPartition, by_node: Mapping[str, ReplicaLog]
@@ -327,7 +325,7 @@ class CompactionKeepsTheLatest(Invariant):
                             f"{node} has {_last_record_text(last, record.key)} of {record.key}, without {record.value}"
                         )
                         message = f"{_at(partition, record.last_offset)}: {message}"
-                        self._violated(evidence.time_us, message, partition, record.last_offset, record.value)
+                        self.violated(Violation(evidence.time_us, message, partition, record.last_offset, record.value))
         (first, reference), *others = latest.items() or [("", {})]  # without replicas, there is nothing to compare
         for node, last in others:
             for key in dict.fromkeys((*reference, *last)):
@@ -335,10 +333,7 @@ class CompactionKeepsTheLatest(Invariant):
                 if _live_value(reference, key) != _live_value(last, key):
                     expected_text, found_text = _last_record_text(reference, key), _last_record_text(last, key)
                     message = f"of {key}, {first} has {expected_text}, {node} has {found_text}"
-                    self._violated(evidence.time_us, f"{partition}: {message}", partition, offset=-1, value="")
-
-    def _violated(self, time_us: int, message: str, partition: TopicPartition, offset: int, value: str) -> None:
-        self.violated(Violation(time_us, message, partition, offset, value))
+                    self.violated(Violation(evidence.time_us, f"{partition}: {message}", partition))
 
 
 def _last_records(evidence: Evidence, partition: TopicPartition, replica: ReplicaLog, offsets: range) -> Latest:

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from fencepost.analysis.cluster.handlers import Handlers
 from fencepost.analysis.invariants.invariant import Invariant, Violation
 from fencepost.analysis.invariants.subjects import Subject
 from fencepost.analysis.outcomes.evidence import Evidence
@@ -47,16 +46,13 @@ class ReassignmentWaitsForIsr(Invariant):
 
     name = "reassignment-waits-for-isr"
     subject = Subject("reassigned replica", _new_replicas)
+    event_kinds = (PartitionMetadataApplied,)
 
     def __init__(self) -> None:
         super().__init__()
         self._assignments = _Assignments()
 
-    @property
-    def handlers(self) -> Handlers:
-        return {PartitionMetadataApplied.kind: self._on_metadata}
-
-    def _on_metadata(self, traced: Traced, event: PartitionMetadataApplied) -> None:
+    def _on_event(self, traced: Traced, event: PartitionMetadataApplied) -> None:
         for replica in self._assignments.apply(event):
             if replica not in event.isr:
                 partition = TopicPartition(event.topic, event.partition)
