@@ -158,13 +158,6 @@ def test_topic_with_a_schema_encodes_a_record_or_names_the_wrong_field(api, tmp_
         assert api.get("schemas", topic="orders", registry=other)["registry"] == other
     assert "on this machine" in api.post("send", **record, registry=tmp_path.as_uri())["cause"]
 
-    # The `records` routes use no schema unless they are asked to, and match case.
-    assert api.post("records", topic="orders", value="Raw", headers=["a=1"]) == {"partition": 0, "offset": 2}
-    encoded, _, raw = api.get("records", topic="orders", partition=0, first=0, end=9)["records"]
-    assert list(raw) == ["partition", "offset", "timestamp", "key", "value", "headers"]
-    assert (encoded["value"]["text"][0], raw["value"]["text"]) == ("\0", "Raw")
-    assert [api.get("records/search", topic="orders", text=text)["matches"] for text in ("Raw", "raw")] == [1, 0]
-
 
 def test_sending_does_not_create_a_topic(api):
     assert "no topic" in api.post("send", topic="deleted", value={"text": "a"}, execute=True)["cause"]

@@ -14,7 +14,6 @@ from fencepost.tools.schemas.registry_server import serve_registry
 from fencepost.tools.schemas.registry_store import SchemaStore
 from fencepost.tools.schemas.serialization import Serialization, make_encoder
 from fencepost.ui.console.fields import FieldDecoder, fold, require_local_registry
-from fencepost.ui.web.record_routes import PlainDecoder
 
 SCHEMAS = {
     "avro": '{"type": "record", "name": "Order", "fields": [{"name": "item", "type": "string"}]}',
@@ -30,20 +29,13 @@ def test_field_is_decoded_with_format_from_registry(tmp_path: Path) -> None:
         for number, (name, schema) in enumerate(SCHEMAS.items(), 1):
             (tmp_path / name).write_text(schema)
             content = make_encoder(Serialization(name, tmp_path / name, registry=url), name)('{"item": "tea"}')
-            field = PlainDecoder(url).field(content)
-            assert (json.loads(field["text"]), field["note"]) == ({"item": "tea"}, f"{name}, schema {number}")
-            assert not FieldDecoder(url).whole(content)["is_inexact"]
+            field = FieldDecoder(url).whole(content)
+            assert (json.loads(field["text"]), field["format"]) == ({"item": "tea"}, name)
+            assert (field["draft"]["schema_id"], field["is_inexact"]) == (number, False)
             if name == "protobuf":
                 assert FieldDecoder(url).whole(content + b"\x10\x07")["is_inexact"], "field 2 is not in the schema"
-        unknown = PlainDecoder(url).field(b"\0\0\0\0\x63\xff")
-    assert unknown["hex"] == "0000000063ff" and "99" in unknown["note"]
-
-
-def test_null_binary_and_long_fields_are_displayed() -> None:
-    field = PlainDecoder("").field
-    assert field(None) is None
-    assert field(b"a\xff")["text"] == "a\\xff"
-    assert "10,000 bytes" in field(b"x" * 10_000)["note"]
+        unknown = FieldDecoder(url).whole(b"\0\0\0\0\x63\xff")
+    assert unknown["hex"] == "00 00 00 00 63 ff" and "99" in unknown["problem"]
 
 
 def test_registry_must_be_a_local_http_url(tmp_path: Path) -> None:

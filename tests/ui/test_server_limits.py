@@ -30,8 +30,8 @@ def client(tmp_path, monkeypatch):
     [
         ("/api/clusters/{}/break", {"verb": "wipe", "targets": "b1"}),
         ("/api/clusters/{}/heal", {}),
-        ("/api/clusters/{}/records", {"topic": "orders", "value": "tea"}),
-        ("/api/clusters/{}/records?topic=orders&partition=0&first=0&end=1", None),
+        ("/api/clusters/{}/send", {"topic": "orders", "value": {"text": "tea"}}),
+        ("/api/clusters/{}/listing", None),
         ("/api/scenario?cluster={}", None),
         ("/api/watch?cluster={}", None),
     ],
@@ -96,7 +96,7 @@ def test_quantity_beyond_float_range_is_rejected(parse, unit):
     [
         "/static/{}",
         "/vendor/pyodide/{}",
-        "/api/clusters/{}/records?topic=orders&partition=0&first=0&end=1",
+        "/api/clusters/{}/listing",
         *(f"/api/scenario?{name}={{}}" for name in ("scenario", "run", "cluster")),
     ],
 )

@@ -13,9 +13,6 @@ POST /api/clusters/NAME/samples    {"action": "start", "change" or "stop", "topi
 POST /api/clusters/NAME/break      {"verb": ..., "targets": ..., "options": {...}, "for": "10s"}
 POST /api/clusters/NAME/heal       {"id": "f1"}; without an ID, all faults
 GET  /api/clusters/NAME/sequence   ?follow=election: a diagram of the Sequence view
-GET  /api/clusters/NAME/records    ?topic=&partition=&first=&end=&registry=
-GET  /api/clusters/NAME/records/search    ?topic=&text=&registry=
-POST /api/clusters/NAME/records    {"topic": ..., "key": ..., "value": ..., "headers": ["name=value"]}
      /api/clusters/NAME/...        the Messages view: see `console.routes`
 """
 
@@ -60,7 +57,6 @@ from fencepost.ui.web.guard import Guard
 from fencepost.ui.web.job_routes import job_routes
 from fencepost.ui.web.page import RELEASE_ASSETS, served_page
 from fencepost.ui.web.progress_route import save_progress
-from fencepost.ui.web.record_routes import read_records, search_records, send_record
 from fencepost.ui.web.streams import Streams
 from fencepost.ui.workers.worker import problem_of
 
@@ -95,27 +91,6 @@ class _Download(BaseModel):
     queries: list[str]
 
 
-class _RecordRange(BaseModel):
-    topic: str = Field(pattern=_TOPIC)
-    partition: int = Field(ge=0, lt=2**31)
-    first: int = Field(ge=0, lt=2**63)
-    end: int
-    registry: str = ""
-
-
-class _RecordSearch(BaseModel):
-    topic: str = Field(pattern=_TOPIC)
-    text: str = Field(min_length=1)
-    registry: str = ""
-
-
-class _NewRecord(BaseModel):
-    topic: str = Field(pattern=_TOPIC)
-    key: str | None = None
-    value: str
-    headers: list[str] = []
-
-
 def make_app(
     port: int, token: str, *, routes: Sequence[BaseRoute] = (), cluster: str = "", any_host: bool = False
 ) -> ASGIApp:
@@ -147,9 +122,6 @@ def make_app(
             Route("/api/clusters/{name}/samples", _change_samples, methods=["POST"]),
             Route("/api/clusters/{name}/break", _break, methods=["POST"]),
             Route("/api/clusters/{name}/heal", _heal, methods=["POST"]),
-            Route("/api/clusters/{name}/records", _read_records),
-            Route("/api/clusters/{name}/records/search", _search_records),
-            Route("/api/clusters/{name}/records", _send_record, methods=["POST"]),
             Route("/api/clusters/{name}/sequence", _sequence),
             *console_routes(_cluster),
             Route("/vendor/{name}/{file:path}", _vendor),
@@ -299,21 +271,6 @@ async def _break(request: Request) -> Response:
 async def _heal(request: Request) -> Response:
     given = _Heal.model_validate_json(await request.body())
     return JSONResponse(await asyncio.to_thread(send_command, _cluster(request), "heal", what=given.id or "all"))
-
-
-def _read_records(request: Request) -> Response:
-    wanted = _RecordRange.model_validate(dict(request.query_params))
-    return JSONResponse({"records": read_records(_cluster(request), **wanted.model_dump())})
-
-
-def _search_records(request: Request) -> Response:
-    wanted = _RecordSearch.model_validate(dict(request.query_params))
-    return JSONResponse(search_records(_cluster(request), **wanted.model_dump()))
-
-
-async def _send_record(request: Request) -> Response:
-    record = _NewRecord.model_validate_json(await request.body())
-    return JSONResponse(await asyncio.to_thread(send_record, _cluster(request), **record.model_dump()))
 
 
 async def _rejected(_request: Request, error: Exception) -> Response:
