@@ -5,14 +5,27 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import pairwise
 
+from fencepost.base import kafka_releases
 from fencepost.base.config.configs import DEFINITIONS, GROUP_DEFINITIONS, TOPIC_DEFINITIONS
 from fencepost.base.config.release_changes import CLIENT_DEFAULTS_BEFORE
 from fencepost.base.config.types import LONG_MAX, Basis, ConfigDefinition
 from fencepost.base.features import BROKER_VERSIONS, UNKNOWN, supported_features
-from fencepost.base.kafka_releases import RULES
 from fencepost.client.producer.config import ProducerConfig
 
 _TABLES = {"broker": DEFINITIONS, "topic": TOPIC_DEFINITIONS, "group": GROUP_DEFINITIONS}
+_RULES = [rule for rule in vars(kafka_releases).values() if isinstance(rule, kafka_releases.Rule)]
+_NOT_MODELLED = (
+    ("4.0", "ZooKeeper is removed. Here, 3.9 always uses KRaft"),
+    ("4.0", "In a mixed quorum, one 3.9 voter ends a pre-vote at once. Here, it only grants its own"),
+    ("4.0", "The group coordinator is rewritten. Here, 3.9 has the new one"),
+    ("4.0", "Without ELR, a broker that registers again leaves its ISRs. Here, it does so in 3.9 too"),
+    ("4.2", "Streams groups (KIP-1071) are missing"),
+    ("4.2", "Controllers cannot join the voters automatically (KIP-853)"),
+    ("4.3", "Log directories cannot be cordoned (KIP-1066)"),
+    ("4.3", "A group gets a new assignment at most once a second (KIP-1263). Here, it never waits"),
+    ("4.4", "Dead-letter topics of share groups (KIP-1191) are missing"),
+    ("4.4", "Controllers cannot be unregistered (KIP-1312)"),
+)
 
 
 def table() -> str:
@@ -20,12 +33,11 @@ def table() -> str:
     rows = [("From", "Subject", "Change"), ("---",) * 3]
     rows.append((BROKER_VERSIONS[0], "Feature levels", ", ".join(_levels("", BROKER_VERSIONS[0]))))
     for before, release in pairwise(BROKER_VERSIONS):
-        rules = [rule for rule in RULES if rule.since == release]
         cells = [
-            *(("Behavior", rule.change) for rule in rules if rule.is_modelled),
+            *(("Behavior", rule.change) for rule in _RULES if rule.since == release),
             ("Feature levels", ", ".join(_levels(before, release))),
             ("Defaults", "; ".join(_defaults(before, release))),
-            ("**Not modelled**", ". ".join(rule.change for rule in rules if not rule.is_modelled)),
+            ("**Not modelled**", ". ".join(change for since, change in _NOT_MODELLED if since == release)),
         ]
         rows += [(release, subject, text) for subject, text in cells if text]
     return "\n".join(f"| {' | '.join(row)} |" for row in rows)

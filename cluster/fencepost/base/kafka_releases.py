@@ -127,17 +127,17 @@ _ONLY_WITH_KRAFT: Mapping[str, Mapping[int, int]] = {"3.9": {55: 2, 64: 0, 74: 0
 
 @dataclass(frozen=True, slots=True)
 class Rule:
-    """A change of behavior in a release. If it is not modelled, `change` also says what Fencepost does."""
+    """A change of behavior in a release. The manual lists each one."""
 
     since: str
     change: str
-    is_modelled: bool = True
 
     def applies_to(self, release: str) -> bool:
         """Whether a release has the change. An empty one is the default."""
         return is_at_least(release or DEFAULT_VERSION, self.since)
 
 
+# Eligible leader replicas, the transaction protocol and share groups depend on feature levels instead.
 PRE_VOTE = Rule(
     "4.0", "A controller requests pre-votes, so one that returns from isolation does not depose the leader (KIP-996)"
 )
@@ -166,35 +166,6 @@ MOVES_IGNORE_KEPT_REPLICAS = Rule(
 ASSIGNMENT_EPOCHS = Rule(
     "4.3", "With `group.protocol=consumer`, a member with an old epoch can still commit the partitions that it keeps"
 )
-
-RULES: tuple[Rule, ...] = (
-    PRE_VOTE,
-    SESSION_OUTLASTS_SHUTDOWN,
-    CONSUMER_PROTOCOL_FEATURE,
-    OLDEST_API_VERSIONS_REMOVED,
-    IN_FLIGHT_LIMIT_IS_AN_ERROR,
-    RESET_BY_DURATION,
-    SHARE_CONSUMERS,
-    REMOVED_CONFIGS_ARE_OVERLOOKED,
-    MOVES_IGNORE_KEPT_REPLICAS,
-    ASSIGNMENT_EPOCHS,
-    *(
-        Rule(since, change, is_modelled=False)
-        for since, change in (
-            ("4.0", "ZooKeeper is removed. Here, 3.9 always uses KRaft"),
-            ("4.0", "In a mixed quorum, one 3.9 voter ends a pre-vote at once. Here, it only grants its own"),
-            ("4.0", "The group coordinator is rewritten. Here, 3.9 has the new one"),
-            ("4.0", "Without ELR, a broker that registers again leaves its ISRs. Here, it does so in 3.9 too"),
-            ("4.2", "Streams groups (KIP-1071) are missing"),
-            ("4.2", "Controllers cannot join the voters automatically (KIP-853)"),
-            ("4.3", "Log directories cannot be cordoned (KIP-1066)"),
-            ("4.3", "A group gets a new assignment at most once a second (KIP-1263). Here, it never waits"),
-            ("4.4", "Dead-letter topics of share groups (KIP-1191) are missing"),
-            ("4.4", "Controllers cannot be unregistered (KIP-1312)"),
-        )
-    ),
-)
-"""Eligible leader replicas, the transaction protocol and share groups depend on feature levels instead."""
 
 
 def release_for_clients(configs: Mapping[str, str]) -> str:
