@@ -48,6 +48,10 @@ RETRIABLE = STALE_METADATA | {
 }
 """Errors after which the same request may succeed (Java: `RetriableException`)."""
 
+COORDINATOR_MOVED = (ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.NOT_COORDINATOR)
+LEADER_MOVED = (ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.FENCED_LEADER_EPOCH)
+"""The errors that come with the current leader (KIP-951)."""
+
 # Every other code's exception is its name in camel case.
 _IRREGULAR_NAMES = {
     ErrorCode.CLUSTER_AUTHORIZATION_FAILED: "ClusterAuthorization",

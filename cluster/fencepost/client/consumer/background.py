@@ -11,9 +11,8 @@ from typing import Any, TypeVar
 from fencepost.base.errors import ErrorCode
 from fencepost.base.trace.groups import JoinDecided, JoinReason, LeaveDecided
 from fencepost.client.connection import Expiry
-from fencepost.client.consumer.classic_member import COORDINATOR_MOVED
 from fencepost.client.consumer.config import FetchConfig
-from fencepost.client.errors import BrokerError, ClientError, Disconnect, Timeout
+from fencepost.client.errors import COORDINATOR_MOVED, BrokerError, ClientError, Disconnect, Timeout
 from fencepost.client.metadata import BrokerEndpoint
 from fencepost.client.network import CoordinatorType, NetworkClient, Request
 from fencepost.client.security import Security

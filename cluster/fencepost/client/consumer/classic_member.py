@@ -19,10 +19,9 @@ from fencepost.client.consumer import wire
 from fencepost.client.consumer.assignors import COOPERATIVE_STICKY, STICKY, Member, assign
 from fencepost.client.consumer.config import ConsumerConfig
 from fencepost.client.consumer.errors import error_for
-from fencepost.client.errors import BrokerError, ClientError, CommitFailed
+from fencepost.client.errors import COORDINATOR_MOVED, BrokerError, ClientError, CommitFailed
 from fencepost.protocol.wire import INT32, Fields, Message
 
-COORDINATOR_MOVED = (ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.NOT_COORDINATOR)
 _EVICTED = (ErrorCode.UNKNOWN_MEMBER_ID, ErrorCode.ILLEGAL_GENERATION)
 _REJOIN_AT_ONCE = (*_EVICTED, ErrorCode.REBALANCE_IN_PROGRESS, ErrorCode.MEMBER_ID_REQUIRED)
 _SYNC_ERRORS = (*COORDINATOR_MOVED, ErrorCode.FENCED_INSTANCE_ID, ErrorCode.GROUP_AUTHORIZATION_FAILED)

@@ -22,10 +22,9 @@ from uuid import UUID
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicId, TopicPartition, id_text
 from fencepost.base.timer_phases import NEW_PROCESS, TimerPhases
-from fencepost.client.consumer.classic_member import COORDINATOR_MOVED
 from fencepost.client.consumer.config import ConsumerConfig, FetchConfig
 from fencepost.client.consumer.wire import by_topic, ms
-from fencepost.client.errors import BrokerError
+from fencepost.client.errors import COORDINATOR_MOVED, BrokerError
 from fencepost.client.timing import NEVER
 from fencepost.protocol.wire import Fields, Message
 

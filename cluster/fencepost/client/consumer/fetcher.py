@@ -19,14 +19,11 @@ from fencepost.client.consumer.config import ConsumerConfig
 from fencepost.client.consumer.fetch_session import FetchSessionHandler, PartitionFetch
 from fencepost.client.consumer.positions import FetchPosition, Positions, SubscribedPartition
 from fencepost.client.consumer.records import ConsumerRecord, RecordReader
-from fencepost.client.errors import STALE_METADATA, BrokerError, ClientError, IllegalState, Kafka
+from fencepost.client.errors import LEADER_MOVED, STALE_METADATA, BrokerError, ClientError, IllegalState, Kafka
 from fencepost.client.metadata import NO_TOPIC_ID, BrokerEndpoint, Metadata
 from fencepost.client.network import NetworkClient
 from fencepost.client.timing import NEVER, now_ms
 from fencepost.protocol.wire import ApiKey, Message
-
-LEADER_MOVED = (ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.FENCED_LEADER_EPOCH)
-"""The errors that come with the current leader (KIP-951)."""
 
 
 def handle_fetch_error(partition: TopicPartition, code: ErrorCode, metadata: Metadata) -> None:

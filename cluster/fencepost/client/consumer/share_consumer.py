@@ -19,7 +19,7 @@ from fencepost.client.consumer.background import CLOSE_TIMEOUT_MS, Background, C
 from fencepost.client.consumer.config import ShareConsumerConfig
 from fencepost.client.consumer.epoch_group import Heartbeats
 from fencepost.client.consumer.epoch_member import EpochMember, EpochMemberState
-from fencepost.client.consumer.fetcher import LEADER_MOVED, handle_fetch_error
+from fencepost.client.consumer.fetcher import handle_fetch_error
 from fencepost.client.consumer.records import ConsumerRecord, RecordReader
 from fencepost.client.consumer.share_session import (
     AcknowledgementCallback,
@@ -29,7 +29,7 @@ from fencepost.client.consumer.share_session import (
     ShareSessionHandler,
 )
 from fencepost.client.consumer.wire import by_topic
-from fencepost.client.errors import BrokerError, ClientError, IllegalState
+from fencepost.client.errors import LEADER_MOVED, BrokerError, ClientError, IllegalState
 from fencepost.client.security import UNSECURED, Security
 from fencepost.client.timing import NEVER, now_ms
 from fencepost.protocol.wire import ApiKey, Fields, Message

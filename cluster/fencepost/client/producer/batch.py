@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from msgspec import Struct, field
 
 from fencepost.base.ids import NO_EPOCH, NO_OFFSET, TopicPartition
+from fencepost.base.limits import RECORD_OVERHEAD_BYTES_MAX
 from fencepost.client.errors import ClientError
 from fencepost.protocol.records import Compression, HeaderFields, advance_sequence, compress
 from fencepost.protocol.records.header import HEADER, MAGIC, TRANSACTIONAL_FLAG
@@ -14,8 +15,6 @@ from fencepost.protocol.records.record import RecordHeaders, encode_record, pack
 
 if TYPE_CHECKING:
     from asyncio import Future
-
-_RECORD_OVERHEAD_BYTES_MAX = 21
 
 
 class ProducerId(NamedTuple):
@@ -44,17 +43,13 @@ class PendingRecord(Struct, frozen=True):
     headers: RecordHeaders
     outcome: Future[RecordMetadata]
 
-    def size_upper_bound(self) -> int:
-        """Return the most that a batch with only this record can take, before compression."""
-        return record_size_upper_bound(self.key, self.value, self.headers)
-
 
 def record_size_upper_bound(key: bytes | None, value: bytes | None, headers: RecordHeaders) -> int:
     """Return the most that a batch with only one record can take, before compression."""
     fields = [key, value]
     for name, header in headers:
         fields += name.encode(), header
-    size_bytes = HEADER.size + _RECORD_OVERHEAD_BYTES_MAX + 1
+    size_bytes = HEADER.size + RECORD_OVERHEAD_BYTES_MAX + 1
     for content in fields:
         size_bytes += 1  # the first byte of its length
         if content:

@@ -12,7 +12,7 @@ from fencepost.base.ids import TopicPartition, partition_key
 from fencepost.client.errors import BrokerError, BufferExhausted, IllegalState, Kafka, Timeout
 from fencepost.client.network import NetworkClient
 from fencepost.client.producer.accumulator import Accumulator
-from fencepost.client.producer.batch import PendingRecord, RecordMetadata
+from fencepost.client.producer.batch import PendingRecord, RecordMetadata, record_size_upper_bound
 from fencepost.client.producer.config import ProducerConfig
 from fencepost.client.producer.partitioner import StickyPartitioner, key_hash
 from fencepost.client.producer.sender import Sender
@@ -172,7 +172,7 @@ class Producer:
 
     async def _append(self, topic: str, number: int | None, record: PendingRecord, now: int, deadline_ms: int) -> None:
         config, accumulator = self._config, self._accumulator
-        size_bytes = record.size_upper_bound()
+        size_bytes = record_size_upper_bound(record.key, record.value, record.headers)
         if size_bytes > config.max_request_size or size_bytes > config.buffer_memory:
             cause = f"a record of {size_bytes} bytes exceeds max.request.size or buffer.memory"
             exceeded = "max.request.size" if size_bytes > config.max_request_size else "buffer.memory"

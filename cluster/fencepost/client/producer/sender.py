@@ -10,7 +10,15 @@ from typing import Any
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import NO_OFFSET
 from fencepost.client.connection import NEWEST
-from fencepost.client.errors import BrokerError, ClientError, Disconnect, TransactionAborted, UnsupportedVersion
+from fencepost.client.errors import (
+    COORDINATOR_MOVED,
+    LEADER_MOVED,
+    BrokerError,
+    ClientError,
+    Disconnect,
+    TransactionAborted,
+    UnsupportedVersion,
+)
 from fencepost.client.metadata import NO_TOPIC_ID, BrokerEndpoint
 from fencepost.client.network import CoordinatorType, NetworkClient
 from fencepost.client.producer.accumulator import Accumulator
@@ -20,9 +28,6 @@ from fencepost.client.producer.transactions import TransactionManagerState, Tran
 from fencepost.client.timing import Alarm, Signal, now_ms
 from fencepost.protocol.wire import ApiKey, Fields, Message
 from fencepost.protocol.wire.produce import TOPIC_IDS_FROM
-
-_COORDINATOR_MOVED = (ErrorCode.NOT_COORDINATOR, ErrorCode.COORDINATOR_NOT_AVAILABLE)
-_LEADER_MOVED = (ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.FENCED_LEADER_EPOCH)
 
 _Sent = dict[tuple[str | int, int], ProducerBatch]
 """The batches of a request, by the topic name or ID and the partition that the response has.
@@ -140,7 +145,7 @@ class Sender:
             error.due_to(self._config.limit("request.timeout.ms"))
         batch.may_be_stored |= response.base_offset >= 0
         self._accumulator.on_error(batch, error, getattr(response, "log_start_offset", NO_OFFSET), now_ms())
-        if error.code in _LEADER_MOVED and hasattr(response, "current_leader"):
+        if error.code in LEADER_MOVED and hasattr(response, "current_leader"):
             self._network.metadata.apply_leader_hint(batch.partition, response.current_leader, endpoints)
 
     def _run_transactions(self, transactions: Transactions) -> None:
@@ -175,7 +180,7 @@ class Sender:
         else:
             code = transactions.on_response(request, response)
             is_commit_timeout = request.api == ApiKey.TXN_OFFSET_COMMIT and code == ErrorCode.REQUEST_TIMED_OUT
-            has_moved = code in _COORDINATOR_MOVED or is_commit_timeout
+            has_moved = code in COORDINATOR_MOVED or is_commit_timeout
         if has_moved and key is not None:
             self._coordinators.pop(key, None)
         self._attempt = None
