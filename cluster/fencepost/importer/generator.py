@@ -11,7 +11,7 @@ from typing import Any
 import yaml
 
 from fencepost.base.config.configs import TOPIC_DEFINITIONS, Configs
-from fencepost.base.features import DEFAULT_VERSION
+from fencepost.base.features import DEFAULT_VERSION, ELR_FEATURE, TRANSACTION_FEATURE
 from fencepost.base.log_dirs import LogDirs
 from fencepost.client.producer.partitioner import key_hash
 from fencepost.importer import completion
@@ -19,14 +19,7 @@ from fencepost.importer.configs import client_settings, server_configs
 from fencepost.importer.failures import SETTLE_S, FailureSteps, disk_failure, fault_time_s, node_failures
 from fencepost.importer.fixes import fix_variants
 from fencepost.importer.grace_periods import cluster_grace
-from fencepost.importer.inventory import (
-    ELR_FEATURE,
-    TRANSACTION_FEATURE,
-    ImportedTopic,
-    Inventory,
-    broker_names,
-    release_in,
-)
+from fencepost.importer.inventory import ImportedTopic, Inventory, broker_names, release_in
 from fencepost.importer.log_directories import extract_log_directories
 from fencepost.importer.reduction import StandIns, reduce_brokers, reduce_topics, size_of, split_mixed_topics
 from fencepost.importer.roles import cluster_configs

@@ -7,15 +7,19 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from fencepost.base.addresses import host_of
-from fencepost.base.features import DEFAULT_VERSION, UNKNOWN, supported_features, version_of_release
+from fencepost.base.features import (
+    DEFAULT_VERSION,
+    ELR_FEATURE,
+    TRANSACTION_FEATURE,
+    UNKNOWN,
+    supported_features,
+    version_of_release,
+)
 from fencepost.importer.limits import NODES_MAX, too_large
 from fencepost.importer.notes import Notes
 from fencepost.importer.yaml_values import count
 from fencepost.scenario.run.survival.classes import FAILURE_CONFIGS, INTERNAL_TOPICS
 from fencepost.tools.errors import usage
-
-ELR_FEATURE = "eligible.leader.replicas.version"
-TRANSACTION_FEATURE = "transaction.version"
 
 _TOPIC_NAME = re.compile(r"[A-Za-z0-9._-]{1,249}")
 _ONE_CLUSTER = "Import one cluster at a time. `docker compose config SERVICE...` prints only the given services."

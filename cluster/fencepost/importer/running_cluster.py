@@ -5,8 +5,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from fencepost.base.features import BROKER_VERSIONS, METADATA_FEATURE, supported_features
-from fencepost.importer.inventory import ELR_FEATURE, TRANSACTION_FEATURE, Inventory, release_in
+from fencepost.base.features import (
+    BROKER_VERSIONS,
+    ELR_FEATURE,
+    METADATA_FEATURE,
+    TRANSACTION_FEATURE,
+    supported_features,
+)
+from fencepost.importer.inventory import Inventory, release_in
 from fencepost.protocol.wire import ApiKey
 from fencepost.tools.admin.cluster import describe_features, describe_quorum
 from fencepost.tools.client.protocol_client import ProtocolClient, check

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import re
 
-from fencepost.importer.inventory import ELR_FEATURE, Inventory
+from fencepost.base.features import ELR_FEATURE
+from fencepost.importer.inventory import Inventory
 from fencepost.tools.errors import usage
 
 ROW = re.compile(r"\bTopic:\s*\S+\s+(?:TopicId|PartitionCount|Partition):")

@@ -7,9 +7,10 @@ import sys
 from random import Random
 from unittest.mock import patch
 
+from fencepost.base.features import ELR_FEATURE
 from fencepost.importer import reduction
 from fencepost.importer.generator import generate_scenario
-from fencepost.importer.inventory import ELR_FEATURE, ImportedNode, Inventory
+from fencepost.importer.inventory import ImportedNode, Inventory
 from fencepost.scenario import make_all_plans, read_document, run_in_simulation
 from fencepost.scenario.run.survival.findings import SurvivalResults
 
