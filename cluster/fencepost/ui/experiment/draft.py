@@ -32,6 +32,7 @@ from fencepost.ui.runs.plans import (
     needs_what_if,
     require_contained,
     scenario_path,
+    seed_of,
     source_to_run,
     states_violation,
 )
@@ -161,7 +162,7 @@ class ExperimentDraft:
     def sweep(self) -> tuple[SweepPlan, int]:
         """Return the runs, all of which stay inside the simulator, and their total duration in microseconds."""
         source = self.source
-        first_seed = self.plan.scenario.seed if source.seed is None else source.seed
+        first_seed = seed_of(source, self.plan)
         seeds = range(first_seed, first_seed + (source.seeds or 1))
         check_size(self.combination_count, len(seeds))
         require_contained(self.plan)

@@ -29,7 +29,7 @@ from fencepost.scenario.run.output.run_folder import MESSAGES_FILE
 from fencepost.scenario.saving.expectations import scenario_text
 from fencepost.scenario.saving.outcome import SavedExperiment, simulated
 from fencepost.ui.course.grading import bundled_exercise
-from fencepost.ui.runs.plans import changed_document, planned, require_contained
+from fencepost.ui.runs.plans import changed_document, planned, require_contained, seed_of
 from fencepost.ui.runs.saved_results import reading, saved_comparison, saved_summary
 from fencepost.ui.runs.sources import Source, parse_source
 from fencepost.ui.workers.job_table import Emit
@@ -135,7 +135,7 @@ def _simulate(source: Source, emit: Emit) -> Mapping[str, Any]:
 
 def _head(source: Source, plan: Plan) -> dict[str, Any]:
     scenario = plan.scenario
-    seed = scenario.seed if source.seed is None else source.seed
+    seed = seed_of(source, plan)
     variants = {"": "", **{name: variant_in_words(scenario, name) for name in scenario.variants}}
     head = head_of(plan.document, variant=plan.variant, seed=seed, target="sim") | {
         "duration_s": jittered(plan, seed).scenario.duration / US_PER_SECOND,

@@ -9,7 +9,7 @@ from typing import Any
 from fencepost.analysis.sequence.exports import view_json
 from fencepost.scenario.run.output.capture import capture_run
 from fencepost.scenario.run.output.saved_conversation import saved_conversation
-from fencepost.ui.runs.plans import planned
+from fencepost.ui.runs.plans import planned, seed_of
 from fencepost.ui.runs.sources import parse_source
 from fencepost.ui.workers.job_table import Emit
 
@@ -23,8 +23,7 @@ class SequenceSession:
             self._conversation = saved_conversation(Path(source.run), finds_harm=True)
         else:
             plan = planned(source)
-            seed = plan.scenario.seed if source.seed is None else source.seed
-            self._conversation = capture_run(plan, seed, finds_harm=True)
+            self._conversation = capture_run(plan, seed_of(source, plan), finds_harm=True)
 
     def handle(self, command: Mapping[str, Any], _emit: Emit) -> dict[str, Any]:
         """Return the diagram that `follow` names."""

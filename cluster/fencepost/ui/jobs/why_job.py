@@ -9,7 +9,7 @@ from fencepost.scenario import run_in_simulation
 from fencepost.scenario.why.experiment import Experiment
 from fencepost.scenario.why.findings import findings_of, suggested_check
 from fencepost.scenario.why.variants import variants_text
-from fencepost.ui.runs.plans import planned
+from fencepost.ui.runs.plans import planned, seed_of
 from fencepost.ui.runs.sources import parse_source
 from fencepost.ui.workers.job_table import PROCESSES_MAX, Emit
 
@@ -21,8 +21,7 @@ def explain(arguments: Mapping[str, Any], emit: Emit) -> Mapping[str, Any]:
     """
     source = parse_source(arguments.get("query"))
     plan = planned(source)
-    seed = plan.scenario.seed if source.seed is None else source.seed
-    experiment = Experiment(plan, run_in_simulation(plan, seed, "", is_hashing=False).result)
+    experiment = Experiment(plan, run_in_simulation(plan, seed_of(source, plan), "", is_hashing=False).result)
 
     def state() -> dict[str, Any]:
         findings = findings_of(experiment)

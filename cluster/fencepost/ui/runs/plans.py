@@ -92,7 +92,7 @@ def _stated_plan(source: Source) -> Plan:
     plan = make_plan(document_of(source), source.variant or None, source.changes)
     if source.steps:  # added after the variant, which may replace the list of steps
         # The user chose the new step's time in a run that they watched, so no step may move.
-        seed = _seed_of(source, plan)
+        seed = seed_of(source, plan)
         document = patched(resolved_document(plan, seed), exact_times_patch(plan, seed))
         steps = list(document.get("steps") or ())
         for text in source.steps:
@@ -109,10 +109,11 @@ def _stated_plan(source: Source) -> Plan:
 def changed_document(source: Source) -> Document:
     """Return the source's scenario with its variant, changes and seed applied. Raises ScenarioError and LabError."""
     plan = _stated_plan(source)
-    return resolved_document(plan, _seed_of(source, plan))
+    return resolved_document(plan, seed_of(source, plan))
 
 
-def _seed_of(source: Source, plan: Plan) -> int:
+def seed_of(source: Source, plan: Plan) -> int:
+    """Return the seed that the source states, or else that of its scenario."""
     return plan.scenario.seed if source.seed is None else source.seed
 
 
