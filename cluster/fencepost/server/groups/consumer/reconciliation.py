@@ -15,7 +15,7 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from fencepost.server.groups.consumer.member import ConsumerMember
-from fencepost.server.groups.consumer.states import MemberEvent, is_due, next_member_state
+from fencepost.server.groups.consumer.states import MemberState, is_due
 from fencepost.server.groups.partitions import NO_PARTITIONS, Partitions, TopicIdPartition
 
 
@@ -36,12 +36,11 @@ def reconcile(
     kept = member.assigned & target
     to_revoke = member.assigned - kept
     if to_revoke and (reported is None or reported & to_revoke):
-        state = next_member_state(member.state, MemberEvent.MUST_REVOKE)
+        state = MemberState.UNREVOKED_PARTITIONS
         return replace(member.in_epoch(member.epoch), state=state, assigned=kept, revoking=to_revoke)
     to_assign = target - kept
     released = to_assign - owned_by_others
-    event = MemberEvent.RECONCILED if released == to_assign else MemberEvent.MUST_WAIT
-    state = next_member_state(member.state, event)
+    state = MemberState.STABLE if released == to_assign else MemberState.UNRELEASED_PARTITIONS
     reconciled = replace(member, state=state, assigned=kept | released, revoking=NO_PARTITIONS)
     if reconciled == member and member.epoch == target_epoch:
         return member  # still waiting for unreleased partitions

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from enum import Enum, IntEnum
 
 
 class MemberState(IntEnum):
-    """A member's reconciliation state. The values are those stored in the records."""
+    """A member's reconciliation state. The values are those stored in the records.
+
+    Any state can follow any other, because the target can change at any time. The states differ in when a step is
+    allowed (see `is_due`).
+    """
 
     STABLE = 0
     """The member has its full assignment for its epoch."""
@@ -17,42 +20,6 @@ class MemberState(IntEnum):
 
     UNRELEASED_PARTITIONS = 2
     """The member is waiting for partitions that other members have not revoked yet."""
-
-
-class MemberEvent(Enum):
-    """The outcome of a reconciliation step."""
-
-    MUST_REVOKE = "must revoke"
-    """The member owns partitions outside its target, and must revoke them before it gets new ones."""
-
-    MUST_WAIT = "must wait"
-    """The member has nothing to revoke, but other members still own part of its target."""
-
-    RECONCILED = "reconciled"
-    """The member has its target assignment."""
-
-
-_FROM_ANY_STATE: Mapping[MemberEvent, MemberState] = {
-    MemberEvent.MUST_REVOKE: MemberState.UNREVOKED_PARTITIONS,
-    MemberEvent.MUST_WAIT: MemberState.UNRELEASED_PARTITIONS,
-    MemberEvent.RECONCILED: MemberState.STABLE,
-}
-
-TRANSITIONS: Mapping[MemberState, Mapping[MemberEvent, MemberState]] = {
-    MemberState.STABLE: _FROM_ANY_STATE,
-    MemberState.UNREVOKED_PARTITIONS: _FROM_ANY_STATE,
-    MemberState.UNRELEASED_PARTITIONS: _FROM_ANY_STATE,
-}
-"""The next state for each state and event.
-
-Every transition is valid, because the target can change at any time. The states differ in when a step is allowed (see
-`is_due`).
-"""
-
-
-def next_member_state(state: MemberState, event: MemberEvent) -> MemberState:
-    """Return the state after `event`."""
-    return TRANSITIONS[state][event]
 
 
 def is_due(state: MemberState, *, is_behind: bool, has_revoked: bool) -> bool:
