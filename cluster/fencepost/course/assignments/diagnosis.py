@@ -60,6 +60,11 @@ class Diagnosis(Struct, frozen=True):
         return (self.kind, self.line) == (other.kind, other.line)
 
 
+def call_step(call: Call, text: str) -> ExplanationLine:
+    """Return the line that describes the decisive call."""
+    return ExplanationLine(call.time_us, "call", "this call", text)
+
+
 def code_error(message: str, line: int) -> Diagnosis:
     """Describe a problem that no recorded call shows, such as a syntax error."""
     place = f" in line {line}" if line else ""
@@ -70,7 +75,7 @@ def failed_call(call: Call, message: str) -> Diagnosis:
     """Explain an exception or an invalid result."""
     problem = code_error(message, call.line)
     steps = (
-        ExplanationLine(call.time_us, "call", "this call", f"{call.node} calls {call.rule} with the arguments shown."),
+        call_step(call, f"{call.node} calls {call.rule} with the arguments shown."),
         ExplanationLine(call.time_us, "harm", "error", message),
     )
     context = "This is the call that fails."
@@ -111,7 +116,7 @@ def lost_records(recording: RunRecorder, loss: Loss) -> Diagnosis | None:
         for fault in recording.faults.values()
         if fault.stops_node and call.time_us <= fault.start_us <= loss.time_us
     ]
-    steps = [ExplanationLine(call.time_us, "call", "this call", _unsafe_effect(call, risk))]
+    steps = [call_step(call, _unsafe_effect(call, risk))]
     steps += [
         ExplanationLine(fault.start_us, "fault", f"{listed(fault.nodes)} {fault.label}", f"{fault.text}.")
         for fault in faults[-_FAULT_STEPS_MAX:]
@@ -138,7 +143,7 @@ def first_risk(calls: Iterable[Call]) -> Diagnosis | None:
                 else "Any committed record that it lacks is lost."
             )
             steps = (
-                ExplanationLine(call.time_us, "call", "this call", _unsafe_effect(call, risk)),
+                call_step(call, _unsafe_effect(call, risk)),
                 ExplanationLine(call.time_us, "harm", "at risk", harm),
             )
             context = f"No test lost a record, but only by luck. {_context(call, risk)}"
@@ -154,9 +159,7 @@ def first_decrease(calls: Iterable[Call]) -> Diagnosis | None:
             current = call.arguments["current"]
             hidden = offsets(call.result, current)
             steps = (
-                ExplanationLine(
-                    call.time_us, "call", "this call", f"Your rule returns {call.result}, but {current} was committed."
-                ),
+                call_step(call, f"Your rule returns {call.result}, but {current} was committed."),
                 ExplanationLine(
                     call.time_us, "harm", "hidden", f"Consumers that have read {hidden} would see the log shrink."
                 ),
@@ -218,10 +221,7 @@ def _no_progress(call: Call, time_us: int, context: str) -> Diagnosis:
         summary, headline = "writes are never acknowledged", "Your rule stops committing records."
         effect = f"Your rule returns {result}, so {call.node} does not commit {waiting}."
         harm = "The producer keeps waiting, and consumers see nothing new."
-    steps = (
-        ExplanationLine(call.time_us, "call", "this call", effect),
-        ExplanationLine(time_us, "harm", "no progress", harm),
-    )
+    steps = (call_step(call, effect), ExplanationLine(time_us, "harm", "no progress", harm))
     return Diagnosis("stall", summary, headline, context, call.line, call, steps)
 
 

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.sequence.query import Query
 from fencepost.course.assignments.contracts import COMMIT, VOTE, Call
-from fencepost.course.assignments.diagnosis import Diagnosis, ExplanationLine
+from fencepost.course.assignments.diagnosis import Diagnosis, ExplanationLine, call_step
 from fencepost.course.assignments.raft_contracts import (
     blocks_progress,
     committable,
@@ -46,7 +46,7 @@ def lost_entries(recording: RunRecorder, loss: Loss) -> Diagnosis | None:
     else:
         summary, headline = "two leaders in one term", "Your rule elects two leaders in one term."
         harm = f"{loss.leader} becomes the second leader of its term. They can write different entries at one index."
-    steps = [_call_step(call, _effect(call)), ExplanationLine(loss.time_us, "harm", f"{loss.leader} elected", harm)]
+    steps = [call_step(call, _effect(call)), ExplanationLine(loss.time_us, "harm", f"{loss.leader} elected", harm)]
     if isinstance(recording, QuorumRecorder) and recording.overwrite:
         steps.append(ExplanationLine(recording.time_us, "harm", "overwritten", f"{recording.overwrite}."))
     context = "Paused at the decisive call."
@@ -57,14 +57,14 @@ def first_unsafe(calls: Iterable[Call]) -> Diagnosis | None:
     """Explain the first call that was unsafe or lowered the commit index, although nothing was lost."""
     for call in calls:
         if is_unsafe(call):
-            steps = (_call_step(call, _effect(call)), ExplanationLine(call.time_us, "harm", "at risk", _risk(call)))
+            steps = (call_step(call, _effect(call)), ExplanationLine(call.time_us, "harm", "at risk", _risk(call)))
             headline = "Your rule puts committed entries at risk."
             context = "No schedule had the failure that would lose one after this call."
             return Diagnosis("risk", "an unsafe result", headline, context, call.line, call, steps)
         if call.rule == COMMIT and call.result < (current := call.arguments["current"]):
             harm = f"The controllers have already applied {_entries(call.result + 1, current)}, and cannot undo that."
             steps = (
-                _call_step(call, f"Your rule returns {call.result}, but {current} was committed."),
+                call_step(call, f"Your rule returns {call.result}, but {current} was committed."),
                 ExplanationLine(call.time_us, "harm", "applied", harm),
             )
             headline = f"Your rule moves the commit index back from {current} to {call.result}."
@@ -102,12 +102,8 @@ def _no_progress(call: Call, time_us: int, context: str) -> Diagnosis:
         summary, headline = "entries are never committed", "Your rule stops committing entries."
         effect = f"Your rule returns {call.result}, although it could safely commit up to entry {committable(call)}."
         harm = "The change waits, and your function is not called again until a voter stores another entry."
-    steps = (_call_step(call, effect), ExplanationLine(time_us, "harm", "no progress", harm))
+    steps = (call_step(call, effect), ExplanationLine(time_us, "harm", "no progress", harm))
     return Diagnosis("stall", summary, headline, context, call.line, call, steps)
-
-
-def _call_step(call: Call, text: str) -> ExplanationLine:
-    return ExplanationLine(call.time_us, "call", "this call", text)
 
 
 def _effect(call: Call) -> str:
