@@ -21,9 +21,6 @@ class GroupState(Enum):
     STABLE = "Stable"
     """The assignment is available to every member."""
 
-    DEAD = "Dead"
-    """Deleted. Clients never see this state, because the group is removed."""
-
 
 class GroupEvent(Enum):
     """An event that changes a group's state."""
@@ -40,14 +37,10 @@ class GroupEvent(Enum):
     ASSIGNED = "assigned"
     """The leader sent the assignment."""
 
-    DELETED = "deleted"
-    """The group was deleted by DeleteGroups, or its last offset expired."""
-
 
 TRANSITIONS: Mapping[GroupState, Mapping[GroupEvent, GroupState]] = {
     GroupState.EMPTY: {
         GroupEvent.REBALANCE: GroupState.PREPARING,
-        GroupEvent.DELETED: GroupState.DEAD,
     },
     GroupState.PREPARING: {
         GroupEvent.GENERATION: GroupState.COMPLETING,
@@ -60,7 +53,6 @@ TRANSITIONS: Mapping[GroupState, Mapping[GroupEvent, GroupState]] = {
     GroupState.STABLE: {
         GroupEvent.REBALANCE: GroupState.PREPARING,
     },
-    GroupState.DEAD: {},
 }
 """The next state for each state and event. A missing pair is an invalid transition."""
 

@@ -30,7 +30,7 @@ def sync(operation: ClassicOperation, token: int, request: SyncRequest) -> Decis
     elif group.state is GroupState.COMPLETING:
         _wait_or_assign(operation, token, request, member)
     else:
-        assert group.state is GroupState.STABLE, "an Empty or Dead group cannot have a member"
+        assert group.state is GroupState.STABLE, "an Empty group cannot have a member"
         operation.group = group.with_member(replace(member, is_pending_sync=False))
         operation.respond(token, _assignment_response(operation.group, member))
         _maybe_cancel_sync_timeout(operation)

@@ -47,6 +47,3 @@ class ConsumerGroupState(Enum):
 
     STABLE = "Stable"
     """All members have their target assignment."""
-
-    DEAD = "Dead"
-    """Deleted. Clients never see this state, because the group is removed."""

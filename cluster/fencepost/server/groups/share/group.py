@@ -30,9 +30,6 @@ class ShareGroupState(Enum):
     STABLE = "Stable"
     """The group has members. Share groups have no rebalancing states."""
 
-    DEAD = "Dead"
-    """Deleted. Clients never see this state, because the group is removed."""
-
 
 class SharedTopic(Struct, frozen=True):
     """A topic with the sorted partitions for which the group has share state."""
