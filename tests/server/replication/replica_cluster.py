@@ -36,6 +36,11 @@ TOPIC_ID = UUID(int=7)
 LAG_MS = 1000
 
 
+def has_pending_data(session: FollowerSession) -> bool:
+    """Whether the session's next response has records, an error or a new high watermark."""
+    return bool(session._pending) or session._error is not ErrorCode.NONE
+
+
 class Recorder:
     """A tracer that records all events."""
 

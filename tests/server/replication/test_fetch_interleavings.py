@@ -11,7 +11,7 @@ import random
 from itertools import permutations
 
 import pytest
-from replica_cluster import ReplicaCluster
+from replica_cluster import ReplicaCluster, has_pending_data
 
 from fencepost.base.ids import NodeId
 from fencepost.rpc.replication_pb2 import FetchRequest, FetchResponse
@@ -59,7 +59,7 @@ class Link:
         return True
 
     def send_response(self, timed_out: bool = False) -> bool:
-        if self.held == 0 or not (timed_out or self.held > 1 or self.session.has_pending_data):
+        if self.held == 0 or not (timed_out or self.held > 1 or has_pending_data(self.session)):
             return False
         self.responses.append(self.session.respond().SerializeToString())
         self.held -= 1

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from replica_cluster import TOPIC, TOPIC_ID, ReplicaCluster
+from replica_cluster import TOPIC, TOPIC_ID, ReplicaCluster, has_pending_data
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import NodeId, TopicPartition
@@ -58,7 +58,7 @@ def test_response_includes_only_changed_partitions() -> None:
     cluster = ReplicaCluster(2)
     stream = cluster.stream(2, 1)
     assert len(stream.fetch().partitions) == 0
-    assert not stream.session.has_pending_data
+    assert not has_pending_data(stream.session)
     cluster.produce(1, "a")
     assert stream.session.is_urgent
     assert len(stream.fetch().partitions) == 1
@@ -70,10 +70,10 @@ def test_high_watermark_change_is_pending_but_not_urgent() -> None:
     cluster.produce(1, "a")
     two.fetch(), three.fetch()
     two.send_request()
-    assert not two.session.has_pending_data
+    assert not has_pending_data(two.session)
     wakes = two.wakes
     three.send_request()
-    assert two.session.has_pending_data
+    assert has_pending_data(two.session)
     assert not two.session.is_urgent
     assert two.wakes == wakes + 1
     assert [row.high_watermark for row in two.send_response().partitions] == [1]
@@ -140,7 +140,7 @@ def test_forgotten_partition_does_not_wake_session() -> None:
     assert len(stream.send_request().forgotten) == 1
     wakes = stream.wakes
     cluster.produce(1, "a")
-    assert (stream.wakes, stream.session.has_pending_data) == (wakes, False)
+    assert (stream.wakes, has_pending_data(stream.session)) == (wakes, False)
 
 
 def test_partition_unfollowed_twice_between_requests_is_still_forgotten() -> None:

@@ -83,11 +83,6 @@ class FollowerSession:
         self._bytes_max = 0
         self._error = NO_ERROR
 
-    @property
-    def has_pending_data(self) -> bool:
-        """Whether the next response has records, an error or a new high watermark."""
-        return bool(self._pending) or self._error is not NO_ERROR
-
     def accept(self, request: FetchRequest, now_ms: int) -> None:
         """Apply a request's changed positions and forgotten partitions. This may advance high watermarks."""
         self._follower = NodeId(request.replica_id)
