@@ -29,7 +29,8 @@ class BareBroker:
 
     def __init__(self, config: NodeConfig, runtime: Runtime, configs: Configs) -> None:
         self.client = ControllerClient(config, runtime, configs)
-        self.follower = MetadataFollower(config, runtime, configs, self.client, self._check)
+        self.follower = MetadataFollower(config, runtime, configs, self.client)
+        self.follower.listen(self._check, self._prepare_nothing)
         self.lifecycle = BrokerLifecycle(config, runtime, configs, self.client, self.follower)
         self.deltas: list[MetadataDelta] = []
 
@@ -38,6 +39,9 @@ class BareBroker:
         before = self.deltas[-1].image_after if self.deltas else None
         assert before is None or delta.image_before is before
         self.deltas.append(delta)
+
+    async def _prepare_nothing(self, delta: MetadataDelta) -> None:
+        """There are no logs to create."""
 
     async def _start_no_listeners(self) -> None:
         """There are no client listeners."""

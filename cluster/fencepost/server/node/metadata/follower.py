@@ -49,14 +49,7 @@ _TIMEOUTS_PER_STREAM = 2
 class MetadataFollower:
     """This broker's view of the cluster. It may be stale, but never moves backwards."""
 
-    def __init__(
-        self,
-        config: NodeConfig,
-        runtime: Runtime,
-        configs: Configs,
-        client: ControllerClient,
-        on_delta: Callable[[MetadataDelta], None] | None = None,
-    ) -> None:
+    def __init__(self, config: NodeConfig, runtime: Runtime, configs: Configs, client: ControllerClient) -> None:
         self.image = MetadataImage.empty(config.cluster_id)
         self.checkpoint = MetadataCheckpoint(runtime.disk)
         self.active_controller = NO_NODE
@@ -64,7 +57,7 @@ class MetadataFollower:
         self._node_id = config.node_id
         self._runtime = runtime
         self._client = client
-        self._listeners: list[Callable[[MetadataDelta], None]] = [] if on_delta is None else [on_delta]
+        self._listeners: list[Callable[[MetadataDelta], None]] = []
         self._preparations: list[Callable[[MetadataDelta], Awaitable[None]]] = []
         self._progress = Condition()
         self._own_voters_leader = NO_NODE
