@@ -11,6 +11,7 @@ generation may be a member epoch (KIP-848): an old one gets STALE_MEMBER_EPOCH, 
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any
 
 from msgspec.structs import replace
@@ -34,7 +35,8 @@ MEMBER_EPOCHS_FROM = 9
 async def handle(context: BrokerContext, request: Request, message: Message) -> Fields:
     """Commit the valid offsets, and return an error code for each partition."""
     version = request.version
-    commits, errors = _validate_partitions(context, version, message)
+    topics = [(topic_name(context, version, topic), topic) for topic in message.topics]
+    commits, errors = validate_partitions(context, topics, _retention_ms(message))
     identity = MemberIdentity(
         message.member_id, getattr(message, "group_instance_id", None), message.generation_id_or_member_epoch
     )
@@ -65,33 +67,32 @@ async def handle(context: BrokerContext, request: Request, message: Message) -> 
     }
 
 
-def _validate_partitions(
-    context: BrokerContext, version: int, message: Message
+def validate_partitions(
+    context: BrokerContext, topics: Sequence[tuple[str | None, Message]], retention_ms: int = NO_RETENTION
 ) -> tuple[dict[TopicPartition, CommitOffset], dict[TopicPartition, ErrorCode]]:
-    """Return the offsets of partitions that exist, and the errors of the others."""
+    """Return the offsets of partitions that exist, and the errors of the others. TxnOffsetCommit uses this too.
+
+    Each topic comes with its name, which is None for an unknown topic ID.
+    """
     wall_ms = context.clock.wall_ms()
-    retention_ms = _retention_ms(message)
     expires_ms = -1 if retention_ms == NO_RETENTION else wall_ms + retention_ms
     image = context.image()
     commits: dict[TopicPartition, CommitOffset] = {}
     errors: dict[TopicPartition, ErrorCode] = {}
-    for topic in message.topics:
-        name = topic_name(context, version, topic)
-        if name is not None:
-            for part in topic.partitions:
-                assert name is not None
-                key = TopicPartition(name, part.partition_index)
-                if image.partition(key) is None:
-                    errors[key] = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-                    continue
-                leader_epoch = getattr(part, "committed_leader_epoch", NO_EPOCH)
-                topic_id = topic.topic_id if version >= BY_ID_FROM else None
-                metadata = part.committed_metadata or ""
-                stated_ms = getattr(part, "commit_timestamp", NO_TIMESTAMP)
-                commit_ms = wall_ms if stated_ms == NO_TIMESTAMP else stated_ms
-                commits[key] = CommitOffset(
-                    part.committed_offset, leader_epoch, metadata, commit_ms, expires_ms, topic_id
-                )
+    for name, topic in topics:
+        if name is None:
+            continue
+        topic_id = getattr(topic, "topic_id", None)
+        for part in topic.partitions:
+            key = TopicPartition(name, part.partition_index)
+            if image.partition(key) is None:
+                errors[key] = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+                continue
+            leader_epoch = getattr(part, "committed_leader_epoch", NO_EPOCH)
+            metadata = part.committed_metadata or ""
+            stated_ms = getattr(part, "commit_timestamp", NO_TIMESTAMP)
+            commit_ms = wall_ms if stated_ms == NO_TIMESTAMP else stated_ms
+            commits[key] = CommitOffset(part.committed_offset, leader_epoch, metadata, commit_ms, expires_ms, topic_id)
     return commits, errors
 
 

@@ -13,13 +13,13 @@ STALE_MEMBER_EPOCH and GROUP_ID_NOT_FOUND (KIP-1319).
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from typing import Any
 
 from fencepost.base.errors import ErrorCode, KafkaError
-from fencepost.base.ids import NO_EPOCH, TopicPartition
+from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.groups import OffsetCommitAsked, TxnOffsetCommitted
 from fencepost.protocol.wire import Fields, Message
+from fencepost.server.broker.apis.offset_commit import validate_partitions
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.coordinator import CONSUMER_OFFSETS
 from fencepost.server.broker.requests.request import Request
@@ -40,7 +40,7 @@ async def handle(context: BrokerContext, request: Request, message: Message) -> 
     # Resolve topic IDs once: a topic may be deleted while the request waits.
     names = [context.image().topic_names.get(topic.topic_id) if is_by_id else topic.name for topic in message.topics]
     topics = list(zip(names, message.topics, strict=True))
-    commits, errors = _validate_partitions(context, topics)
+    commits, errors = validate_partitions(context, topics)
     if commits:
         errors.update(await _commit(context, request, message, commits))
 
@@ -62,28 +62,6 @@ async def handle(context: BrokerContext, request: Request, message: Message) -> 
             for name, topic in topics
         ]
     }
-
-
-def _validate_partitions(
-    context: BrokerContext, topics: Sequence[tuple[str | None, Message]]
-) -> tuple[Commits, dict[TopicPartition, ErrorCode]]:
-    """Return the offsets of partitions that exist, and the errors of the others."""
-    wall_ms = context.clock.wall_ms()
-    image = context.image()
-    commits: Commits = {}
-    errors: dict[TopicPartition, ErrorCode] = {}
-    for name, topic in topics:
-        if name is None:
-            continue
-        for part in topic.partitions:
-            key = TopicPartition(name, part.partition_index)
-            if image.partition(key) is None:
-                errors[key] = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-                continue
-            leader_epoch = getattr(part, "committed_leader_epoch", NO_EPOCH)
-            metadata, topic_id = part.committed_metadata or "", getattr(topic, "topic_id", None)
-            commits[key] = CommitOffset(part.committed_offset, leader_epoch, metadata, wall_ms, topic_id=topic_id)
-    return commits, errors
 
 
 async def _commit(
