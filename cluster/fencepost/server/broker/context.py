@@ -24,6 +24,7 @@ from fencepost.base.trace.programs import TRACE_RECORDS
 from fencepost.server.broker.capacity.broker_capacity import BrokerCapacity
 from fencepost.server.broker.client_trace import RequestStatistics, TracedTopicNames
 from fencepost.server.broker.fetching.sessions import FetchSessions
+from fencepost.server.broker.forwarding.topic_creation import ControllerPort
 from fencepost.server.broker.group_coordinator import GroupCoordinator
 from fencepost.server.broker.requests.deadlines import Deadlines
 from fencepost.server.broker.requests.quotas import ClientQuotas
@@ -64,13 +65,6 @@ class BrokerRuntime(Protocol):
         self, protocol_factory: Callable[[], asyncio.BaseProtocol], host: str, port: int, tls: TlsSettings | None
     ) -> ListeningPort:
         """Listen for Kafka clients. Raises OSError when the address is in use."""
-
-
-class ControllerPort(Protocol):
-    """Sends RPCs to the active controller."""
-
-    async def call(self, method: str, request: Any, *, timeout_ms: int) -> Any:
-        """Return the active controller's response. Raises KafkaError, with REQUEST_TIMED_OUT on timeout."""
 
 
 @dataclass(slots=True)

@@ -20,8 +20,11 @@ _NAMES_LOGGED = 10
 """How many topic names one log line lists."""
 
 
-class _Controller(Protocol):
-    async def call(self, method: str, request: Any, *, timeout_ms: int) -> Any: ...
+class ControllerPort(Protocol):
+    """Sends RPCs to the active controller."""
+
+    async def call(self, method: str, request: Any, *, timeout_ms: int) -> Any:
+        """Return the active controller's response. Raises KafkaError, with REQUEST_TIMED_OUT on timeout."""
 
 
 class TopicHost(Protocol):
@@ -33,7 +36,7 @@ class TopicHost(Protocol):
     @property
     def image(self) -> Callable[[], MetadataImage]: ...
     @property
-    def controller(self) -> _Controller: ...
+    def controller(self) -> ControllerPort: ...
 
     async def when_image(self, predicate: Callable[[MetadataImage], bool], timeout_ms: int) -> bool:
         """Wait until the applied metadata satisfies the predicate. Return false on timeout."""
