@@ -138,7 +138,7 @@ class BrokerContext:
     _login_secret: bytes = field(default=b"", init=False, repr=False)
     _token_rules: TokenRules | None = field(default=None, init=False, repr=False)
     _image_waits: list[_ImageWait] = field(default_factory=list, init=False)
-    _tasks: dict[asyncio.Task[None], None] = field(default_factory=dict, init=False)
+    _tasks: dict[asyncio.Task[object], None] = field(default_factory=dict, init=False)
 
     def __post_init__(self) -> None:
         self.clock, self.rng, self.tracer = self.runtime.clock, self.runtime.rng, self.runtime.tracer
@@ -243,7 +243,7 @@ class BrokerContext:
         with suppress(DiskError):  # the partition goes offline, which fails the requests that wait for the commit
             await self.flush(partition)
 
-    def spawn(self, work: Coroutine[Any, Any, None]) -> None:
+    def spawn(self, work: Coroutine[Any, Any, object]) -> None:
         """Run a background task, which is cancelled when the listener stops."""
         task = asyncio.get_running_loop().create_task(work)
         self._tasks[task] = None
@@ -256,7 +256,7 @@ class BrokerContext:
         self.deadlines.close()
         self.statistics.flush()
 
-    def _on_task_done(self, task: asyncio.Task[None]) -> None:
+    def _on_task_done(self, task: asyncio.Task[object]) -> None:
         self._tasks.pop(task, None)
         error = None if task.cancelled() else task.exception()
         if error is not None:

@@ -228,8 +228,4 @@ def _begin_creation(context: BrokerContext, names: Sequence[str]) -> None:
         else:
             topics.append(internal.creation(context.configs, context.image()))
     if topics:
-        context.spawn(_create(context, topics))
-
-
-async def _create(context: BrokerContext, topics: Sequence[controller_pb2.NewTopic]) -> None:
-    await create_topics(context, topics)
+        context.spawn(create_topics(context, topics))

@@ -74,7 +74,7 @@ class ShardHost(Protocol):
     def flush_soon(self, partition: Partition) -> None:
         """Flush in the background if the topic's flush policy requires it. Records are committed only after that."""
 
-    def spawn(self, work: Coroutine[Any, Any, None]) -> None:
+    def spawn(self, work: Coroutine[Any, Any, object]) -> None:
         """Run a background task."""
 
 

@@ -41,7 +41,7 @@ class TopicHost(Protocol):
     async def when_image(self, predicate: Callable[[MetadataImage], bool], timeout_ms: int) -> bool:
         """Wait until the applied metadata satisfies the predicate. Return false on timeout."""
 
-    def spawn(self, work: Coroutine[Any, Any, None]) -> None:
+    def spawn(self, work: Coroutine[Any, Any, object]) -> None:
         """Run a background task."""
 
 

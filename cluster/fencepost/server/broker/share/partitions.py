@@ -325,12 +325,9 @@ class HostedSharePartition:
         if not self.is_current or self._share is None:
             return
         if self._share.time_passed(self._context.clock.monotonic_ms()):
-            self._context.spawn(self._save_expired(self._share, self._share.begin_write()))
+            self._context.spawn(self._save(self._share, self._share.begin_write()))
             self._wake()  # unlike a release, a timeout takes effect before it is persisted
         self._arm()
-
-    async def _save_expired(self, share: SharePartition, write: StateWrite) -> None:
-        await self._save(share, write)
 
 
 def share_limits(context: ShareHost, group_id: str) -> ShareLimits:
