@@ -9,7 +9,6 @@ has them, the controller updates its image and responds, and each broker receive
 
 from fencepost.server.controller.acl_changes import create_acls, delete_acls
 from fencepost.server.controller.brokers import (
-    CONTROL_STATES,
     BrokerControlState,
     fence_broker,
     heartbeat,
@@ -31,7 +30,6 @@ from fencepost.server.controller.sessions import BrokerSessions
 from fencepost.server.controller.topics import create_partitions, create_topics, delete_topics
 
 __all__ = [
-    "CONTROL_STATES",
     "BrokerControlState",
     "BrokerSessions",
     "ControllerResult",

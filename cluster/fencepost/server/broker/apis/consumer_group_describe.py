@@ -59,16 +59,7 @@ def group_fields(group: DescribedConsumerGroup, members: Sequence[Fields]) -> Fi
 
 def group_error(group_id: str, error: ErrorCode, message: str | None) -> Fields:
     """Return the entry for a group that cannot be described."""
-    return {
-        "error_code": error,
-        "error_message": message,
-        "group_id": group_id,
-        "group_state": "",
-        "group_epoch": 0,
-        "assignment_epoch": 0,
-        "assignor_name": "",
-        "members": (),
-    }
+    return {"error_code": error, "error_message": message, "group_id": group_id}
 
 
 def _member(member: DescribedConsumer, image: MetadataImage) -> Fields:

@@ -14,13 +14,12 @@ Errors:
 
 from __future__ import annotations
 
-from base64 import urlsafe_b64encode
 from datetime import timedelta
 from typing import Any
 from uuid import UUID
 
 from fencepost.base.errors import ErrorCode, KafkaError
-from fencepost.base.ids import TopicId
+from fencepost.base.ids import TopicId, id_text
 from fencepost.base.security.acls import Operation, Resource
 from fencepost.base.trace.groups import ConsumerAssigned
 from fencepost.protocol.wire import Fields, Message
@@ -89,7 +88,7 @@ def _heartbeat_of(context: BrokerContext, request: Request, message: Message) ->
 
 def new_member_id(context: BrokerContext) -> str:
     """Generate a member ID: a UUID in Kafka's base64 format."""
-    return urlsafe_b64encode(UUID(int=context.runtime.rng.getrandbits(128), version=4).bytes).decode().rstrip("=")
+    return id_text(UUID(int=context.runtime.rng.getrandbits(128), version=4))
 
 
 def _timeout_ms(timeout: timedelta) -> int:
