@@ -21,9 +21,8 @@ import pytest
 import stored_responses
 from conversation import CONVERSATIONS, Conversation, Probe, Step
 from normal_form import ABSENT, Difference, NormalForm, differences
+from tests.parity.kafka_differences import kafka_differences
 from two_clusters import RunningCluster
-
-from fencepost.server.broker.kafka_differences import kafka_differences
 
 for _cases in sorted(Path(__file__).parent.glob("cases_*.py")):
     importlib.import_module(_cases.stem)

@@ -6,6 +6,7 @@ Each expectation follows from Kafka's source; the test's docstring or name gives
 from __future__ import annotations
 
 import pytest
+from tests.parity.kafka_differences import kafka_differences
 
 from fencepost.analysis.report import RunResult, terminal_text
 from fencepost.base.trace.events import (
@@ -16,7 +17,6 @@ from fencepost.base.trace.events import (
 )
 from fencepost.scenario import make_plan, read_document, run_in
 from fencepost.scenario.run.checks.kafka_notes import DETECTORS, kafka_notes
-from fencepost.server.broker.kafka_differences import kafka_differences
 
 ORDERS = "{replicas: [[b1, b2, b3]], config: {min.insync.replicas: 2}}"
 SHORT_SESSIONS = "broker.session.timeout.ms: 3000, broker.heartbeat.interval.ms: 500"

@@ -6,6 +6,8 @@ import ast
 from itertools import pairwise
 from pathlib import Path
 
+from tests.parity.kafka_differences import kafka_differences
+
 from fencepost.base import limits
 from fencepost.base.config.configs import (
     CLIENT_METRICS_DEFINITIONS,
@@ -17,7 +19,6 @@ from fencepost.base.config.configs import (
 )
 from fencepost.base.config.types import Basis, ConfigDefinition
 from fencepost.server.broker import APIS
-from fencepost.server.broker.kafka_differences import kafka_differences
 
 PAGE = Path(__file__).resolve().parents[2] / "docs/reference/kafka.md"
 

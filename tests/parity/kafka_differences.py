@@ -11,6 +11,8 @@ from typing import Any
 import yaml
 from msgspec import Struct
 
+_FILE = Path(__file__).resolve().parents[2] / "cluster/fencepost/server/broker/kafka_differences.yaml"
+
 
 class ObservedDifference(Struct, frozen=True):
     """A pattern for a response field that differs. `*` matches any text (the default), and `?` any character."""
@@ -42,7 +44,7 @@ class KafkaDifference(Struct, frozen=True):
 @cache
 def kafka_differences() -> Sequence[KafkaDifference]:
     """Return the differences in file order."""
-    entries: list[Mapping[str, Any]] = yaml.safe_load(Path(__file__).with_name("kafka_differences.yaml").read_text())
+    entries: list[Mapping[str, Any]] = yaml.safe_load(_FILE.read_text())
     return tuple(
         KafkaDifference(
             entry["kafka"],
