@@ -5,7 +5,7 @@ and the others OPERATION_NOT_ATTEMPTED. While the previous transaction's markers
 CONCURRENT_TRANSACTIONS, which producers retry.
 
 Kafka's brokers send versions 4 and later, which batch transactions and may only verify (KIP-890). A partition that is
-not in the transaction then gets TRANSACTION_ABORTABLE. Brokers here verify over gRPC (`transaction_membership`), but
+not in the transaction then gets TRANSACTION_ABORTABLE. Brokers here verify over gRPC (`transactions.membership`), but
 any client may send these versions.
 
 A fenced producer gets PRODUCER_FENCED, or INVALID_PRODUCER_EPOCH before version 2.

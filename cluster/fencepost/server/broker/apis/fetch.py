@@ -9,7 +9,7 @@ Behavior:
   must discard. The first batch is whole even if it exceeds them, so that a consumer always makes progress (KIP-74).
 - A consumer reads up to the high watermark (read_uncommitted) or the last stable offset (read_committed). The latter
   also gets the aborted transactions, and filters out their records itself (KIP-98).
-- In a session (KIP-227, version 7), the response lists only partitions that changed. See `fetch_sessions`.
+- In a session (KIP-227, version 7), the response lists only partitions that changed. See `fetching.sessions`.
 - The leader may redirect a consumer with a rack ID (version 11) to a follower in that rack. A follower serves up to its
   own high watermark. See `replica_selector` (KIP-392).
 - From version 11 on, a follower serves any consumer. One that sends no leader epoch does not notice a leader change.

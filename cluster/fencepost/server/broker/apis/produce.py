@@ -14,7 +14,7 @@ Behavior:
   and invalid records are identified from version 8 on (KIP-467).
 - Each partition takes one batch in message format v2. Before version 7, zstd gets UNSUPPORTED_COMPRESSION_TYPE.
 - Before version 3, it takes a message set, which is converted to a batch first. The trace shows only that batch.
-- Transactional batches wait until the coordinator has verified the transaction (`transactional_produce`). Without a
+- Transactional batches wait until the coordinator has verified the transaction (`transactions.produce`). Without a
   transactional ID, the whole request gets TRANSACTIONAL_ID_AUTHORIZATION_FAILED.
 
 Records are views of the receive buffer, and the append assigns offsets in place. Validating many records is

@@ -64,7 +64,7 @@ class PrincipalMapping:
             position = match.end()
 
     def name_of(self, distinguished: str) -> str:
-        """Apply the first rule that matches. Raises AuthenticationFailed if none does."""
+        """Apply the first rule that matches. Raises AuthenticationError if none does."""
         for rule in self._rules or [None]:
             if rule is None:
                 return distinguished

@@ -1,7 +1,7 @@
 """Persists the highest metadata log position that a broker has applied.
 
 Controllers that lost their metadata, or restored an old copy, know fewer topics than the brokers have on disk. The
-checkpoint lets `metadata_follower` detect such a controller.
+checkpoint lets `MetadataFollower` detect such a controller.
 
 It is written before a log directory is created, every few seconds, and at shutdown. No log on this disk was therefore
 created by metadata newer than the checkpoint.

@@ -1,7 +1,7 @@
 """Follows the metadata log from the active controller and maintains the broker's in-memory image.
 
 A restarted broker fetches the whole log again. It rejects a controller that is behind or diverges from its
-`metadata_checkpoint`. Listeners can delay a new image, so that the broker never exposes a topic before it can serve it.
+`MetadataCheckpoint`. Listeners can delay a new image, so that the broker never exposes a topic before it can serve it.
 """
 
 from __future__ import annotations
