@@ -80,7 +80,9 @@ def evaluated(check: str, history: Sequence[Traced], *, end: float = 20, read_ba
     one = planned(check)
     view = ClusterState({"b1": 1, "b2": 2, "b3": 3, "c1": 101}, ["b1", "b2", "b3"], ["c1"], ["p1"])
     watches = [watch_for(one)] if one.expression is not None else []
-    observer = Observer(InvariantSet([], Setting(), view), watches, Scope(view, {"victim": ("b1",)}))
+    observer = Observer(InvariantSet([], Setting(), view), Scope(view, {"victim": ("b1",)}))
+    for watch in watches:
+        observer.watch(watch)
     events = [*history, seconds(0, PhaseBegan("faults")), seconds(end, PhaseBegan("heal"))]
     sampled_us = 0
     for traced in sorted(events, key=lambda traced: traced.time_us):
@@ -173,7 +175,7 @@ def test_failed_condition_reports_observed_values(check: str, detail: str) -> No
 def test_always_starts_once_its_variables_are_bound() -> None:
     watch = Watch(planned("always: leader(orders-0) == $victim"))
     observer = Observer(
-        InvariantSet([], Setting(), ClusterState({"b1": 1}, ["b1"], [])), [], Scope(ClusterState({}, [], []), {})
+        InvariantSet([], Setting(), ClusterState({"b1": 1}, ["b1"], [])), Scope(ClusterState({}, [], []), {})
     )
     watch.evaluate(observer.scope, observer.moments)
     assert watch.evaluations == 0
@@ -233,7 +235,7 @@ def test_rate_is_sampled_between_events() -> None:
 
 
 def of_invariant(check: str, invariant: Invariant, *, read_back: bool) -> str:
-    moments = Observer(InvariantSet([], Setting()), [], Scope(ClusterState({}, [], []), {})).moments
+    moments = Observer(InvariantSet([], Setting()), Scope(ClusterState({}, [], []), {})).moments
     for traced in (FIRED, ENDED):
         dispatch(moments.handlers, traced)
     trace = [seconds(0, PartitionRoleChanged("orders", 0, "leader", 0, 0, 0), "b1"), *acks(0, 1)]
@@ -271,7 +273,7 @@ def test_violations_outside_scope_do_not_hide_those_inside() -> None:
 def test_violation_reports_its_time_and_location() -> None:
     invariant = INVARIANTS["no-lost-acks"]()
     invariant.violated(Violation(3_500_000, "lost", TopicPartition("orders", 0), 7, "p1-000007"))
-    moments = Observer(InvariantSet([], Setting()), [], Scope(ClusterState({}, [], []), {})).moments
+    moments = Observer(InvariantSet([], Setting()), Scope(ClusterState({}, [], []), {})).moments
     result = CheckEvaluator(moments, 1_000_000, 10_000_000, Evidence(0, read_back=True)).of_invariant(
         planned("finally: no-lost-acks"), invariant
     )

@@ -62,7 +62,7 @@ def play(steps: str, script: Script, *, heal: bool = False, seed: int = 1) -> Pl
         target = ScriptedTarget(plan.cluster, lambda: simulation.now_us() - began_us)
         bindings: dict[str, tuple[str, ...]] = {}
         view = ClusterState(plan.cluster.node_ids, ["b1", "b2", "b3"], ["c1"], ["p1"])
-        observer = Observer(InvariantSet([], Setting(), view), [], Scope(view, bindings))
+        observer = Observer(InvariantSet([], Setting(), view), Scope(view, bindings))
         target.subscribe(observer.on_event)
         target.elect(1, 0, [1, 2, 3])
         target.emit(LAB, PhaseBegan("faults"))
