@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any
 
 from fencepost.base.config.configs import DEFINITIONS, TOPIC_DEFINITIONS, Configs
@@ -14,10 +15,10 @@ from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.language.planning.plan import Plan
 
 
-def stated_value(document: Document, path: str, default: Any = None) -> Any:
+def stated_value(document: Document, path: Sequence[str], default: Any = None) -> Any:
     """Return what a scenario states at a whole path. Steps and checks go by their IDs."""
     value: Any = document
-    for part in path.split("/"):
+    for part in path:
         if isinstance(value, list):
             value = {item.get("id"): item for item in value if isinstance(item, dict)}
         if not isinstance(value, dict) or part not in value:

@@ -185,7 +185,8 @@ def plan_sweep(
         _check_paths(paths, list(_overridden_paths(document, variant, overrides)))
         range_paths = tuple(chain.from_iterable(compress(path_lists, is_ranged)))
         own_value = _own_value(plan, range_paths) if range_paths else ""
-        is_default = bool(own_value) and all(stated_value(plan.document, path) is None for path in range_paths)
+        is_stated = any(stated_value(plan.document, path.split("/")) is not None for path in range_paths)
+        is_default = bool(own_value) and not is_stated
         for values, labels in zip(_value_lists(variations), _value_lists(labelled), strict=True):
             assignments = [f"{path}={value}" for own, value in zip(path_lists, values, strict=True) for path in own]
             combination = Combination(variant, labels, (*overrides, *assignments), (), (), range_paths, own_value)
@@ -257,7 +258,7 @@ def _labelled(variation: Variation) -> Variation:
 def _own_value(plan: Plan, paths: Sequence[str]) -> str:
     """Return the distinct values that a scenario has for some settings, stated or by default."""
     defaults = known_values(plan)
-    values = [stated_value(plan.document, path, defaults.get(path)) for path in paths]
+    values = [stated_value(plan.document, path.split("/"), defaults.get(path)) for path in paths]
     return " and ".join(dict.fromkeys(value_text(value) for value in values if value is not None))
 
 

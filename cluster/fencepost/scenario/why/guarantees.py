@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterator, Mapping
 from math import inf
 from typing import NamedTuple
 
+from fencepost.analysis.cluster.setting import ACKS
 from fencepost.base.config.configs import SAFEGUARDS, TOPIC_DEFINITIONS, Configs
 from fencepost.base.config.presets import REPLICATION_FACTORS
 from fencepost.scenario.language.keys.clients import Client
@@ -62,7 +63,6 @@ _BROKER_RULES: _Rules = {
     "producer.id.expiration.ms": (_is_lower, Weakening("a late retry can be stored twice", is_given_up=False)),
     SAFEGUARDS: (_gains("false"), Weakening("a damaged or replaced disk can lose records, as in Kafka")),
 }
-_ACKS = ("0", "1", "all")
 _RETRY_LIMITS = ("retries", "delivery.timeout.ms", "max.block.ms")
 
 
@@ -89,7 +89,7 @@ def delays_discovery(before: Plan, after: Plan) -> bool:
 
 
 def _of_producer(before: Client, after: Client) -> Iterator[Weakening]:
-    if _ACKS.index(str(after.acks)) < _ACKS.index(str(before.acks)):
+    if ACKS.index(str(after.acks)) < ACKS.index(str(before.acks)):
         yield Weakening("the crash of a leader can lose acknowledged records")
     if before.is_idempotent and not after.is_idempotent:
         yield Weakening("a retry can store a record twice")

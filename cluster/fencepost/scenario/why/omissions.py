@@ -13,17 +13,13 @@ from typing import Any
 from fencepost.base.plain_text import shown
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.planning.plan import HealAction, Plan, PlannedStep, StepTime
+from fencepost.scenario.language.planning.planner import PARTITION_COUNTS
 from fencepost.scenario.why.changes import Change, Origin, Path, names_text, patch_of
 
 _TRIGGER_KEYS = ("id", "at", "after", "every", "when", "timeout")
 _HARDWARE_SECTIONS = ("storage", "restarts", "capacity", "network")
 _CLUSTER_SECTIONS = ("features", "legacy", *_HARDWARE_SECTIONS)
 _CLUSTER_KEYS = ("profile", "version", "combined")
-_COORDINATOR_PARTITIONS = (
-    "offsets.topic.num.partitions",
-    "transaction.state.log.num.partitions",
-    "share.coordinator.state.topic.num.partitions",
-)
 _WORKLOAD_KEYS = ("work", "lifetime", "size", "timestamp", "poison", "abort-every", "release", "reject", "rack")
 _CLIENT_KEYS = ("acks", "commit", "on-revoke", "on-poison", "partitioner", "library", *_WORKLOAD_KEYS)
 """The settings of a workload. Its other keys say what it is, and have no neutral default."""
@@ -174,7 +170,7 @@ def _origin(path: Path) -> Origin:
     match path:
         case ("cluster", "restarts", "grace") | ("cluster", "network", "stable-bootstrap"):
             return "stated"
-        case ("cluster", "config", config) if config in _COORDINATOR_PARTITIONS:
+        case ("cluster", "config", config) if config in PARTITION_COUNTS.values():
             return "placement"
         case ("cluster", section, _) if section in _HARDWARE_SECTIONS:
             return "workload"

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from fencepost.base.config.configs import DEFINITIONS, TOPIC_DEFINITIONS, Configs
 from fencepost.base.plain_text import shown
 from fencepost.client.consumer.config import ConsumerConfig
 from fencepost.client.producer.config import ProducerConfig
 from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.language.planning.plan import Plan
+from fencepost.scenario.language.setting_values import stated_value
 from fencepost.scenario.why.changes import Change, Path, paths_of
 
 
@@ -44,12 +43,7 @@ def _common_value(plan: Plan, paths: list[Path]) -> str:
 
 def value_at(plan: Plan, path: Path) -> object:
     """Return the stated value of a setting, or else its default, or None if that is not known."""
-    written: Any = plan.document
-    for key in path:
-        if isinstance(written, list):
-            written = {item["id"]: item for item in written if isinstance(item, dict) and "id" in item}
-        written = written.get(key) if isinstance(written, dict) else None
-    if written is not None:
+    if (written := stated_value(plan.document, path)) is not None:
         return written
     match path:
         case ("cluster", "config", config) if config in DEFINITIONS:

@@ -46,6 +46,12 @@ from fencepost.scenario.language.planning.what_if import OBSERVATIONS, observati
 from fencepost.scenario.language.setting_names import with_setting
 
 _T = TypeVar("_T")
+PARTITION_COUNTS = {
+    "__consumer_offsets": "offsets.topic.num.partitions",
+    "__transaction_state": "transaction.state.log.num.partitions",
+    "__share_group_state": "share.coordinator.state.topic.num.partitions",
+}
+"""The config with the partition count of each internal topic."""
 
 
 def make_plan(document: Document, variant: str | None = None, overrides: tuple[str, ...] = ()) -> Plan:
@@ -105,13 +111,8 @@ def _guided_variant_problems(plan: Plan) -> list[str]:
 
 def internal_topics(scenario: Scenario) -> dict[str, int]:
     """Return the partition counts of the coordinators' internal topics, which selectors may name."""
-    counts = {
-        "__consumer_offsets": "offsets.topic.num.partitions",
-        "__transaction_state": "transaction.state.log.num.partitions",
-        "__share_group_state": "share.coordinator.state.topic.num.partitions",
-    }
     configs = scenario.cluster.config
-    return {name: int(configs.get(config, DEFINITIONS[config].default)) for name, config in counts.items()}
+    return {name: int(configs.get(config, DEFINITIONS[config].default)) for name, config in PARTITION_COUNTS.items()}
 
 
 def cluster_spec(scenario: Scenario) -> ClusterSpec:
