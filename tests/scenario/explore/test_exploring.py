@@ -47,7 +47,7 @@ def test_scenario_too_short_or_without_topics_is_rejected() -> None:
 
 def test_each_seed_uses_a_subset_of_fault_kinds() -> None:
     plan = make_plan(DOCUMENT)
-    known = [ScheduleGenerator(plan, Random(seed), 40, 0).kinds for seed in range(100)]
+    known = [tuple(ScheduleGenerator(plan, Random(seed), 40, 0).kinds) for seed in range(100)]
     assert sum(len(kinds) for kinds in known) / len(known) < 10
     assert len(set(known)) > 90, "almost every seed should use a different subset"
 

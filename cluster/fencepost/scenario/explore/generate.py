@@ -95,12 +95,8 @@ class ScheduleGenerator(FaultGenerator):
         if losses_max and losses_available and rng.random() < WITH_LOSSES:
             self._losses = LossBudget(rng.choice(losses_available), losses_max)
         allowed = filter(self._losses.allows, available)
-        self._kinds = [kind for kind in allowed if rng.random() < KIND_IN_PLAY] or ["pause"]
-
-    @property
-    def kinds(self) -> tuple[str, ...]:
+        self.kinds = [kind for kind in allowed if rng.random() < KIND_IN_PLAY] or ["pause"]
         """The kinds of independent faults that this run uses."""
-        return tuple(self._kinds)
 
     def steps(self, *, survives_blackout: bool = False, blackhole_rng: Random | None = None) -> list[Document]:
         """Return the steps, in order of time. `blackhole_rng` may add a blackhole, which changes no other step."""
@@ -116,7 +112,7 @@ class ScheduleGenerator(FaultGenerator):
             self._has_elections = chains.has_elections
             count = rng.randint(0, FAULTS_MIN)  # more would leave no working cluster for the chains
         for _ in range(count):
-            self._kind = rng.choice(self._kinds)
+            self._kind = rng.choice(self.kinds)
             lasts_ms = 0 if self._kind in _WITHOUT_DURATION else self._lasts_ms()
             steps.at(self._time_ms(), self._draw[self._kind](), lasts_ms)
         if self._log_dirs.has_several:

@@ -68,7 +68,7 @@ class Candidates:
             options = tuple((f"{name}={value}",) for value in variation.values)
             for option in options:
                 self._plans_with(option)
-            choice = Choice(name, options, own, is_stated=True)
+            choice = Choice(name, options, own)
             return [Move(choice, Decimal(index)) for index, value in enumerate(variation.values) if value != own]
         span = _accepted(parse_range(name, variation.values[0]).for_setting(own), plan, path[-1])
         if span.low > span.high:

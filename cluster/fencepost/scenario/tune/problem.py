@@ -77,8 +77,9 @@ class Problem:
 
     def dodges_fault(self, move: Move, before: Trial, after: Trial) -> bool:
         """Whether a remedy took the role that a step had hit away from the step's target."""
-        adds_members = isinstance(move.setting, Number) and move.setting.key == "instances"
-        moves_roles = move.rank == STRUCTURAL or (adds_members and not move.setting.is_stated)
+        setting = move.setting
+        suggests_members = isinstance(setting, Number) and setting.key == "instances" and not setting.is_stated
+        moves_roles = move.rank == STRUCTURAL or suggests_members
         return moves_roles and bool(missed_aims(before.aims, after.firings))
 
     def solve(self, pool: Pool) -> Iterator[tuple[Step, Trials]]:

@@ -56,7 +56,6 @@ class Choice:
     options: tuple[Assignments, ...] = field(compare=False)
     own: str = field(default="", compare=False)
     trade_off: str = field(default="", compare=False)
-    is_stated: bool = field(default=False, compare=False)
 
     def assignments(self, value: Decimal) -> Iterator[str]:
         """Yield the option whose index is the value."""

@@ -139,7 +139,8 @@ class RunFolder:
     def _write(self, place: Path, plan: Plan, done: Run, messages: Iterable[Traced], replay: Replay | None) -> None:
         result = done.result
         resolved = resolved_document(plan, result.seed)
-        (place / "scenario.yaml").write_text(_yaml(with_copied_files(resolved, plan, place)), encoding="utf-8")
+        text = yaml.safe_dump(with_copied_files(resolved, plan, place), sort_keys=False, allow_unicode=True, width=120)
+        (place / "scenario.yaml").write_text(text, encoding="utf-8")
         (place / "result.json").write_text(json.dumps(result.to_json(), indent=2) + "\n", encoding="utf-8")
         save_summary(place, summary=run_summary(result))
         compress = self._may_compress and len(done.trace) > PLAIN_EVENTS_MAX
@@ -214,8 +215,3 @@ def _saved_trace(plan: Plan, trace: Iterable[Traced]) -> Iterable[Traced]:
         else traced
         for traced in trace
     )
-
-
-def _yaml(document: Document) -> str:
-    text: str = yaml.safe_dump(document, sort_keys=False, allow_unicode=True, width=120)
-    return text
