@@ -133,6 +133,14 @@ def test_steps_are_accepted_one_per_line_without_a_dash():
     assert with_parts(document, exercise, {"steps": text}) == solved(document, exercise)
 
 
+def test_step_that_is_inserted_before_numbered_steps_gets_a_free_id():
+    document, exercise = exercise_of(2)
+    example = step_syntax(exercise)[1]
+    earlier = editable_parts(with_parts(document, exercise, {"steps": example}), ["steps"])["steps"]
+    answer = with_parts(document, exercise, {"steps": f"{example}\n{earlier}"})
+    assert [step["id"] for step in answer["steps"]] == ["step-1b", "step-1"]
+
+
 @pytest.mark.thorough
 def test_an_answer_copied_from_an_earlier_release_is_graded_by_the_current_checks():
     document, exercise = exercise_of(7)

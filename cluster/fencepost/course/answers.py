@@ -15,6 +15,7 @@ from typing import Any
 import yaml
 
 from fencepost.scenario.errors import ScenarioError
+from fencepost.scenario.language.default_ids import with_default_ids
 from fencepost.scenario.language.document import Document, read_value
 from fencepost.scenario.language.keys.lesson import Exercise
 from fencepost.scenario.language.keys.scenario import check_schema
@@ -144,7 +145,7 @@ def _normalized(answer: Document, paths: Sequence[str]) -> Document:
             if "acks" in value and f"{parent}/acks" in paths:
                 _put(answer, f"{parent}/acks", value.pop("acks"))
         elif path == "steps":
-            value = _with_ids([value] if isinstance(value, dict) else value)
+            value = with_default_ids({"steps": [value] if isinstance(value, dict) else value})["steps"]
         elif isinstance(value, str):
             match = _ASSIGNMENT.fullmatch(value)
             value = read_value(match[2]) if match and match[1] == name else value
@@ -172,12 +173,6 @@ def _settings(path: str, value: Any) -> dict[str, Any]:
                 raise ScenarioError([f"{path}: {text!r} is not a setting; write name=value"])
             settings[match[1]] = read_value(match[2])
     return settings
-
-
-def _with_ids(steps: Any) -> Any:
-    if not isinstance(steps, list):
-        return steps
-    return [{"id": f"step-{n}", **step} if isinstance(step, dict) else step for n, step in enumerate(steps, 1)]
 
 
 def _fixed(path: str, exercise: Exercise) -> str:
