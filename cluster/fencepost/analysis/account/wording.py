@@ -7,11 +7,11 @@ from collections.abc import Iterable, Sequence
 from fencepost.analysis.account.harm import Harm
 from fencepost.analysis.account.link import UNEXPLAINED, Config, Move
 from fencepost.analysis.account.reason import Reason
-from fencepost.analysis.cluster.wording import listed
+from fencepost.analysis.moments.change import some_of
 from fencepost.analysis.outages.outage import duration_text
 from fencepost.base.plain_text import shown
 
-_NAMES_MAX = 4
+_CLAUSES_MAX = 4
 
 PROCESS_STATES = {
     "killed": "{parties}{as_leader} {is} killed{by_action}",
@@ -156,10 +156,10 @@ _PARTS = {
 def sentence(reason: Reason, times: int = 1) -> str:
     """Describe an event or a part that occurred a number of times."""
     template = _EVENTS.get(reason.kind) or _PARTS[reason.kind]
-    partitions = _some_of(reason.partitions, "partitions")
+    partitions = some_of(map(shown, reason.partitions), "partitions")
     words = {
         "subject": shown(reason.subject),
-        "parties": _some_of(reason.parties, "others"),
+        "parties": some_of(map(shown, reason.parties)),
         "any_party": " or ".join(map(shown, reason.parties)),
         "is": "is" if len(reason.parties) == 1 else "are",
         "partitions": partitions,
@@ -205,25 +205,18 @@ def wait_title(harm: Harm, wait_s: float) -> str:
     return f"Why {shown(harm.client)} waited for {length}"
 
 
-def _some_of(names: Sequence[str], plural: str) -> str:
-    texts = list(map(shown, names))
-    if len(texts) > _NAMES_MAX:
-        texts[_NAMES_MAX - 1 :] = [f"{len(texts) - _NAMES_MAX + 1} more {plural}".removesuffix(" others")]
-    return listed(texts)
-
-
 def _moves_text(moves: Iterable[Move]) -> str:
     by_owners: dict[tuple[str, str], list[str]] = {}
     for move in moves:
         by_owners.setdefault((move.taken_by, move.lost_by), []).append(move.partition)
     clauses = []
     for (taker, loser), names in by_owners.items():
-        partitions = _some_of(names, "partitions")
+        partitions = some_of(map(shown, names), "partitions")
         if loser == taker:
             clauses.append(f"{shown(taker)} gets {partitions} back")
         else:
             clauses.append(f"{shown(taker)} takes {partitions}" + (f" from {shown(loser)}" if loser else ""))
-    if len(clauses) > _NAMES_MAX:
-        moved = sum(map(len, list(by_owners.values())[_NAMES_MAX - 1 :]))
-        clauses[_NAMES_MAX - 1 :] = [f"{moved} more partitions move"]
+    if len(clauses) > _CLAUSES_MAX:
+        moved = sum(map(len, list(by_owners.values())[_CLAUSES_MAX - 1 :]))
+        clauses[_CLAUSES_MAX - 1 :] = [f"{moved} more partitions move"]
     return ", and ".join(filter(None, (", ".join(clauses[:-1]), *clauses[-1:])))

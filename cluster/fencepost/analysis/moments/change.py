@@ -77,6 +77,14 @@ def partitions_text(names: Sequence[str]) -> str:
     return listed(names) if len(names) <= _PARTITIONS_MAX else count(len(names), "partition")
 
 
+def some_of(names: Iterable[str], plural: str = "") -> str:
+    """List a few names, and count the rest, as in `a, b, c and 2 more partitions`."""
+    texts = list(names)
+    if len(texts) > _NAMES_MAX:
+        texts[_NAMES_MAX - 1 :] = [f"{len(texts) - _NAMES_MAX + 1} more {plural}".rstrip()]
+    return listed(texts)
+
+
 def _sentence(changes: Sequence[Change]) -> str:
     first = changes[0]
     partitions = sorted({change.partition for change in changes})
@@ -86,9 +94,7 @@ def _sentence(changes: Sequence[Change]) -> str:
     elif first.partition:
         names.sort()
     template = first.wording.plural if len(names or partitions) > 1 else first.wording.singular
-    if len(names) > _NAMES_MAX:
-        names[_NAMES_MAX - 1 :] = [f"{len(names) - _NAMES_MAX + 1} more"]
-    who = f"{names[0]}, {first.title}," if len(names) == 1 and first.title else listed(names)
+    who = f"{names[0]}, {first.title}," if len(names) == 1 and first.title else some_of(names)
     text = (template or first.wording.singular).format(who=who, partitions=partitions_text(partitions))
     has_one_outcome = all(change.outcome == first.outcome for change in changes)
     return f"{text} {first.outcome}".rstrip() if has_one_outcome else text

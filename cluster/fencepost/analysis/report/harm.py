@@ -9,6 +9,7 @@ from collections.abc import Iterator, Sequence
 from operator import attrgetter
 
 from fencepost.analysis.cluster.wording import listed
+from fencepost.analysis.moments.change import some_of
 from fencepost.analysis.outages.amount import Amount
 from fencepost.analysis.outages.delay import Delay
 from fencepost.analysis.outages.outage import CLUSTER_HARMS, Outage
@@ -27,7 +28,6 @@ from fencepost.base.plain_text import shown
 
 LOSSES = ("vanished", "unseen")
 
-_NAMES_MAX = 4
 _DOWNTIME = Figure("downtime")
 _CONSEQUENCES = (
     "lost-write",
@@ -228,7 +228,7 @@ def _unresumed(result: RunResult, _figures: Figures) -> Iterator[str]:
     if of_clients:
         yield _unresumed_clients(of_clients, {one.name for one in result.downtimes if one.kind == "partition"})
     elif frozen and result.has_outlasted_timeouts:
-        yield f"Sends of {_some_of(frozen)} were still waiting when the run ended."
+        yield f"Sends of {_names(frozen)} were still waiting when the run ended."
     elif of_cluster:
         yield of_cluster[0].sentence
         if not result.has_outlasted_timeouts:
@@ -267,7 +267,7 @@ def _overtime_span(result: RunResult) -> Iterator[str]:
     ends_s = [outage.end_s for outage in result.outages if not outage.is_internal]
     ends_s += (delay.longest_end_s for delay in result.delays if delay.unusual_s)
     if checks := overtime.loaded_checks:
-        names = f"{noun_for(len(checks), 'check')} {_some_of(set(checks))}"
+        names = f"{noun_for(len(checks), 'check')} {_names(set(checks))}"
         yield f"The load went on, uncounted, until {overtime.load_until_s:,.0f} s for {names}."
     elif max(ends_s, default=0) - overtime.from_s >= NOTABLE_WAIT_S and not _had_backlog(result, overtime):
         effect = "kept the faults" if _has_step_after(result, overtime.from_s) else "extended the run"
@@ -299,15 +299,12 @@ def _unresumed_clients(outages: Sequence[Outage], interrupted_partitions: set[st
     partitions |= awaited & interrupted_partitions  # such as a coordinator's
     missing = awaited - partitions
     if missing and partitions:
-        return f"{start}, and were waiting for {_some_of(missing)} in {_some_of(partitions)}."
-    return f"{start}, and were waiting for {_some_of(missing | partitions)}." if missing or partitions else f"{start}."
+        return f"{start}, and were waiting for {_names(missing)} in {_names(partitions)}."
+    return f"{start}, and were waiting for {_names(missing | partitions)}." if missing or partitions else f"{start}."
 
 
-def _some_of(names: set[str]) -> str:
-    texts = sorted(map(shown, names))
-    if len(texts) > _NAMES_MAX:
-        texts[_NAMES_MAX - 1 :] = [f"{len(texts) - _NAMES_MAX + 1} more"]
-    return listed(texts)
+def _names(names: set[str]) -> str:
+    return some_of(sorted(map(shown, names)))
 
 
 def _longest_waits(result: RunResult, figures: Figures) -> Iterator[str]:
