@@ -14,6 +14,7 @@ from typing import Any
 
 import pytest
 import yaml
+from msgspec.structs import replace
 from scenario_table import row, save_row
 from tests.parity.test_releases import RELEASES
 
@@ -61,7 +62,7 @@ def test_apache_kafka_gives_the_same_verdicts(plan: Plan, distribution: KafkaDis
     kafka = run_in("kafka", plan, plan.scenario.seed, "")
     results = [reproduce(plan, kafka).closest, kafka.result]
     listed = LISTED.get(plan.scenario.name, {}).get(plan.variant or "plain", {})
-    reported = [one.because(listed.get(one.what, "")) for one in differences(results)]
+    reported = [replace(one, reason=one.reason or listed.get(one.what, "")) for one in differences(results)]
     save_row(row(results, reported))
     unexplained = [one.sentence for one in reported if not one.reason]
     assert not unexplained, "\n".join([comparison_text(results), *unexplained])

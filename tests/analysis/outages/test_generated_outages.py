@@ -99,7 +99,7 @@ def delay_disagreements(delay, waits, *, is_exact):
     """Compare the longest delay and each cell of the lane. A record that was never processed can only add to them."""
     lane, longest_s = delay.lane, max(end_s - start_s for start_s, end_s in waits)
     if longest_s > delay.longest_s + TOLERANCE_S or (is_exact and delay.longest_s > longest_s + TOLERANCE_S):
-        yield f"{delay.term} is {delay.longest_s}, but the application measured {longest_s:.3f}"
+        yield f"the delay of {delay.name} is {delay.longest_s}, but the application measured {longest_s:.3f}"
     for index, age_s in enumerate(lane.waited_s):
         low_s, high_s = index * lane.step_s, (index + 1) * lane.step_s
         least_s, most_s = (

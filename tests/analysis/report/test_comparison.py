@@ -14,7 +14,7 @@ ONE_COPY = Anomaly("unseen", 9, True, "", "acks=1: the leader alone had to store
 def result(target, *checks, **figures):
     given = {"lost": 0, "duplicates": 0, "leaderless_s": 9.0, "acked": 500, **figures}
     return RunResult(
-        "crash", None, target, 1, "as-expected", checks, sent=500, failed=0, unknown=0, consumed=500, story="",
+        "crash", None, target, 1, "as-expected", checks, sent=500, failed=0, unknown=0, consumed=500,
         replay="", **given,
     )  # fmt: skip
 

@@ -433,6 +433,5 @@ def crash_result(checks: tuple[CheckResult, ...]) -> RunResult:
         lost=2,
         duplicates=0,
         leaderless_s=9.4,
-        story="story of orders-0@1",
         replay="fencepost run crash.yaml --seed 42",
     )

@@ -157,8 +157,3 @@ class Delay:
     def longest_after_startup(self) -> Amount:
         """The longest wait as a result shows it, which omits a usual start-up."""
         return self.longest if self.after_startup_s is None else Amount(self.after_startup_s, self.is_lower_bound)
-
-    @property
-    def term(self) -> str:
-        """The value with which a condition limits these waits."""
-        return f"delay({'group:' if self.kind == 'group' else ''}{self.name})"

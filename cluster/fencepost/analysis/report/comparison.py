@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from msgspec import Struct
-from msgspec.structs import replace
 
 from fencepost.analysis.outages.outage import CLIENT_KINDS
 from fencepost.analysis.report.figures.definitions import Figure
@@ -32,10 +31,6 @@ class Difference(Struct, frozen=True):
     what: str
     values: tuple[tuple[str, str], ...]
     reason: str
-
-    def because(self, reason: str) -> Difference:
-        """Return the difference with the given reason, unless it already has one."""
-        return self if self.reason or not reason else replace(self, reason=reason)
 
     @property
     def sentence(self) -> str:

@@ -307,8 +307,6 @@ class RunResult:
 
     history: RecordStory | None = None
     """The story of the first record that was lost, duplicated or reordered."""
-    story: str = ""
-    """That story as one line. Only a saved result without `history` has it."""
 
     topics: tuple[TopicResult, ...] = ()
     records: tuple[TopicRecords, ...] = ()

@@ -12,11 +12,10 @@ from fencepost.base.units import US_PER_SECOND
 
 
 class RunClock(Struct, frozen=True):
-    """The trace times, in microseconds, at which a run's faults began, its faults were healed, and it ended."""
+    """The trace times, in microseconds, at which a run's faults began and were healed."""
 
     start_us: int
     heal_us: int
-    end_us: int
 
     @classmethod
     def of(cls, trace: Sequence[Traced]) -> RunClock:
@@ -24,7 +23,7 @@ class RunClock(Struct, frozen=True):
         phases = {began.event.phase: began.time_us for began in select(trace, PhaseBegan)}
         last_us = trace[-1].time_us if trace else 0
         start_us = phases.get("faults", trace[0].time_us if trace else 0)
-        return cls(start_us, phases.get("heal", last_us), phases.get("end", last_us))
+        return cls(start_us, phases.get("heal", last_us))
 
     def seconds(self, time_us: int) -> float:
         """Seconds since the faults began."""

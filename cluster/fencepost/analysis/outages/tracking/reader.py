@@ -57,7 +57,6 @@ class Position(Struct):
     waits: PartitionWaits
     delays: ReadDelays
     owner: str = ""
-    first_assigned_us: int = 0
     stay: Stay = field(default_factory=Stay)
     long_stays: dict[int, Stay] = field(default_factory=dict)
     """By their end: the earlier stays that were long enough for an outage."""
@@ -174,7 +173,6 @@ class Reader:
         position = self.positions[key]
         position.owner, position.stay.owners = member, tuple(dict.fromkeys((*position.stay.owners, member)))
         position.fetched_us, position.examined_us = 0, now_us
-        position.first_assigned_us = position.first_assigned_us or now_us
 
     def fetched(self, key: TopicPartition, offsets: Sequence[int], now_us: int) -> None:
         """Record when a broker first sent the record at the reader's position.

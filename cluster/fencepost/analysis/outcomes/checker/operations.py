@@ -36,8 +36,6 @@ class HistoryError(ValueError):
 
     def __init__(self, line: int, problem: str) -> None:
         super().__init__(f"line {line}: {problem}")
-        self.line = line
-        self.problem = problem
 
 
 class HistoryOperation(msgspec.Struct, gc=False):
