@@ -79,11 +79,6 @@ def test_ticks_name_both_ends_of_the_compressed_part():
     assert ticks[-3:] == [(51, "8 s"), (67, "10 s"), (100, "910 s")]
 
 
-def test_common_axis_compresses_no_duration():
-    assert TimeAxis.of(with_overtime(130.0), without_overtime(30.0)) == TimeAxis(130.0, 30.0)
-    assert not TimeAxis.of(without_overtime(10.0), without_overtime(130.0)).is_compressed
-
-
 @pytest.mark.thorough
 def test_long_overtime_does_not_widen_the_cells_of_the_duration():
     result = run("""clients: {shop: {produce: orders, rate: 10/s}}

@@ -259,7 +259,7 @@ class ConsumerCauses(ABC):
         """Explain a position change that no broker asked for."""
 
     @abstractmethod
-    def _has_policy(self, cursor: ReadCursor, policy: str) -> bool:
+    def _has_policy(self, cursor: ReadCursor) -> bool:
         """Whether a reset to one end of the log is known to follow from auto.offset.reset."""
 
     def _reset(self, cursor: ReadCursor, change: PositionChange, reason: str = "") -> PermittedAnomaly:
@@ -269,7 +269,7 @@ class ConsumerCauses(ABC):
         """
         reason = reason or _RESET_REASONS.get(change.cause, "the log no longer had the consumer's last record")
         if policy := ENDS.get(change.lookup or 0):  # it looked up the earliest or the latest offset
-            if self._has_policy(cursor, policy):
+            if self._has_policy(cursor):
                 reason += f", so auto.offset.reset={policy} applied"
             else:
                 reason += f", and the consumer went to the {policy} offset"

@@ -200,7 +200,7 @@ class ObservedCauses(ConsumerCauses):
         lookups = [lookup for lookup in self.events.lookups(cursor, change) if lookup.end == end]
         return contract.SEEK.because(*lookups[-1:], self.events.positioned(cursor, change))
 
-    def _has_policy(self, cursor: ReadCursor, policy: str) -> bool:
+    def _has_policy(self, cursor: ReadCursor) -> bool:
         """Only a built-in consumer's policy is known. A user's consumer may have sought to that end instead."""
         return self._reads.is_built_in(cursor)
 

@@ -127,7 +127,7 @@ class RecordedCauses(ConsumerCauses):
             return replace(self._reset(cursor, change), code="no-offset").because(error, positioned)
         return contract.UNEXPLAINED_MOVE.because(positioned)
 
-    def _has_policy(self, cursor: ReadCursor, policy: str) -> bool:
+    def _has_policy(self, cursor: ReadCursor) -> bool:
         """A history shows every seek, so a reset that is not one must follow from auto.offset.reset."""
         return True
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 
 from fencepost.analysis.clients.inconclusive import InconclusiveReason
@@ -129,14 +129,12 @@ class Finding:
 class Findings:
     """All findings and inconclusive reasons, by anomaly. None is dropped, because each needs its own explanation."""
 
-    def __init__(self, findings: Iterable[Finding] = ()) -> None:
+    def __init__(self) -> None:
         self.kept: dict[str, list[Finding]] = {}
         self.counts: dict[str, int] = {}
         self.of_probes: list[Finding] = []
         """These are in neither `kept` nor `counts`."""
         self.inconclusive: dict[str, list[InconclusiveReason]] = {}
-        for finding in findings:
-            self.add(finding)
 
     def add(self, finding: Finding) -> None:
         assert finding.anomaly in ANOMALIES or finding.anomaly in (*UNREADABLE, *SHARE_ANOMALIES), finding.anomaly

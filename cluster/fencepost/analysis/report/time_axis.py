@@ -18,10 +18,10 @@ class TimeAxis(NamedTuple):
     share_min: float = 2 / 3
 
     @classmethod
-    def of(cls, *results: RunResult) -> TimeAxis:
-        """Return the common axis of some runs' lanes. It compresses only the time after the longest duration."""
-        durations_s = (overtime_from_s(result) or result.timeline.length_s for result in results)
-        return cls(max(result.timeline.length_s for result in results), max(durations_s))
+    def of(cls, result: RunResult) -> TimeAxis:
+        """Return the axis of a run's lanes. A result that 0.10.0 saved has no start of its overtime."""
+        overtime_from_s = result.overtime.from_s if result.overtime else 0.0
+        return cls(result.timeline.length_s, overtime_from_s or result.timeline.length_s)
 
     @property
     def is_compressed(self) -> bool:
@@ -49,11 +49,6 @@ class TimeAxis(NamedTuple):
         if share <= self.share_min:
             return self.duration_s * share / self.share_min
         return self.length_s - (self.length_s - self.duration_s) * (1 - share) / (1 - self.share_min)
-
-
-def overtime_from_s(result: RunResult) -> float:
-    """Return when a run's overtime began, or 0 without one. It is also 0 in a result that 0.10.0 saved."""
-    return result.overtime.from_s if result.overtime else 0.0
 
 
 def load_lanes(result: RunResult) -> list[StepLane]:

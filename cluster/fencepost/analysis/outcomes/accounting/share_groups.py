@@ -166,7 +166,7 @@ class _ShareAccounting(Struct):
         archived = rest & seen.last_attempt  # their last delivery reached the delivery limit
         rest -= archived
         rest -= self._excuse_compacted(rest)
-        before_subscription = (rest - seen.acquired).below(self._subscription_offset(appender))
+        before_subscription = (rest - seen.acquired).below(self._subscription_offset())
         rest -= before_subscription
         removed = rest.below(self._removed_below(appender))
         rest -= removed
@@ -310,7 +310,7 @@ class _ShareAccounting(Struct):
             return start.offset  # after a truncation it may be beyond the log end, and passes later records too
         return passed(appender, start)
 
-    def _subscription_offset(self, appender: Leadership) -> int:
+    def _subscription_offset(self) -> int:
         """Return the offset below which records were written before the group subscribed, and were passed over.
 
         That is its first start offset. A partition that was created after the subscription has no such records.
