@@ -22,15 +22,14 @@ from fencepost.analysis.report.result import (
     Outcome,
     RecordStory,
     RunResult,
-    StoryEntry,
     TopicResult,
     Verdict,
     ViolationLocation,
     verdict_of,
 )
 from fencepost.analysis.report.story import build_story
-from fencepost.analysis.report.terminal import summary, terminal_text
-from fencepost.analysis.report.unacknowledged import UnacknowledgedRecords, given_up
+from fencepost.analysis.report.terminal import terminal_text
+from fencepost.analysis.report.unacknowledged import given_up
 from fencepost.analysis.report.variants import variants_text
 from fencepost.analysis.verdicts import EXIT_CODES
 
@@ -42,16 +41,13 @@ __all__ = [
     "Outcome",
     "RecordStory",
     "RunResult",
-    "StoryEntry",
     "TopicResult",
-    "UnacknowledgedRecords",
     "Verdict",
     "ViolationLocation",
     "build_story",
     "comparison_text",
     "differences",
     "given_up",
-    "summary",
     "terminal_text",
     "variants_text",
     "verdict_of",

@@ -50,11 +50,6 @@ class Comparison(NamedTuple):
     labels: Sequence[str]
     headline: Sequence[str]
 
-    @property
-    def legend(self) -> list[str]:
-        """The lines that say what the times in the table and the lanes mean."""
-        return time_legend(self.table, follows_lanes=True)
-
 
 class ComparedRun(NamedTuple):
     """What a comparison needs of a result."""
@@ -289,4 +284,4 @@ def variants_text(results: Sequence[RunResult]) -> str:
         return "\n".join(lines_by_topic(comparison.table))
     headline = [line for text in comparison.headline for line in wrapped(text, 0, 0)]
     layout = lines_by_topic if len(results[0].topics) > 1 else table_lines
-    return "\n".join([*headline, "", *layout(comparison.table), *comparison.legend])
+    return "\n".join([*headline, "", *layout(comparison.table), *time_legend(comparison.table, follows_lanes=True)])

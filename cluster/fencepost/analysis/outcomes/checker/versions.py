@@ -23,8 +23,8 @@ class KeyVersions:
     """
 
     __slots__ = (
-        "_compaction", "_sorted_offsets", "duplicate_offsets", "final_read_at", "final_read_start", "known_committed",
-        "offset_of", "other_values_at", "possibly_aborted", "rank_of_offset", "senders", "value_at",
+        "_compaction", "duplicate_offsets", "final_read_at", "final_read_start", "known_committed", "offset_of",
+        "other_values_at", "possibly_aborted", "rank_of_offset", "senders", "sorted_offsets", "value_at",
         "values_in_final_read", "values_read",
     )  # fmt: skip
 
@@ -54,7 +54,7 @@ class KeyVersions:
         """The lowest offset that the final read covered, or -1 if there was none."""
         self.rank_of_offset: dict[int, int] | range = {}
         """Each seen offset's position among all seen offsets, from 0. Unlike offsets, ranks have no gaps."""
-        self._sorted_offsets: list[int] = []
+        self.sorted_offsets: list[int] = []
         """The seen offsets, by rank."""
         self._compaction: _Compaction | None = None
         """Which records compaction may have removed. It is None if the partition was not compacted."""
@@ -74,19 +74,14 @@ class KeyVersions:
         `read_us` is the time of the final read, and `compacted_below` is how far compaction ran. Each is None if it is
         not known.
         """
-        self._sorted_offsets = sorted(self.value_at)
+        self.sorted_offsets = sorted(self.value_at)
         may_be_compacted = topic.is_compacted if compacted_below is None else compacted_below > 0
         if may_be_compacted:
             self._compaction = _Compaction(self, topic, read_us, compacted_below)
-        ranks = range(len(self._sorted_offsets))
-        is_dense = not ranks or (self._sorted_offsets[0], self._sorted_offsets[-1]) == (0, ranks[-1])
+        ranks = range(len(self.sorted_offsets))
+        is_dense = not ranks or (self.sorted_offsets[0], self.sorted_offsets[-1]) == (0, ranks[-1])
         # Without gaps, each offset is its own rank, and a range saves the memory of a dict.
-        self.rank_of_offset = ranks if is_dense else dict(zip(self._sorted_offsets, ranks, strict=True))
-
-    @property
-    def sorted_offsets(self) -> list[int]:
-        """All offsets that clients saw, in order. The position of each is its rank."""
-        return self._sorted_offsets
+        self.rank_of_offset = ranks if is_dense else dict(zip(self.sorted_offsets, ranks, strict=True))
 
     def may_skip(self, start: int, end: int) -> bool:
         """Whether a consumer may skip all records with ranks from `start` to `end`, exclusive. False if there are none.
@@ -97,13 +92,13 @@ class KeyVersions:
         - values that were not committed, which only read_uncommitted consumers receive;
         - values that compaction may have removed.
         """
-        return start < end and not any(self._is_expected(self._sorted_offsets[rank]) for rank in range(start, end))
+        return start < end and not any(self._is_expected(self.sorted_offsets[rank]) for rank in range(start, end))
 
     def expected_between(self, after: int, before: int) -> list[int]:
         """Return the offsets between two known ones that every consumer should receive."""
         return [
             offset
-            for offset in self._sorted_offsets[self.rank_of_offset[after] + 1 : self.rank_of_offset[before]]
+            for offset in self.sorted_offsets[self.rank_of_offset[after] + 1 : self.rank_of_offset[before]]
             if self._is_expected(offset)
         ]
 

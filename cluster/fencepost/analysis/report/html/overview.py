@@ -12,6 +12,7 @@ from fencepost.analysis.report.incident import IncidentStory
 from fencepost.analysis.report.result import RunResult
 from fencepost.analysis.report.terminal import (
     checks_text,
+    has_unlimited_outage,
     headline,
     is_proven_by,
     unchecked_loss,
@@ -74,7 +75,7 @@ def _stories(result: RunResult) -> Iterator[tuple[str, Sequence[AccountRow]]]:
 
 def _suggested_check(result: RunResult) -> str:
     """Return a check that this run's first outage fails, unless a check already limits outages."""
-    if not result.outages or any(check.may_limit_outage for check in result.checks):
+    if not has_unlimited_outage(result):
         return ""
     first = result.outages[0]
     limit_s = next((limit_s for limit_s in _SUGGESTED_LIMITS_S if limit_s <= first.duration_s), _SUGGESTED_LIMITS_S[-1])
