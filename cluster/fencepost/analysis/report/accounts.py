@@ -19,8 +19,9 @@ from fencepost.analysis.account.of_record import (
 )
 from fencepost.analysis.account.of_wait import account_of_failure, account_of_wait
 from fencepost.analysis.account.run import Run
+from fencepost.analysis.outcomes.findings import REORDERINGS
 from fencepost.analysis.report.result import Anomaly, RecordStory, RunResult
-from fencepost.analysis.report.worst_harm import REORDERINGS, ranked_harms
+from fencepost.analysis.report.worst_harm import ranked_harms
 
 _OF_RECORDS = ("write", "order", "read")
 _WAITS = ("send-wait", "read-wait", "partition-outage", "quorum-outage")

@@ -28,6 +28,7 @@ from fencepost.analysis.account.harm import Harm, HarmKind
 from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.outages.amount import Amount
 from fencepost.analysis.outages.outage import Outage
+from fencepost.analysis.outcomes.findings import REORDERINGS
 from fencepost.analysis.report.figures.definitions import LOST, Figure, wait_text
 from fencepost.analysis.report.figures.measurement import (
     NOTABLE_WAIT_S,
@@ -45,7 +46,6 @@ _SKIPS = ("group-skip", "share-archived", "share-skip", "share-removed", "share-
 _REPEATS = ("group-repeat", "share-repeat")
 _ABORTED_READS = ("aborted-read", "share-aborted-read")
 _ROUNDING_S = 0.001
-REORDERINGS = ("nonmonotonic-send", "int-nonmonotonic-send")
 
 
 def ranked_harms(result: RunResult) -> list[Harm]:

@@ -14,7 +14,7 @@ Apache Kafka's brokers are not traced. There the history checker finds every ano
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from dataclasses import replace
 
 from fencepost.analysis.clients.inconclusive import InconclusiveReason
@@ -22,7 +22,7 @@ from fencepost.analysis.clients.ledger import Ledger, LedgerBatch
 from fencepost.analysis.outcomes.accounting.logs import Counts, LogAccounting
 from fencepost.analysis.outcomes.checker import HistoryOperation, HistoryReport, reads, writes
 from fencepost.analysis.outcomes.checker.operations import FAIL, OK
-from fencepost.analysis.outcomes.checker.versions import KeyVersions
+from fencepost.analysis.outcomes.checker.versions import Versions
 from fencepost.analysis.outcomes.counts import LogOutcome
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.analysis.outcomes.explanations import REMOVALS, Explain
@@ -31,8 +31,6 @@ from fencepost.base.ids import TopicPartition
 from fencepost.base.own_clients import is_probe
 from fencepost.base.trace.events import TopicDeleted
 from fencepost.base.trace.selection import select
-
-Versions = Mapping[str, KeyVersions]
 
 _MISSING = ("unseen", "vanished", "lost-write")
 _SAME_IN_ANY_TOPIC = ("removed", "blocked", "aborted-read", "group-repeat")

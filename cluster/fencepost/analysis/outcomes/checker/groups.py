@@ -12,10 +12,8 @@ from msgspec import Struct
 
 from fencepost.analysis.cluster.setting import Setting
 from fencepost.analysis.outcomes.checker.operations import OK, HistoryOperation
-from fencepost.analysis.outcomes.checker.versions import KeyVersions
+from fencepost.analysis.outcomes.checker.versions import KeyVersions, Versions
 from fencepost.analysis.outcomes.findings import Finding, Findings, Value
-
-Versions = Mapping[str, KeyVersions]
 
 
 class _Delivery(Struct, gc=False):

@@ -2,13 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-
 from fencepost.analysis.outcomes.checker.operations import OK, HistoryOperation
-from fencepost.analysis.outcomes.checker.versions import KeyVersions
+from fencepost.analysis.outcomes.checker.versions import Versions
 from fencepost.analysis.outcomes.findings import Finding, Findings, Value
-
-Versions = Mapping[str, KeyVersions]
 
 
 def poll_orders(versions: Versions, operations: list[HistoryOperation], findings: Findings) -> None:

@@ -146,6 +146,10 @@ class KeyVersions:
         return -1 if offset is None else self.rank_of_offset[offset]
 
 
+Versions = Mapping[str, KeyVersions]
+"""By the name of a partition."""
+
+
 class _Compaction:
     """Determines which records of a compacted partition are superseded, by their record keys.
 

@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from itertools import filterfalse
 from operator import attrgetter
 
 from fencepost.analysis.outcomes.checker.operations import FAIL, OK, UNKNOWN, HistoryOperation
-from fencepost.analysis.outcomes.checker.versions import KeyVersions
+from fencepost.analysis.outcomes.checker.versions import Versions
 from fencepost.analysis.outcomes.findings import Finding, Findings, Value
 from fencepost.base.own_clients import probe_value
-
-Versions = Mapping[str, KeyVersions]
 
 
 def lost_writes(versions: Versions, findings: Findings) -> None:

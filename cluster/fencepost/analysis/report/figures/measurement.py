@@ -13,6 +13,7 @@ from fencepost.analysis.outages.delay import Delay
 from fencepost.analysis.outages.outage import Outage, SubjectDowntime
 from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.analysis.outcomes.counts import GroupRecords, ShareGroupRecords
+from fencepost.analysis.outcomes.findings import REORDERINGS
 from fencepost.analysis.report.figures.definitions import AT_LEAST_LEGEND, LOST, READ_WAIT, TOTALS, WRITE_WAIT, Figure
 from fencepost.analysis.report.figures.steady_state import RecordTimes, median_and_p99_ms, steady_state
 from fencepost.analysis.report.result import CheckResult, RunResult
@@ -21,8 +22,6 @@ from fencepost.base.units import US_PER_SECOND
 
 NOTABLE_WAIT_S = OUTAGE_US / US_PER_SECOND
 """A shorter wait is drawn, but gets no sentence."""
-
-_REORDERED = ("nonmonotonic-send", "int-nonmonotonic-send")
 
 
 @dataclass(frozen=True, slots=True)
@@ -397,7 +396,7 @@ def _of_run(result: RunResult) -> Iterator[_Reading]:
     yield _Reading(Figure("leaderless"), result.leaderless_s)
     if result.is_read_back and result.sent and not result.lost:  # lost offsets are reused, which also breaks the order
         yield _harm(
-            Figure("reordered"), sum(anomaly.count for anomaly in result.anomalies if anomaly.name in _REORDERED)
+            Figure("reordered"), sum(anomaly.count for anomaly in result.anomalies if anomaly.name in REORDERINGS)
         )
     quorum = next((downtime for downtime in result.downtimes if downtime.kind == "controllers"), None)
     yield _downtime(Figure("inactive"), quorum.total_s, quorum.periods) if quorum else _Reading(Figure("inactive"), 0.0)
