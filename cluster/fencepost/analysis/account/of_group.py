@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from fencepost.analysis.account import faults
 from fencepost.analysis.account.link import Config, Move
-from fencepost.analysis.account.of_partition import Partition
+from fencepost.analysis.account.of_partition import coordinator_of
 from fencepost.analysis.account.of_request import Requests, coordinator_wait
 from fencepost.analysis.account.overlap import Overlap
 from fencepost.analysis.account.reason import Events, Now, Reason, between, last_by
@@ -65,10 +65,9 @@ class Ownership(NamedTuple):
 
 def _in_effect(run: Run, group: str, *kinds: type[TraceEvent]) -> Events:
     """Return a group's events, without those of a former coordinator that has yet to learn that it was replaced."""
-    traced, key = run.of(*kinds, group=group), run.coordinator_partition(OFFSETS_TOPIC, group)
-    if key is None or not run.is_traced:
+    traced, coordinator = run.of(*kinds, group=group), coordinator_of(run, OFFSETS_TOPIC, group)
+    if coordinator is None or not run.is_traced:
         return traced
-    coordinator = Partition(run, key)
     return [one for one in traced if coordinator.leader(Now(one.time_us, 0)) == one.node]
 
 
@@ -172,7 +171,8 @@ class GroupWait:
         self._awaited = _in_effect(run, group, groups.RebalanceAwaited)
         failed_joins = (error for error in run.of(RequestFailed, group=group) if error.event.api in _SIZE_LIMITS)
         self._rejections = [error for error in failed_joins if error.event.error in _JOIN_ERRORS]
-        self._requests: dict[tuple[TopicPartition, str], Requests] = {}
+        self._coordinator = coordinator_of(run, OFFSETS_TOPIC, group)
+        self._requests: dict[str, Requests] = {}
         needs = self._coordinator_wait, self._last_silent_member, self._unfinished_batch
         self._overlap = Overlap(self._wait, run.trace[-1].time_us, *needs)
 
@@ -290,10 +290,6 @@ class GroupWait:
         is_last = awaited.event.members == (owner.member,)
         return [Reason("rebalancing", self._group, (owner.client,), evidence=(awaited,))] if is_last else []
 
-    def _coordinator(self, now: Now) -> Partition | None:
-        key = self._run.coordinator_partition(OFFSETS_TOPIC, self._group)
-        return None if key is None else Partition(self._run, key)
-
     def _process(self, now: Now, member: str, client: str) -> str:
         """Return the name by which faults know a member. A program chooses its own client ID, so that is its host."""
         run = self._run
@@ -310,7 +306,7 @@ class GroupWait:
         absence = faults.last_absence(run, now, client, since_us)
         if absence and absence[-1].kind != "resumed":
             return absence
-        coordinator = self._coordinator(now)
+        coordinator = self._coordinator
         if coordinator is None or not (cuts := faults.cuts(run, now, client, coordinator.leader(now))):
             return []
         is_coordinator_away = cuts[0] in coordinator.away(now, coordinator.leader(now))
@@ -391,7 +387,7 @@ class GroupWait:
 
     def _is_session_running(self, now: Now, removal: Traced[groups.MemberRemoved] | None) -> bool:
         """A coordinator keeps its timers while it cannot commit. A new one starts them again."""
-        coordinator = self._coordinator(now)
+        coordinator = self._coordinator
         if removal is None or coordinator is None or coordinator.leader_wait(now):
             return False
         election = coordinator.next_election(now)
@@ -489,17 +485,18 @@ class GroupWait:
                 return busy.because(left)
             if cut := self._gone(now, name, now.time_us):
                 return Reason("member-cut-off", name, (self._group,), evidence=cut[0].evidence).because(cut, left)
-            if (coordinator := self._coordinator(now)) and (reason := self._request_wait(now, coordinator, name)):
+            if reason := self._request_wait(now, name):
                 return reason.because(left)
         if not members and removal is None:
             return None
         return Reason("no-member", self._group, evidence=(removal,) if removal else ()).because(absences, left)
 
-    def _request_wait(self, now: Now, coordinator: Partition, client: str) -> Reason | None:
-        key = coordinator.key, client
-        if key not in self._requests:
-            self._requests[key] = Requests(coordinator, client, self._since_us)
-        requests = self._requests[key]
+    def _request_wait(self, now: Now, client: str) -> Reason | None:
+        if self._coordinator is None:
+            return None
+        if client not in self._requests:
+            self._requests[client] = Requests(self._coordinator, client, self._since_us)
+        requests = self._requests[client]
         return requests.wait(now) or requests.delay(now)
 
     def _rebalance_wait(self, now: Now) -> Reason | None:
@@ -532,8 +529,7 @@ class GroupWait:
         if busy := work_wait(run, now, client):
             configs = (*busy.configs, *run.client_configs(client, "max.poll.records"))
             return Reason("busy-member", self._group, (client,), configs=configs, evidence=(last,)).because(busy.causes)
-        coordinator = self._coordinator(now)
-        delay = self._request_wait(now, coordinator, client) if coordinator else None
+        delay = self._request_wait(now, client)
         return delay or Reason(f"member-{awaited.event.phase}", self._group, clients, evidence=(last,))
 
     def _unaware_until_us(self, client: str, start_us: int, end_us: int) -> int:
@@ -574,8 +570,7 @@ class GroupWait:
         is_new_protocol = isinstance(successor.traced.event, groups.ConsumerAssigned)
         if is_new_protocol and (heartbeat := self._next_heartbeat(now, successor.traced, "consumer")):
             return heartbeat
-        coordinator = self._coordinator(now)
-        return self._request_wait(now, coordinator, successor.client) if coordinator else None
+        return self._request_wait(now, successor.client)
 
     def _new_partition_wait(self, now: Now) -> Reason | None:
         """A classic group rebalances for a new partition only when a member has refreshed its metadata."""

@@ -77,6 +77,12 @@ def account_of_replicas(run: Run, harm: Harm) -> Account | None:
     return Account(f"What happened to the replicas of {harm.partition}", links, harm) if links else None
 
 
+def coordinator_of(run: Run, topic: str, name: str) -> Partition | None:
+    """Return the partition whose leader coordinates a group or a transactional ID, if its topic exists."""
+    key = run.coordinator_partition(topic, name)
+    return None if key is None else Partition(run, key)
+
+
 def capacity_wait(run: Run, now: Now, broker: str, peer: str) -> Reason | None:
     """Return the resource of a broker for which a client or follower waits much of the time."""
     reports = run.of(CapacityAwaited, node=broker)

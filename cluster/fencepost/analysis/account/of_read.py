@@ -13,7 +13,7 @@ from fencepost.analysis.account.backlog import Backlog
 from fencepost.analysis.account.harm import Harm
 from fencepost.analysis.account.link import Config
 from fencepost.analysis.account.of_group import GroupWait, work_wait
-from fencepost.analysis.account.of_partition import Partition
+from fencepost.analysis.account.of_partition import Partition, coordinator_of
 from fencepost.analysis.account.of_request import Requests, coordinator_wait, error_causes
 from fencepost.analysis.account.of_send import OpenTransaction, SendWait
 from fencepost.analysis.account.overlap import SLIVER_US, Overlap
@@ -276,8 +276,8 @@ class ReadWait:
         if not is_committing and finished_us > owner.time_us:
             return None
         reason = coordinator_wait(run, now, OFFSETS_TOPIC, self._group)
-        if reason is None and (key := run.coordinator_partition(OFFSETS_TOPIC, self._group)):
-            requests = Requests(Partition(run, key), reader, min(self._start_us, finished_us or self._start_us))
+        if reason is None and (coordinator := coordinator_of(run, OFFSETS_TOPIC, self._group)):
+            requests = Requests(coordinator, reader, min(self._start_us, finished_us or self._start_us))
             reason = requests.wait(now) or requests.delay(now)
         if block is None or not is_committing:
             return reason

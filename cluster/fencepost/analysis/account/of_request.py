@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from fencepost.analysis.account import faults
 from fencepost.analysis.account.link import Config
-from fencepost.analysis.account.of_partition import Partition, capacity_wait
+from fencepost.analysis.account.of_partition import Partition, capacity_wait, coordinator_of
 from fencepost.analysis.account.reason import Now, Reason, between, time_of, where
 from fencepost.analysis.account.run import Run, reported_configs
 from fencepost.analysis.outages.outage import OFFSETS_TOPIC
@@ -35,13 +35,13 @@ _OF_PROTOCOL = ("MEMBER_ID_REQUIRED", "REBALANCE_IN_PROGRESS")
 
 def coordinator_wait(run: Run, now: Now, topic: str, name: str) -> Reason | None:
     """Return why the coordinator of a group or a transactional ID cannot store anything."""
-    key = run.coordinator_partition(topic, name)
-    if key is None or (reason := (partition := Partition(run, key)).any_wait(now)) is None:
+    partition = coordinator_of(run, topic, name)
+    if partition is None or (reason := partition.any_wait(now)) is None:
         return None
     if reason.kind == "broker-session" and _returns_from_silence(partition, now):
         reason = replace(reason, kind="leader-away", configs=())  # clients would stay with it after an earlier election
     began = min(reason.causes, key=time_of, default=reason)
-    return reason.because([Reason("coordinator", name, partitions=(str(key),), evidence=began.evidence[:1])])
+    return reason.because([Reason("coordinator", name, partitions=partition.names, evidence=began.evidence[:1])])
 
 
 def _returns_from_silence(partition: Partition, now: Now) -> bool:

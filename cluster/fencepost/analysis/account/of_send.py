@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 
 from fencepost.analysis.account import faults
 from fencepost.analysis.account.backlog import Backlog
-from fencepost.analysis.account.of_partition import Partition
+from fencepost.analysis.account.of_partition import Partition, coordinator_of
 from fencepost.analysis.account.of_request import Requests, coordinator_wait
 from fencepost.analysis.account.overlap import Blocker, Overlap
 from fencepost.analysis.account.reason import Now, Reason, between, last_by, time_of, where
@@ -205,8 +205,8 @@ class SendWait:
             return stuck
         decision = now.last(run.of(TransactionDecided, node=self._producer))
         if decision and decision.time_us >= self._start_us:
-            key = run.coordinator_partition(TRANSACTION_TOPIC, name)
-            requests = key and Requests(Partition(run, key), self._producer, self._start_us)
+            coordinator = coordinator_of(run, TRANSACTION_TOPIC, name)
+            requests = coordinator and Requests(coordinator, self._producer, self._start_us)
             ending = Reason("ending-transaction", self._producer, evidence=(decision,))
             return (requests and (requests.wait(now) or requests.delay(now))) or ending
         if held := self._transaction.write_wait(now):
