@@ -415,8 +415,7 @@ class Causes:
         # The trace rounds a batch's age down to whole milliseconds, so it may have been created up to 1 ms earlier.
         created_us = batch.created_us - 1000
         return any(
-            isinstance(traced.event, TransactionStateChanged)
-            and traced.event.producer_id == batch.event.producer_id
+            traced.event.producer_id == batch.event.producer_id
             and traced.event.state in ("PrepareAbort", "PrepareCommit")
             and created_us <= traced.time_us <= batch.appended_us
             for traced in select(self._evidence.trace, TransactionStateChanged)

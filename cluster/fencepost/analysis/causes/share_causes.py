@@ -9,7 +9,7 @@ A report of processing names no delivery. So the cause is unknown if it fits sev
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 from itertools import pairwise
@@ -65,10 +65,10 @@ class ShareCauses:
 
         An old trace does not have the isolation level, which leaves the cause unproven.
         """
-        for traced, event in self._acquisitions(finding):
-            if event.isolation != "read_committed":
+        for delivery in self._acquisitions(finding):
+            if (isolation := delivery.event.isolation) != "read_committed":
                 cause = contract.SHARE_READ_UNCOMMITTED
-                return (cause if event.isolation else cause.unproven()).because(self._delivered(finding, traced, event))
+                return (cause if isolation else cause.unproven()).because(self._delivered(finding, delivery))
         return None
 
     # --- records that were not processed -----------------------------------------------------------
@@ -76,10 +76,10 @@ class ShareCauses:
     def _archived(self, finding: Finding) -> PermittedAnomaly:
         """Explain a record that no member accepted, by the delivery that reached the limit."""
         acquisitions = self._acquisitions(finding)
-        at_limit = [(traced, lock) for traced, lock in acquisitions if lock.delivery_count >= lock.delivery_limit]
+        at_limit = [lock for lock in acquisitions if lock.event.delivery_count >= lock.event.delivery_limit]
         if not at_limit:
             return contract.UNPROCESSED
-        return contract.DELIVERY_LIMIT.because(self._delivered(finding, *at_limit[-1]))
+        return contract.DELIVERY_LIMIT.because(self._delivered(finding, at_limit[-1]))
 
     def _removed(self, finding: Finding) -> PermittedAnomaly:
         """Explain an unfinished record by its deletion."""
@@ -164,13 +164,11 @@ class ShareCauses:
         completions may be for. The cause is unknown unless all pairs give the same one.
         """
         completions = self._reports(finding) or self._acknowledgements(finding, "accept")
-        deliveries = [
-            (traced, lock) for traced, lock in self._acquisitions(finding) if traced.time_us <= finding.time_us
-        ]
-        observed = [self._delivered(finding, *delivery) for delivery in deliveries[-2:]]
+        deliveries = [traced for traced in self._acquisitions(finding) if traced.time_us <= finding.time_us]
+        observed = [self._delivered(finding, delivery) for delivery in deliveries[-2:]]
         if len(deliveries) < 2 or len(completions) < 2:
             return contract.PROCESSED_TWICE.because(*observed)
-        periods = self._work_periods(finding, [traced for traced, _ in deliveries])
+        periods = self._work_periods(finding, deliveries)
         # The deliveries that each of the first two completions can be for, by their index.
         for_first, for_second = (
             [index for index, period in enumerate(periods) if report.time_us in period] for report in completions[:2]
@@ -178,13 +176,13 @@ class ShareCauses:
         causes = []
         earlier_of_each_pair = {min(first, second) for first in for_first for second in for_second if first != second}
         for index in sorted(earlier_of_each_pair):
-            (earlier, earlier_lock), (again, next_lock) = deliveries[index : index + 2]
-            cause = self._lock_ended(finding, earlier, earlier_lock, again)
-            causes.append(cause and cause.because(self._delivered(finding, again, next_lock)))
+            earlier, again = deliveries[index : index + 2]
+            cause = self._lock_ended(finding, earlier, again)
+            causes.append(cause and cause.because(self._delivered(finding, again)))
         is_certain = len({cause and cause.code for cause in causes}) == 1
         return (causes[-1] if is_certain else None) or contract.FETCHED_TWICE.because(*observed)
 
-    def _work_periods(self, finding: Finding, deliveries: list[Traced]) -> list[range]:
+    def _work_periods(self, finding: Finding, deliveries: Sequence[Traced]) -> list[range]:
         """Return, for each delivery of a repeated record, the period in which its member may have worked on it.
 
         A period begins with the delivery. If the member released the record, it ends with that release. If the member
@@ -214,12 +212,13 @@ class ShareCauses:
         ]
 
     def _lock_ended(
-        self, finding: Finding, delivery: Traced, lock: ShareRecordsAcquired, again: Traced
+        self, finding: Finding, delivery: Traced[ShareRecordsAcquired], again: Traced
     ) -> PermittedAnomaly | None:
         """Return what made a record available between one `delivery` and the next.
 
         The first of these ends a lock: its member's decision, its expiry, the end of the session, or a new leader.
         """
+        lock = delivery.event
         renewals = self._acknowledgements_of(finding, delivery, again, "renew")
         expiry_us = max(grant.time_us for grant in (delivery, *renewals)) + lock.lock_ms * 1000
         decisions = self._acknowledgements_of(finding, delivery, again, "accept", "release")
@@ -310,13 +309,9 @@ class ShareCauses:
             traced for traced in self._events_of(finding).records.get(finding.offset, ()) if traced.time_us >= since_us
         )
 
-    def _acquisitions(self, finding: Finding) -> list[tuple[Traced, ShareRecordsAcquired]]:
+    def _acquisitions(self, finding: Finding) -> list[Traced[ShareRecordsAcquired]]:
         """Return each event in which a leader locked a finding's record for a member, in order."""
-        return [
-            (traced, traced.event)
-            for traced in self._record_events(finding)
-            if isinstance(traced.event, ShareRecordsAcquired)
-        ]
+        return list(select(self._record_events(finding), ShareRecordsAcquired))
 
     def _acknowledgements(self, finding: Finding, *kinds: str, is_confirmed: bool = False) -> list[Traced]:
         """Return a record's acknowledgements of some kinds: as the leader received them, or as it confirmed them."""
@@ -339,9 +334,9 @@ class ShareCauses:
         fields = {"group": finding.consumer_group, **finding.partition._asdict()}
         return self._losses.at(traced.time_us, type(traced.event), node=traced.node, **fields)
 
-    def _delivered(self, finding: Finding, traced: Traced, event: ShareRecordsAcquired) -> facts.Delivered:
-        place = finding.partition, finding.offset
-        return facts.Delivered(self._refer(finding, traced), *place, event.delivery_count, event.delivery_limit)
+    def _delivered(self, finding: Finding, delivery: Traced[ShareRecordsAcquired]) -> facts.Delivered:
+        place, lock = (finding.partition, finding.offset), delivery.event
+        return facts.Delivered(self._refer(finding, delivery), *place, lock.delivery_count, lock.delivery_limit)
 
     def _acknowledged(self, finding: Finding, traced: Traced, verb: str) -> facts.Acknowledged:
         return facts.Acknowledged(self._refer(finding, traced), finding.partition, finding.offset, verb)

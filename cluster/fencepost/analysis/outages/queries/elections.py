@@ -32,7 +32,7 @@ def elections_of(trace: Sequence[Traced], inactive: Sequence[Period], fault_phas
     wins_us, winning_requests_us = [], []
     for traced in select(trace, RaftRoleChanged):
         event = traced.event
-        if not isinstance(event, RaftRoleChanged) or traced.time_us < fault_phase.began_us:
+        if traced.time_us < fault_phase.began_us:
             continue
         if event.role == "pre-candidate":
             requests_us.append(traced.time_us)

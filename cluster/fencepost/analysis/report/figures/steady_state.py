@@ -113,7 +113,7 @@ class RecordTimes:
         self._stored: dict[tuple[TopicPartition, int], Send] = {}
         self._placed_us: dict[str, int] = {}
         for traced in select(trace, ConsumerPlaced):
-            if isinstance(traced.event, ConsumerPlaced) and traced.event.partitions:
+            if traced.event.partitions:
                 self._placed_us.setdefault(traced.node, traced.time_us)
         clients = Clients()
         clients.on.ended.append(self._on_ended)
@@ -157,7 +157,7 @@ def steady_state(load: OfferedLoad, trace: Sequence[Traced], times: RecordTimes)
     }
     appends: defaultdict[str, list[_Append]] = defaultdict(list)
     for traced in select(trace, ProduceAppended):
-        if isinstance(traced.event, ProduceAppended) and traced.time_us in window_us:
+        if traced.time_us in window_us:
             appends[traced.event.client].append((traced.time_us, traced.event))
     by_producer: dict[str, list[Send]] = {name: [] for name in load.rates}
     for send in sends:
