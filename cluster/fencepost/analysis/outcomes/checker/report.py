@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable, Mapping
 
 from msgspec import Struct
@@ -9,7 +10,7 @@ from msgspec import Struct
 from fencepost.analysis.cluster.setting import Setting
 from fencepost.analysis.outcomes.checker.cycles import cycles
 from fencepost.analysis.outcomes.checker.groups import group_deliveries
-from fencepost.analysis.outcomes.checker.operations import FAIL, OK, HistoryOperation
+from fencepost.analysis.outcomes.checker.operations import FAIL, OK, UNKNOWN, HistoryOperation
 from fencepost.analysis.outcomes.checker.reads import poll_orders, worst_realtime_lag_us
 from fencepost.analysis.outcomes.checker.versions import KeyVersions, version_orders
 from fencepost.analysis.outcomes.checker.writes import (
@@ -76,20 +77,16 @@ def check_history(
     group_deliveries(versions, history, setting or Setting(), findings)
     send_orders(versions, history, findings)
     cycles(versions, history, findings)
-    sends_by_outcome = {OK: 0, FAIL: 0}
-    sent = 0
+    sends_by_outcome: Counter[str] = Counter()
     for operation in history:
-        count = len(operation.sends)
-        sent += count
-        if operation.outcome in sends_by_outcome:
-            sends_by_outcome[operation.outcome] += count
+        sends_by_outcome[operation.outcome] += len(operation.sends)
     return HistoryReport(
         findings=findings,
         operations=len(history),
-        sent=sent,
+        sent=sends_by_outcome.total(),
         acked=sends_by_outcome[OK],
         failed=sends_by_outcome[FAIL],
-        unknown=sent - sends_by_outcome[OK] - sends_by_outcome[FAIL],
+        unknown=sends_by_outcome[UNKNOWN],
         read=sum(len(records) for operation in history if operation.outcome == OK for _, records in operation.polls),
         has_final_reading=has_final_reading,
         history=history,

@@ -11,6 +11,8 @@ from dataclasses import replace
 from functools import cache
 from itertools import count
 
+from msgspec import Struct
+
 from fencepost.analysis.clients.activity import Clients
 from fencepost.analysis.clients.model import Client, Delivery, Send
 from fencepost.analysis.cluster.setting import Setting
@@ -108,7 +110,7 @@ class WorkloadOperations:
         poll = self._open_polls.get(node)
         if poll is None or poll.time_us != delivery.time_us or poll.final != consumed.final:
             self._finish_poll(node)
-            poll = self._open_polls[node] = _Poll(delivery.time_us, consumed.final)
+            poll = self._open_polls[node] = _Poll(delivery.time_us, consumed.final, defaultdict(list))
         record = consumed.offset, consumed.value
         poll.records[delivery.partition].append(self._interned_records.setdefault(record, record))
 
@@ -133,12 +135,9 @@ class WorkloadOperations:
         self._next_poll_began_us[node] = poll.time_us
 
 
-class _Poll:
+class _Poll(Struct):
     """The records that one consumer received at one instant."""
 
-    __slots__ = ("final", "records", "time_us")
-
-    def __init__(self, time_us: int, final: bool) -> None:
-        self.time_us = time_us
-        self.final = final
-        self.records: defaultdict[TopicPartition, list[tuple[int, Value]]] = defaultdict(list)
+    time_us: int
+    final: bool
+    records: defaultdict[TopicPartition, list[tuple[int, Value]]]

@@ -6,6 +6,7 @@ its rank. Ranks are needed because control records and aborted records leave off
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Mapping
 from functools import cache
 from itertools import filterfalse
@@ -214,13 +215,11 @@ def version_orders(
     Partitions are in order of first appearance. `read_us` is when every log had been read back at the end of the run,
     and `compacted` is how far compaction ran in each partition. Each is None if it is not known.
     """
-    by_partition: dict[str, KeyVersions] = {}
+    by_partition: defaultdict[str, KeyVersions] = defaultdict(KeyVersions)
     reads_committed = cache(lambda process: setting.client(process).isolation == "read_committed")
     for operation in operations:
         for partition, value, offset in operation.sends:
-            versions = by_partition.get(partition)
-            if versions is None:
-                versions = by_partition[partition] = KeyVersions()
+            versions = by_partition[partition]
             versions.senders[value] = operation
             if offset >= 0 and operation.outcome == OK:
                 versions.see(offset, value, operation.process)
@@ -233,7 +232,7 @@ def version_orders(
         versions.order(setting.topic_of(partition), read_us, None if compacted is None else compacted.get(partition, 0))
         if read_us is not None:
             versions.final_read_start = 0  # every log was read from its start offset, whatever that is
-    return by_partition
+    return dict(by_partition)
 
 
 def _resolve_unknown_outcome(
@@ -253,14 +252,14 @@ def _resolve_unknown_outcome(
             by_partition[partition].possibly_aborted.add(value)
 
 
-def _see_polls(by_partition: dict[str, KeyVersions], operation: HistoryOperation, *, is_read_committed: bool) -> None:
+def _see_polls(
+    by_partition: defaultdict[str, KeyVersions], operation: HistoryOperation, *, is_read_committed: bool
+) -> None:
     """Add the records of a poll to their partitions. Those of a failed poll show offsets, but do not count as read."""
     process = operation.process
     is_ok = operation.outcome == OK
     for partition, records in operation.polls:
-        versions = by_partition.get(partition)
-        if versions is None:
-            versions = by_partition[partition] = KeyVersions()
+        versions = by_partition[partition]
         # Skip the records that are already known at their offsets. Most are, from their acknowledgements.
         for offset, value in filterfalse(versions.value_at.items().__contains__, records):
             versions.see(offset, value, process)
