@@ -116,11 +116,11 @@ class HistoryReader:
         if not row.keys() <= _FIELDS:
             self._check_fields(row)
         process = self._process(row)
-        pairing_key = (process, row.get("id"))
+        pairing_key = (process, self._identity(row))
         if kind == INVOKE:
             self._begin(row, pairing_key, process)
             return None
-        if kind not in _OUTCOMES:
+        if not isinstance(kind, str) or kind not in _OUTCOMES:
             raise self._error(f"'type' must be invoke, ok, fail, unknown or setting, not {_shown(kind)}")
         operation = self._open.pop(pairing_key, None)
         if operation is None:
@@ -193,6 +193,12 @@ class HistoryReader:
         if isinstance(process, int) and not isinstance(process, bool):
             return str(process)
         raise self._error(f"'process' must name the client, not {_shown(process)}")
+
+    def _identity(self, row: dict[str, Any]) -> object:
+        identity = row.get("id")
+        if isinstance(identity, list | dict):
+            raise self._error(f"'id' must be a number or a string, not {_shown(identity)}")
+        return identity
 
     def _time(self, row: dict[str, Any]) -> int:
         time_us = row.get("time_us")
