@@ -130,5 +130,5 @@ def where(events: Events, matches: Callable[[Traced[Any]], object]) -> Events:
 
 def _count_by(series: Sequence[_Timed], time_us: int) -> int:
     if isinstance(series, PackedEvents):
-        return bisect_right(series.times_us, time_us)
+        return series.count_by(time_us)
     return bisect_right(series, time_us, key=time_of)

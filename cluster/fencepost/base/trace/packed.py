@@ -5,6 +5,7 @@ from __future__ import annotations
 import pickle
 import zlib
 from array import array
+from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache
 from itertools import pairwise
@@ -33,13 +34,12 @@ def _rows_of(page: bytes) -> list[_Row]:
 class PackedEvents(Sequence[Traced[Any]]):
     """A sequence that keeps its events in compressed pages, in about a tenth of the memory of a list.
 
-    Reading an event returns an equal object, not the same one. Slices and subsets share the pages.
+    Reading an event returns an equal object, not the same one. Slices and subsets share the pages and the times.
     """
 
     def __init__(self, pages: list[bytes], positions: array[int], times_us: array[int]) -> None:
         self._pages, self._positions = pages, positions
-        self.times_us = times_us
-        """The time of each event, so that a search need not unpack any."""
+        self._times_us = times_us  # by position, so that a search need not unpack any event
 
     @classmethod
     def of(cls, events: Iterable[Traced]) -> PackedEvents:
@@ -58,14 +58,17 @@ class PackedEvents(Sequence[Traced[Any]]):
 
     def subset(self, indexes: Sequence[int]) -> PackedEvents:
         """Return the events at some indexes, which must be in the order of time."""
-        positions, times_us = map(self._positions.__getitem__, indexes), map(self.times_us.__getitem__, indexes)
-        return PackedEvents(self._pages, array("I", positions), array("q", times_us))
+        return PackedEvents(self._pages, array("I", map(self._positions.__getitem__, indexes)), self._times_us)
+
+    def count_by(self, time_us: int) -> int:
+        """Return the number of events up to a time."""
+        return bisect_right(self._positions, time_us, key=self._times_us.__getitem__)
 
     def __len__(self) -> int:
         return len(self._positions)
 
     def __iter__(self) -> Iterator[Traced[Any]]:
-        return map(self._unpack, self._positions, self.times_us)
+        return map(self._unpack, self._positions)
 
     @overload
     def __getitem__(self, index: int) -> Traced[Any]: ...
@@ -75,10 +78,10 @@ class PackedEvents(Sequence[Traced[Any]]):
 
     def __getitem__(self, index: int | slice) -> Traced[Any] | PackedEvents:
         if isinstance(index, slice):
-            return PackedEvents(self._pages, self._positions[index], self.times_us[index])
-        return self._unpack(self._positions[index], self.times_us[index])
+            return PackedEvents(self._pages, self._positions[index], self._times_us)
+        return self._unpack(self._positions[index])
 
-    def _unpack(self, position: int, time_us: int) -> Traced[Any]:
+    def _unpack(self, position: int) -> Traced[Any]:
         page, row = divmod(position, _PAGE_SIZE)
         node, kind, fields = _rows_of(self._pages[page])[row]
-        return Traced(time_us, node, event_class(kind)(*fields))
+        return Traced(self._times_us[position], node, event_class(kind)(*fields))
