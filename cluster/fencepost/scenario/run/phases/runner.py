@@ -7,7 +7,7 @@ must make progress, and a new consumer reads every record back.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import AsyncExitStack, nullcontext
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -16,7 +16,6 @@ from random import Random
 from typing import TYPE_CHECKING, Any
 
 from fencepost.analysis.clients.trace_model import TraceModel
-from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.outages.periods import Period
 from fencepost.analysis.outages.queries.catching_up import awaits_records, behind_readers
 from fencepost.analysis.outcomes.checker import HistoryOperation
@@ -78,9 +77,6 @@ if TYPE_CHECKING:
 FINISH_S = 60.0
 """How long clients may take to get the outcomes of their last records."""
 
-Tap = Callable[[ClusterState, list[Traced]], Iterable[Traced]]
-"""Passes events on to the checks, which apply each one to the state at once. Only users' programs still use it."""
-
 ModelListener = Callable[[TraceModel], None]
 
 Recorder = Callable[[], Awaitable[TraceRecording]]
@@ -109,7 +105,6 @@ async def run_plan(
     target: Target,
     seed: int,
     replay: str,
-    tap: Tap | None = None,
     *,
     on_model: ModelListener | None = None,
     recorder: Recorder | None = None,
@@ -127,7 +122,7 @@ async def run_plan(
     """
     async with AsyncExitStack() as stack:
         stack.push_async_callback(target.close)
-        runner = _Runner(plan, target, seed, replay, tap)
+        runner = _Runner(plan, target, seed, replay)
         runner.has_overtime &= has_overtime or target.kind != "sim"
         runner.measures_waits, runner.narrated, runner.other_seeds = measures_waits, narrated, other_seeds
         stack.push_async_callback(runner.close)
@@ -144,15 +139,13 @@ async def record_plan(plan: Plan, target: Target, seed: int) -> Sequence[Traced]
     may_read_details = has_conditions or may_have_overtime(plan)
     async with AsyncExitStack() as stack:
         stack.push_async_callback(target.close)
-        runner = _Runner(plan, target, seed, "", None, keeps_details=may_read_details)
+        runner = _Runner(plan, target, seed, "", keeps_details=may_read_details)
         stack.push_async_callback(runner.close)
         return await runner.record()
 
 
 class _Runner:
-    def __init__(
-        self, plan: Plan, target: Target, seed: int, replay: str, tap: Tap | None, *, keeps_details: bool = True
-    ) -> None:
+    def __init__(self, plan: Plan, target: Target, seed: int, replay: str, *, keeps_details: bool = True) -> None:
         self._plan = plan = jittered(plan, seed)
         self._target = target
         self._seed = seed
@@ -163,7 +156,6 @@ class _Runner:
         )
         self._observer, self._bindings = self._evaluation.observer, self._evaluation.bindings
         self.model = self._observer.model
-        self._on_event = self._observer.on_event if tap is None else partial(self._pass_through, tap)
         self._faults = FaultInjector(target, tuple(plan.clients), Random(f"{seed}/damage"))
         self._may_compress = may_compress(plan, target.kind)
         padding = {} if self._may_compress else {"compression_ratio": ONLY_DOTS}
@@ -224,7 +216,7 @@ class _Runner:
 
     async def _run_phases(self) -> tuple[bool, str]:
         """Run all phases before the end. Return whether everything was read, and why the cluster did not recover."""
-        self._target.subscribe(self._on_event)
+        self._target.subscribe(self._observer.on_event)
         self._phase("start")
         if isinstance(self._target, SimTarget) and self._plan.varies_phases(self._seed):
             self._workloads.vary_phases()
@@ -391,11 +383,6 @@ class _Runner:
             return None
         kind = imported.failure_kind(plan.variant)
         return worst_of_seeds(observe(plan, result, self._observer.trace, kind), self.other_seeds, kind)
-
-    def _pass_through(self, tap: Tap, traced: Traced) -> None:
-        for passed in tap(self._observer.view, [traced]):
-            self._observer.on_event(passed)
-            self._observer.catch_up()
 
     def _phase(self, name: str) -> None:
         self._target.emit(LAB, PhaseBegan(name))
