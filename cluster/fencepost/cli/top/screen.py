@@ -64,11 +64,8 @@ def selectable(watch: ClusterWatch, choices: Choices) -> list[str]:
         return nodes_with_role(watch.state, "controller")
     state, shown = watch.state, worst_first(watch.state, choices)
     replicas = state[f"partition/{shown[0]}/replicas"] if shown else []
-    return list(
-        dict.fromkeys(
-            [*replicas, *nodes_with_role(state, "broker"), *nodes_with_role(state, "controller"), *client_names(watch)]
-        )
-    )
+    nodes = [*nodes_with_role(state, "broker"), *nodes_with_role(state, "controller")]
+    return list(dict.fromkeys([*replicas, *nodes, *client_names(watch)]))
 
 
 def frame(watch: ClusterWatch, choices: Choices, width: int, height: int) -> list[Line]:
