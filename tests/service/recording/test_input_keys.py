@@ -1,7 +1,7 @@
 """Input keys with a schema, and null keys."""
 
 import pytest
-from service_traces import mentioned_inputs
+from tests.service.service_traces import mentioned_inputs
 
 from fencepost.lab.errors import LabError
 from fencepost.scenario.language.programs.program import Verify

@@ -3,7 +3,7 @@
 import json
 
 import pytest
-from service_traces import mentioned_inputs
+from tests.service.service_traces import mentioned_inputs
 
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.scenario.language.programs.program import Verify

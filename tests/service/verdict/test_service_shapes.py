@@ -6,7 +6,7 @@ from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
-from service_traces import mentioned_inputs
+from tests.service.service_traces import mentioned_inputs
 from tests.service.simulated_services import FIRST_ID, SHAPES, simulate
 
 from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted, RecordsFetched
