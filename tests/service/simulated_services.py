@@ -10,6 +10,8 @@ from collections import Counter, defaultdict
 from dataclasses import dataclass, field
 from functools import partial
 
+from tests.service.service_traces import mentioned_inputs
+
 from fencepost.analysis.cluster.setting import Setting
 from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted, RecordsFetched
 from fencepost.base.trace.events import BatchAppended, PartitionRoleChanged, Traced
@@ -88,7 +90,9 @@ class Run:
         """Return the recording with the activity that `events` show."""
         activity = replay(self.events, self.extent, Setting())
         records, count = RecordFormat(verify, FIRST_ID), len(self.recording.inputs)
-        activity.sightings.batches = sent_batches(activity.select(BatchReceived), partial(records.numbers, count=count))
+        activity.sightings.batches = sent_batches(
+            activity.select(BatchReceived), partial(mentioned_inputs, records, count=count)
+        )
         return self.recording.with_activity(activity, verify)
 
     def result(self, baseline=None, answer=None, **keys):
