@@ -14,12 +14,13 @@ import pytest
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, ConsumerRebalanceListener, TopicPartition
 from aiokafka.errors import KafkaError
 from tests.analysis.outcomes.test_ledger import evaluate, write
-from tests.analysis.outcomes.traced_partition import commit
+from tests.analysis.outcomes.traced_partition import commit, consumed
 
 import fencepost
 from fencepost.analysis.causes import contract
 from fencepost.analysis.report import terminal_text
-from fencepost.base.trace.clients import ProduceCompleted
+from fencepost.base.trace.clients import ProduceCompleted, RecordsFetched
+from fencepost.base.trace.events import RecordFailed, RecordSent
 from fencepost.scenario import make_plan, read_document, run_in_simulation, run_story
 from fencepost.testing.sim import Sim
 from fencepost.testing.simulated_histories import SimulatedHistories
@@ -866,6 +867,17 @@ def test_late_record_with_a_new_timestamp_is_a_resend_only_if_no_library_retries
         commit("b1", 2),
     ]
     assert reasons(evaluate("per-partition-order", steps).to_json(), "nonmonotonic-send") == [cause.reason]
+
+
+@pytest.mark.parametrize("committed_only", [None, False, True], ids=["no fetch", "read_uncommitted", "read_committed"])
+def test_isolation_level_is_the_cause_of_reading_a_failed_record_only_if_a_fetch_shows_it(committed_only):
+    steps = [("p1", RecordSent("orders", 0, "v0")), *write(0, 1, "p1", value="v0"), commit("b1", 1)]
+    steps.append(("p1", RecordFailed("orders", 0, "v0", "INVALID_TXN_STATE")))
+    if committed_only is not None:
+        steps.append(("b1", RecordsFetched("c", "orders", 0, 0, 0, 1, 0, 1, 1, committed_only=committed_only)))
+    (read,) = evaluate("aborted-never-read", [*steps, consumed(0)]).anomalies
+    assert (read.name, read.permitted) == ("aborted-read", not committed_only)
+    assert read.cause == ("read-uncommitted" if committed_only is False else "unknown")
 
 
 def anomaly_of(text, name, *overrides):

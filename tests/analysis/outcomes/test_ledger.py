@@ -19,8 +19,10 @@ from fencepost.analysis.views.frames import Frames
 from fencepost.base.own_clients import PROBE
 from fencepost.base.trace import clients, groups, transactions
 from fencepost.base.trace.events import (
+    CompactionBegan,
     DiskFailed,
     LogStartMoved,
+    NodeConfigured,
     NodeStarted,
     PartitionMetadataApplied,
     PhaseBegan,
@@ -960,6 +962,14 @@ def test_page_shows_no_skip_for_the_fetches_that_its_snapshot_omits(earlier, las
     steps = [*stored(10, 14), fetch(10, 11), committed(11), last]
     frames.take(Traced(time_us, *step) for time_us, step in enumerate(steps, 1))
     assert (frames.state.get("skipped/orders-0/billing") or {"total": 0})["total"] == skipped
+
+
+@pytest.mark.parametrize(("policy", "skipped"), [("delete", 4), ("compact", 2)])
+def test_page_shows_no_skip_for_records_that_compaction_may_have_removed(policy, skipped):
+    configured = "b1", NodeConfigured((f"log.cleanup.policy={policy}",))
+    compacted = "b1", CompactionBegan("orders", 0, 0, 6)
+    page = page_of([configured, *STARTED, compacted, fetch(8, 10), *processed(8, 9), committed(10)])
+    assert page["skipped/orders-0/billing"]["total"] == skipped
 
 
 def test_records_after_a_commit_that_has_left_the_log_are_not_called_pending():
