@@ -12,6 +12,7 @@ from msgspec import Struct
 from msgspec.structs import astuple, replace
 from tests.lab.supervisor.test_trace_snapshot import SHARED_CLUSTER, brokers_view
 
+from fencepost.analysis.clients.trace_model import TraceModel
 from fencepost.analysis.cluster import deleted_names
 from fencepost.analysis.cluster.metrics.prometheus import prometheus_text
 from fencepost.analysis.cluster.state import ClusterState
@@ -20,7 +21,7 @@ from fencepost.analysis.logs.timeline import Leadership, PartitionLog
 from fencepost.analysis.views.frames import Frames
 from fencepost.base.trace.clients import ClientDisconnected
 from fencepost.base.trace.events import NodeStarted, NodeStopped, PartitionMetadataApplied, TopicDeleted, Traced
-from fencepost.base.trace.groups import GroupAssigned
+from fencepost.base.trace.groups import GroupAssigned, GroupStateChanged, OffsetFetched
 from fencepost.lab import LAB
 from fencepost.lab.experiment.observer import ExperimentObserver
 from fencepost.lab.experiment.recording import RETENTION_S, ExperimentRecording
@@ -143,6 +144,17 @@ def test_supervisor_keeps_only_the_newest_names_and_all_totals(tmp_path):
     log.model.forget_deleted(whole.now_us + 2 * deleted_names.DELETED_NAME_AGE_US_MAX)
     assert not log.state.incarnations.deleted and not log.state.groups and not log.state.transactions
     assert log.ledger.acknowledgements.lost_total() == 0
+
+
+def test_deleted_group_is_forgotten_although_its_topic_stays():
+    model = TraceModel(ClusterState(), keeps_details=False)
+    model.apply(
+        Traced(1, "b1", OffsetFetched("scratch-0", "orders", 0, offset=-1, epoch=0, client="app")),
+        Traced(2, "b1", GroupStateChanged("scratch-0", "Dead", generation=0, members=(), leader="")),
+    )
+    for ages in (2, 4):
+        model.forget_deleted(ages * deleted_names.DELETED_NAME_AGE_US_MAX)
+    assert not scratch_names(model.ledger)
 
 
 def test_restarted_broker_does_not_bring_forgotten_topics_back(tmp_path):
