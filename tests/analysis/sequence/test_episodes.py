@@ -179,6 +179,19 @@ def test_query_survives_its_text_form():
     assert parse_query(str(query)) == query
 
 
+@pytest.mark.parametrize(
+    ("query", "options"),
+    [
+        ("harm", ""),
+        ("election", "--election"),
+        ("group='a b'", "--group 'a b'"),
+        ("all nodes=b1,b2 apis=Fetch from=500ms to=2s", "--all --node b1,b2 --api Fetch --from 0.5s --to 2s"),
+    ],
+)
+def test_query_is_written_as_the_options_of_the_trace_command(query, options):
+    assert parse_query(query).options() == options
+
+
 def test_failover_awaits_the_truncation_of_a_diverged_replica():
     whole = conversation_of(LOSS)
     before_restart = Conversation([one for one in whole.trace if whole.seconds(one.time_us) < 3.5], whole.messages)

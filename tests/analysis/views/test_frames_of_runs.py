@@ -8,8 +8,8 @@ from tests.oracle.designs import draw
 from tests.testing.test_simulated_histories import copy
 
 from fencepost.analysis.views.frames import Frames, model_for_frames
-from fencepost.base.trace.events import RecordConsumed
-from fencepost.base.trace.shares import ShareRecordProcessed
+from fencepost.base.trace.events import RecordConsumed, Traced
+from fencepost.base.trace.shares import ShareRecordProcessed, ShareRecordsAcquired, ShareSessionClosed
 from fencepost.scenario import ScenarioError, make_plan, run_in_simulation
 from fencepost.server.storage import KeptOffsets
 
@@ -181,6 +181,18 @@ clients:
     assert [drawn[offset] for offset in range(30)] == [decided[offset] for offset in range(30)]
     assert {"rejected", "w1", "w2", 2} <= {part for state in decided.values() for part in state}
     assert frames.state["group/g/protocol"] == "share" and frames.state["share/t-0/g"]["start"] >= 30
+
+
+def test_closed_share_session_releases_its_records_and_archives_those_at_the_delivery_limit():
+    share_partition, frames = ("g", "t", "id", 0), Frames()
+    locks = [("leaver", 0, 1, 1), ("leaver", 2, 2, 5), ("stayer", 3, 3, 1)]  # member, first, last, delivery count
+    for lock in locks:
+        acquired = ShareRecordsAcquired(*share_partition, 0, *lock, delivery_limit=5, clock_ms=0, lock_ms=30_000)
+        frames.take([Traced(1, "b1", acquired)])
+    (frame,) = frames.take([Traced(2, "b1", ShareSessionClosed(*share_partition, 0, "leaver"))])
+    drawn = [(first, end, details["state"]) for _, first, end, *_, details in frame.records]
+    assert drawn == [(0, 2, "released"), (2, 3, "archived")]
+    assert frames.state["share/t-0/g"] == {"start": 0, "finished": 1}
 
 
 @pytest.mark.thorough
