@@ -50,7 +50,7 @@ from fencepost.base.units import US_PER_SECOND
 from fencepost.lab import LAB, LabError, Target
 from fencepost.lab.client.router import Rejected
 from fencepost.lab.faults.actions import FaultAction, bindings_of, join_selectors, resolve_action
-from fencepost.lab.faults.clients import ClientControl, CoroutineClient
+from fencepost.lab.faults.clients import CoroutineClient
 from fencepost.lab.faults.injector import HEALED, FaultInjector
 from fencepost.lab.faults.instances import Rollout
 from fencepost.lab.faults.parsing import check_client_ids
@@ -213,10 +213,6 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         )
         return "; ".join(filter(None, (current_values(self._planner.expression(condition), scope), *failed)))
 
-    def is_vacuous(self, condition: str) -> bool:
-        """Whether a condition is about the outcomes of records, and there have been none."""
-        return self._planner.expression(condition).is_vacuous(self._observer.scope)
-
     def evaluate(
         self, condition: str, on_pass: Callable[[Expression, Scope], None] | None = None
     ) -> CheckResult | None:
@@ -349,11 +345,6 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
     def locked_out(self) -> Collection[str]:
         """The users whose password a step has changed, or that lack a permission which a step revoked."""
         return self._operator.locked_out
-
-    def add_client(self, name: str, control: ClientControl) -> None:
-        """Register a client, so that steps can name it and kill, stop, pause or start it."""
-        self._declare(name)
-        self.faults.add_client(name, control)
 
     async def client(
         self, name: str, main: Callable[[], Coroutine[Any, Any, None]], *, controllable: bool = True
