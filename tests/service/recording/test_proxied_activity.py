@@ -27,6 +27,7 @@ from fencepost.protocol.wire import (
     version_range,
 )
 from fencepost.protocol.wire.error_fields import error_fields
+from fencepost.service.recording.activity import Identity
 from fencepost.service.recording.proxied_activity import ProxiedActivity
 
 OUT, TOPIC_ID, SECOND = TopicPartition("out", 0), UUID(int=7), timedelta(seconds=1)
@@ -193,3 +194,19 @@ def test_client_is_offered_only_versions_that_can_be_observed(cluster):
     body = encode_response(ApiKey.API_VERSIONS, 3, {"api_keys": apis})
     response = cluster.exchange(request(ApiKey.API_VERSIONS, 3, {}), [body])
     assert [api.max_version for api in response.api_keys] == [version_range(ApiKey.PRODUCE)[1], 99]
+
+
+def test_only_a_partition_that_delivered_records_counts_as_read(cluster):
+    cluster.store(produce(batch(b"a")), 0)
+    assert cluster.activity.partitions_read() == []
+    cluster.fetch(batch(b"a"))
+    assert cluster.activity.partitions_read() == [OUT]
+
+
+def test_copy_is_a_record_with_the_content_of_an_earlier_one(cluster):
+    values = [b"a", b"b", b"a"]
+    for offset, value in enumerate(values):
+        cluster.store(produce(batch(value)), offset)
+    stored = {write: [Identity(at, 1, b"", values[at])] for at, write in enumerate(cluster.activity.batches)}
+    (copy,) = cluster.activity.copies(stored)
+    assert (copy.description, copy.repeat.kind) == ("the record at out-0@0 is stored again at out-0@2", "resend")

@@ -6,10 +6,13 @@ import pytest
 from tests.service.service_traces import COMMIT, FETCH, activity_of
 
 from fencepost.base.trace.clients import RequestFailed
-from fencepost.base.trace.events import Traced
+from fencepost.base.trace.events import StepFired, Traced
 from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.running.pace import Pace
+from fencepost.service.running.steps import StepProgress
 from fencepost.service.running.verifier import TICK_S, Verifier
+from fencepost.service.suite.catalogue import STANDARD_SUITE, schedule_text
+from fencepost.service.suite.schedules import parse_schedule
 
 MOVED = RequestFailed("app", "JoinGroup", "NOT_COORDINATOR")
 
@@ -58,3 +61,11 @@ def test_faults_wait_for_the_commits_of_the_baseline_but_not_forever(in_baseline
     for _ in range(round(16 / TICK_S)):
         verifier.watch()
     assert verifier.is_working()
+
+
+def test_condition_counts_as_awaited_once_its_step_has_fired():
+    path = STANDARD_SUITE / "12-broker-gone.yaml"
+    steps = StepProgress(parse_schedule(path, schedule_text(path)).steps)
+    assert not steps.has_awaited("electable-partitions-led")
+    steps.on_event(Traced(1, "lab", StepFired("moved", "wait", ())))
+    assert steps.has_awaited("electable-partitions-led")

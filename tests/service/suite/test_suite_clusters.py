@@ -1,6 +1,7 @@
 """Where a suite puts its topics, and how it finds, fetches and names a release of Apache Kafka."""
 
 import subprocess
+from contextlib import nullcontext
 from dataclasses import replace
 from pathlib import Path
 
@@ -11,6 +12,7 @@ from fencepost.lab.targets.kafka import distribution
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.service.result import Profile, ServiceResult
+from fencepost.service.suite.options import on_kafka
 from fencepost.service.suite.output_schedules import output_schedules
 from fencepost.service.suite.report import ScheduleOutcome, SuiteReport
 from fencepost.service.suite.schedules import ServiceUnderTest, load_suite, select
@@ -183,3 +185,20 @@ def test_failed_fetch_has_a_remedy_and_leaves_no_jars(tools, tmp_path, release, 
         distribution.fetch_release(release, print)
     assert remedy in raised.value.remedy
     assert list(tmp_path.rglob("*.jar")) == []
+
+
+@pytest.mark.parametrize(
+    ("service", "problem"),
+    [
+        (SERVICE, ""),
+        (replace(SERVICE, kafka_version="4.2"), ""),
+        (replace(SERVICE, kafka_version="3.9"), "is for Kafka 3.9, but this installation is 4.2.0"),
+        (replace(SERVICE, client={"compose": {}}), "Containers cannot reach"),
+    ],
+)
+def test_installed_kafka_is_used_only_if_it_fits_the_test(suite, tmp_path, monkeypatch, service, problem):
+    (tmp_path / "kafka_2.13-4.2.0.jar").touch()
+    installed = distribution.KafkaDistribution(tmp_path, "java")
+    monkeypatch.setattr(distribution, "find_distribution", lambda _: installed)
+    with pytest.raises(LabError, match=problem) if problem else nullcontext():
+        assert on_kafka(service, suite["baseline"], tmp_path).kafka == installed

@@ -164,3 +164,28 @@ def test_stall_that_looks_like_a_library_hang_is_inconclusive(shell, tmp_path):
     checks = json.loads(shell("fencepost run hang.yaml --allow-exec --json", 3).stdout)["checks"]
     (detail,) = [check["detail"] for check in checks if check["id"] == "app"]
     assert "stalled until it was restarted" in detail
+
+
+FORWARDER = """
+import os, sys, time
+from confluent_kafka import Producer
+
+producer = Producer({"bootstrap.servers": os.environ["BOOTSTRAP_SERVERS"]})
+with open(sys.argv[1], "a+b") as inbox:
+    while True:
+        if line := inbox.readline():
+            producer.produce("invoices", line.strip())
+        else:
+            time.sleep(0.05)
+"""
+
+
+@pytest.mark.extended
+def test_service_gets_its_input_from_a_feed_once_it_is_ready(fencepost_test, tmp_path):
+    (tmp_path / "forwarder.py").write_text(FORWARDER)
+    feed = 'test -e {dir}/inbox && echo "$FENCEPOST_VALUE" >> {dir}/inbox'
+    (tmp_path / "fencepost-test.yaml").write_text(json.dumps({"feed": feed, "expect": {"invoices": 1}, "cycle": 6}))
+    done = fencepost_test("--json --only baseline -- python forwarder.py {dir}/inbox")
+    (baseline,) = json.loads(done.stdout)["schedules"]
+    assert baseline["status"] == "pass"
+    assert baseline["inputs"] == baseline["outputs"] > 0

@@ -11,8 +11,10 @@ from fencepost.base.trace.groups import GroupStateChanged, OffsetCommitted, Offs
 from fencepost.base.trace.programs import BatchReceived
 from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.recording import Silence
-from fencepost.service.recording.sightings import SentBatch
+from fencepost.service.recording.records import RecordFormat
+from fencepost.service.recording.sightings import SentBatch, SinkRequest
 from fencepost.service.result import ServiceFinding
+from fencepost.service.verdict.comparison.assessment import Assessment
 from fencepost.service.verdict.diagnosis.causes import UNKNOWN
 from fencepost.service.verdict.diagnosis.stall_causes import explain_waiting
 from fencepost.service.verdict.evidence.timeline import Timelines
@@ -79,3 +81,31 @@ def test_stall_shows_the_last_events_that_brokers_saw(events, outputs, code, sho
     explained = explain_waiting(timelines, stall, [tracker.inputs[1]], is_fault_active=False)
     assert explained.cause.code == code
     assert shown in [line.kind for line in explained.histories[0].lines]
+
+
+def stall_of_second_input(activity, verify):
+    activity.ended_us, tracker = 1_000, tracker_of([0])
+    stall = ServiceFinding("stall", "fail", 1, "stalled", UNKNOWN)
+    return explain_waiting(Timelines(verify, tracker, activity), stall, [tracker.inputs[1]], is_fault_active=False)
+
+
+def test_stall_shows_a_write_that_got_no_response():
+    activity = activity_of(JOINED)
+    activity.sightings.batches = [SentBatch(4, "b2", BatchReceived("app", "out", 0, 7, -1), [(1,)])]
+    lines = stall_of_second_input(activity, Verify(input="in", output=["out"])).histories[0].lines
+    assert "Its write to out-0 reaches b2, and gets no response." in [line.text for line in lines]
+
+
+def test_stall_is_explained_by_a_failed_request_that_was_not_repeated():
+    activity = activity_of(JOINED)
+    activity.sightings.requests = [SinkRequest(4, "api", "POST /", 503, False, (1,))]
+    cause = stall_of_second_input(activity, Verify(input="in", sinks={"api": {}})).cause
+    assert cause.code == "dependency-error"
+    assert cause.text.startswith("its request to api got status 503, and was not repeated")
+
+
+@pytest.mark.parametrize(("outputs", "is_waiting"), [([0, 1], True), ([0, 2], False)])
+def test_input_is_waiting_while_the_latest_one_lacks_output(outputs, is_waiting):
+    verify = Verify(input="in", output=["out"])
+    seen = Assessment(verify, RecordFormat(verify, FIRST_ID), tracker_of(outputs), activity_of(JOINED))
+    assert seen.has_waiting_input(changed_us=0, now_us=1_000) == is_waiting

@@ -39,8 +39,8 @@ from fencepost.base.trace.programs import ProgramExited, ProgramStarted
 from fencepost.base.trace.transactions import TransactionEnded, TransactionStateChanged
 from fencepost.lab.errors import LabError
 from fencepost.scenario.language.programs.program import Program, Verify
-from fencepost.service.recording.records import ServiceRecord
-from fencepost.service.running.startup import exit_error
+from fencepost.service.recording.records import RecordFormat, ServiceRecord
+from fencepost.service.running.startup import exit_error, silence_error, unknown_output_error
 from fencepost.service.verdict.checks.producer_findings import producer_findings
 from fencepost.service.verdict.comparison.findings import Comparison
 from fencepost.service.verdict.comparison.missing_output import lost_or_late
@@ -450,3 +450,28 @@ def test_start_up_error_names_the_release_that_serves_a_removed_request(older_re
     activity = activity_of([FETCH, removed, ClientDisconnected("app", 2, "idle"), ProgramExited("service-1", 1, False)])
     error = exit_error(SimpleNamespace(program=program, error=LabError), activity)
     assert ("CreateTopics" in error.cause) == ("--kafka-version 3.9" in error.remedy) == bool(older_release)
+
+
+@pytest.mark.parametrize(
+    ("keys", "written", "cause", "remedy"),
+    [
+        ({"input": "in", "output": "out"}, [], "wrote nothing to out.", "--template"),
+        ({"output": "out"}, [], "wrote nothing to out.", "--input"),
+        ({"input": "in", "output": "out"}, ["other"], "but it wrote to other.", "--output"),
+        ({"input": "in", "output": "out"}, ["out"], "that it committed.", "transactions"),
+        ({"input": "in", "sinks": {"api": {}}}, [], "wrote nothing to api.", "http://{api}"),
+    ],
+)
+def test_start_up_error_says_where_the_missing_output_went(keys, written, cause, remedy):
+    activity = activity_of([FETCH, *(appended(0, topic=topic) for topic in written)])
+    deployment, traffic = SimpleNamespace(error=LabError), SimpleNamespace(tracker=tracker_of([]))
+    error = silence_error(Verify.model_validate(keys), deployment, activity, traffic, waited_s=60, is_late=True)
+    assert error.cause.endswith(cause)
+    assert remedy in error.remedy
+
+
+def test_start_up_error_quotes_an_output_without_an_id():
+    tracker, records = tracker_of([]), RecordFormat(Verify(input="in", output=["out"]), 123456789)
+    tracker.add_output(ServiceRecord(b"k", b"done", (), "out"), [], 1)
+    error = unknown_output_error(SimpleNamespace(tracker=tracker, records=records))
+    assert error.cause == "The program's output carries no input's ID (such as 123456789): key b'k', value done"
