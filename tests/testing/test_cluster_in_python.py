@@ -222,3 +222,25 @@ def test_wait_and_check_do_not_take_a_dead_replica_for_one_in_sync(cluster: fenc
     cluster.kill("b2").heal()
     cluster.wait("isr-full", timeout="60s")  # as the fixtures of pytest and JUnit do after a test
     assert cluster.is_true("view(b2).role(orders-0) != offline")
+
+
+@pytest.mark.extended
+def test_async_with_gives_a_cluster_that_is_healed_verified_and_reset(home: Path, tmp_path: Path) -> None:
+    section = "{brokers: 1, controllers: 1, profile: steady, topics: {orders: {}}}"
+    (tmp_path / "dev.yaml").write_text(f"{{lab: v2, name: dev, cluster: {section}}}")
+
+    async def main() -> fencepost.Cluster:
+        async with fencepost.Cluster(file=tmp_path / "dev.yaml") as aio:
+            await aio.fault("fail", "b1", apis=["Fetch"], error="NOT_LEADER_OR_FOLLOWER", optional=True)
+            await aio.heal()
+            assert await aio.faults() == ()
+            produce(aio.bootstrap, "orders", ["earlier"])
+            await aio.mark()
+            with pytest.raises(fencepost.Inconclusive, match="this test has written no record"):
+                await aio.verify(group="billing", input="orders", timeout="100ms")
+            assert (await aio.report(tmp_path / "report.html")).is_file()
+            await aio.reset()
+            assert await aio.is_true("leo(orders-0) == 0")
+        return aio.cluster
+
+    assert not asyncio.run(main()).bootstrap

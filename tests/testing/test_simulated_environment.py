@@ -108,3 +108,31 @@ async def test_topic_partition_created_before_run_still_works_as_dict_key(sim: S
     async with AIOKafkaConsumer("orders", bootstrap_servers=sim.bootstrap) as consumer:
         assert [NAMES[partition] for partition in consumer.assignment()] == ["first"]
         assert consumer.assignment() == {("orders", 0)}
+
+
+@once
+async def test_anyio_cancels_nested_scopes_in_the_order_of_their_creation(sim: Sim) -> None:
+    cancelled = []
+
+    async def wait(number: int) -> None:
+        with anyio.CancelScope():
+            try:
+                await anyio.sleep_forever()
+            finally:
+                cancelled.append(number)
+
+    async with anyio.create_task_group() as group:
+        for number in range(4):
+            group.start_soon(wait, number)
+        await asyncio.sleep(1)
+        group.cancel_scope.cancel()
+    assert cancelled == [0, 1, 2, 3]
+
+
+@once
+async def test_calls_that_were_written_for_real_brokers_work_in_simulation(sim: Sim) -> None:
+    assert datetime.utcnow().date() == date(2026, 1, 1)  # noqa: DTZ003, TID251
+    client = object()
+    assert sim.watch(client) is client
+    sim.kill("b1").close()
+    assert await sim.faults() == ()

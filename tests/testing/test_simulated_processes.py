@@ -678,3 +678,17 @@ def test_rerun_gets_its_own_copy_of_fixtures_except_resources(monkeypatch):
         with initial.restored() as copies:
             assert copies["rows"] == [] and copies["store"]["rows"] is copies["rows"] is rows
             assert copies["pool"] is fixtures["pool"] and copies["patch"] is monkeypatch
+
+
+def test_program_continues_after_it_has_stopped_its_own_loop(write, capsys):
+    worker = """
+        def main():
+            loop = asyncio.new_event_loop()
+            began_s = loop.time()
+            loop.call_later(3, loop.stop)
+            loop.run_forever()
+            print(round(loop.time() - began_s))
+    """
+    write(store__worker=worker)
+    run(start)
+    assert capsys.readouterr().out == "3\n"

@@ -9,6 +9,7 @@ import subprocess
 import sys
 import time
 from contextlib import closing, contextmanager, nullcontext
+from types import SimpleNamespace
 
 import aiokafka
 import confluent_kafka
@@ -16,9 +17,10 @@ import kafka
 import pytest
 
 import fencepost
-from fencepost.base.trace.recorder import checksum_of
+from fencepost.base.trace.recorder import Recorder, checksum_of
 from fencepost.lab.supervisor.client import send_command
 from fencepost.testing.watching import outbox
+from fencepost.testing.watching.libraries import watched
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
@@ -585,3 +587,34 @@ def test_transactions_of_kafka_python_are_recorded(cluster, topic, recorded):
         own.commit_transaction()
     assert recorded("OffsetsSent", "group") == [topic]
     assert recorded("TransactionFinished", "outcome") == ["committed"]
+
+
+def watched_without_brokers(client):
+    events = []
+    return watched(client, None, lambda opened: Recorder(events.append, opened)), events
+
+
+@pytest.mark.skipif(not hasattr(confluent_kafka.Producer, "__enter__"), reason="this release has no `with` support")
+def test_proxy_of_a_client_in_c_behaves_like_it_and_records_the_end_of_a_block():
+    client = confluent_kafka.Producer({})
+    proxy, events = watched_without_brokers(client)
+    assert repr(proxy) == repr(client)
+    with pytest.raises(AttributeError):
+        proxy.name = "shop"
+    with proxy as entered:
+        assert entered is proxy
+    assert events[-1].kind == "ClientClosed"
+
+
+@pytest.mark.parametrize("is_same_object", [True, False])
+def test_rejected_send_of_an_object_is_repeated_only_by_the_same_object(is_same_object):
+    config = {"queue.buffering.max.messages": 1, "value.serializer": lambda order, _: repr(order).encode()}
+    producer, events = watched_without_brokers(confluent_kafka.SerializingProducer(config))
+    order = SimpleNamespace(id=2)  # it is not plain data, so it has no checksum
+    producer.produce("orders", value=SimpleNamespace(id=1))
+    for value in (order, order if is_same_object else SimpleNamespace(id=2)):
+        with pytest.raises(BufferError):
+            producer.produce("orders", value=value)
+    producer.purge()
+    producer.flush()
+    assert ("SendRepeated" in [event.kind for event in events]) == is_same_object
