@@ -128,13 +128,3 @@ def require_contained(plan: Plan) -> None:
     if file_keys:
         reason = "the web UI and export never read a file that a scenario names; use `fencepost run`"
         raise ScenarioError([f"{key}: {reason}" for key in file_keys])
-
-
-def given_steps(texts: Sequence[str]) -> Document:
-    """Return the `steps` that replace a saved cluster's own, and a `duration` for them. Raises ScenarioError."""
-    try:
-        steps = [{"id": f"by-hand-{number}", **read_value(text)} for number, text in enumerate(texts, 1)]
-        last_s = max(float(str(step["at"]).removesuffix("s")) for step in steps)
-    except (TypeError, KeyError, ValueError):
-        raise ScenarioError(["write each step like {at: 5s, kill: b1}"]) from None
-    return {"steps": steps, "duration": f"{last_s + 20:.0f}s"}

@@ -43,14 +43,14 @@ from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.faults.parsing import fault_request
 from fencepost.lab.supervisor.client import send_command
 from fencepost.lab.supervisor.samples import change_samples, list_samples, start_samples, stop_samples
-from fencepost.scenario import Document, ScenarioError, make_plan
+from fencepost.scenario import Document, ScenarioError
 from fencepost.scenario.saving.document import read_experiment
 from fencepost.scenario.saving.outcome import not_simulated
 from fencepost.ui.browser.downloads import NPM_PACKAGES, npm_files
 from fencepost.ui.console.routes import console_routes
 from fencepost.ui.live.sequences import LiveSequences
 from fencepost.ui.runs.library import faults, library
-from fencepost.ui.runs.plans import changed_document, given_steps
+from fencepost.ui.runs.plans import changed_document
 from fencepost.ui.runs.sources import Source, parse_source, read_source
 from fencepost.ui.web.cluster_start import start_default_cluster
 from fencepost.ui.web.guard import Guard
@@ -199,9 +199,6 @@ async def _scenario(request: Request) -> Response:
     if source.cluster:
         experiment = await asyncio.to_thread(read_experiment, source.cluster, "by-hand")
         document = experiment.document
-        if source.steps:
-            document.update(given_steps(source.steps))
-            make_plan(document)
         try:
             text = await _checked_text(streams, experiment=asdict(experiment))
         except LabError as error:
