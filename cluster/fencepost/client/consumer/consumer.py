@@ -149,17 +149,33 @@ class Consumer:
         async with self._background.time_limit("committed", timeout_ms):
             return await group.with_retries(partial(group.fetch_offsets, partitions))
 
-    async def beginning_offsets(
-        self, partitions: Collection[TopicPartition], timeout_ms: int | None = None
-    ) -> dict[TopicPartition, int]:
-        """Return the log start offsets."""
-        return await self._offsets_at(_EARLIEST, partitions, timeout_ms)
-
     async def end_offsets(
         self, partitions: Collection[TopicPartition], timeout_ms: int | None = None
     ) -> dict[TopicPartition, int]:
         """Return the high watermarks, or with read_committed the last stable offsets."""
-        return await self._offsets_at(_LATEST, partitions, timeout_ms)
+        metadata, topics = self._metadata, sorted({partition.topic for partition in partitions})
+        offsets: dict[TopicPartition, int] = {}
+
+        async def list_at(leader: BrokerEndpoint, led: list[TopicPartition]) -> None:
+            try:
+                response = await self._list_offsets(leader, dict.fromkeys(led, _LATEST))
+                offsets.update((partition, position.offset) for partition, position in listed_offsets(response))
+            except ClientError as error:
+                if not error.is_retriable:
+                    raise
+
+        metadata.add_topics(topics)
+        async with self._background.time_limit("the offset lookup", timeout_ms):
+            while True:
+                metadata.raise_errors(topics)
+                by_leader: dict[BrokerEndpoint, list[TopicPartition]] = {}
+                for partition in partitions:
+                    if partition not in offsets and (leader := metadata.leader(partition)) is not None:
+                        by_leader.setdefault(leader, []).append(partition)
+                await asyncio.gather(*(list_at(leader, led) for leader, led in by_leader.items()))
+                if all(partition in offsets for partition in partitions):
+                    return offsets
+                await self._background.refresh_metadata()
 
     async def partitions_for(self, topic: str, timeout_ms: int | None = None) -> list[TopicPartition]:
         """Wait until a topic exists, and return its partitions."""
@@ -234,33 +250,6 @@ class Consumer:
             "timeout": ms(self._config.request_timeout_ms),
         }
         return await self._network.request(leader, ApiKey.LIST_OFFSETS, request)
-
-    async def _offsets_at(
-        self, timestamp: int, partitions: Collection[TopicPartition], timeout_ms: int | None
-    ) -> dict[TopicPartition, int]:
-        metadata, topics = self._metadata, sorted({partition.topic for partition in partitions})
-        offsets: dict[TopicPartition, int] = {}
-
-        async def list_at(leader: BrokerEndpoint, led: list[TopicPartition]) -> None:
-            try:
-                response = await self._list_offsets(leader, dict.fromkeys(led, timestamp))
-                offsets.update((partition, position.offset) for partition, position in listed_offsets(response))
-            except ClientError as error:
-                if not error.is_retriable:
-                    raise
-
-        metadata.add_topics(topics)
-        async with self._background.time_limit("the offset lookup", timeout_ms):
-            while True:
-                metadata.raise_errors(topics)
-                by_leader: dict[BrokerEndpoint, list[TopicPartition]] = {}
-                for partition in partitions:
-                    if partition not in offsets and (leader := metadata.leader(partition)) is not None:
-                        by_leader.setdefault(leader, []).append(partition)
-                await asyncio.gather(*(list_at(leader, led) for leader, led in by_leader.items()))
-                if all(partition in offsets for partition in partitions):
-                    return offsets
-                await self._background.refresh_metadata()
 
 
 def _timestamp(strategy: str) -> int:

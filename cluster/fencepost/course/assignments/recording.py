@@ -42,10 +42,6 @@ class RecordedReplica(Struct, frozen=True):
     high_watermark: int = 0
     runs: tuple[tuple[int, int], ...] = ()
 
-    @property
-    def end(self) -> int:
-        return self.runs[-1][1] if self.runs else 0
-
 
 class RecordedMetadata(Struct, frozen=True):
     """The controller's state of the partition. `leader` is empty if there is none."""
