@@ -330,6 +330,16 @@ def test_broker_logger_levels_are_described_and_altered() -> None:
     on_broker(run)
 
 
+@pytest.mark.parametrize("name", ["--1", "²", "1" * 5000], ids=["two signs", "superscript", "too long"])
+def test_configs_of_a_broker_whose_id_is_no_integer_get_invalid_request(name: str) -> None:
+    async def run(broker: LoneBroker) -> None:
+        result = await described(broker, BROKER, name)
+        assert error_of(result) == "INVALID_REQUEST"
+        assert "must be an integer" in result.error_message
+
+    on_broker(run)
+
+
 def test_delete_topics_fails_when_deletion_is_disabled() -> None:
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("a")

@@ -7,6 +7,7 @@ share it.
 from __future__ import annotations
 
 import logging
+import re
 from collections.abc import Mapping
 
 from fencepost.base.errors import ErrorCode, KafkaError
@@ -31,7 +32,7 @@ _LEVELS: Mapping[str, int] = {
 
 def check_own_name(context: BrokerContext, name: str, what: str) -> None:
     """Raise KafkaError(INVALID_REQUEST) unless the resource name is this broker's ID."""
-    if not name.lstrip("+-").isdigit():
+    if not re.fullmatch(r"[+-]?\d{1,10}", name):
         raise KafkaError(ErrorCode.INVALID_REQUEST, f"{what.capitalize()} id must be an integer, but it is: {name}")
     if int(name) != context.node_id:
         text = f"Unexpected {what} id, expected {context.node_id}, but received {name}"
