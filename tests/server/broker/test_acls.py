@@ -7,11 +7,13 @@ from datetime import timedelta
 from typing import Any
 
 import pytest
-from lone_broker import Client, LoneBroker, batch, error_of, on_broker
+from lone_broker import Client, LoneBroker, batch, error_of, on_broker, registration
+from msgspec.structs import replace
 from named_requests import named_body, named_request
 
 from fencepost.base.security.acls import Acl, Authorizer, Operation, Pattern, Permission, Resource
 from fencepost.base.security.listeners import SASL_PLAINTEXT, Listener
+from fencepost.protocol.wire import ApiKey
 from fencepost.server.broker import APIS
 from fencepost.server.broker.requests.request import Request
 from fencepost.server.broker.security.authorization import serve_authorized
@@ -232,3 +234,74 @@ def test_client_without_acls_is_denied_by_every_api(api: Any) -> None:
         assert served == (list(range(api.oldest, api.newest + 1)) if expected else [])
 
     secured(run)
+
+
+ONE_REPLICA = {
+    "offsets.topic.num.partitions": "1",
+    "offsets.topic.replication.factor": "1",
+    "transaction.state.log.num.partitions": "1",
+    "transaction.state.log.replication.factor": "1",
+    "transaction.state.log.min.isr": "1",
+}
+
+
+async def coordinating_admin(broker: LoneBroker, key_type: int) -> Client:
+    """Return a super user's client, once this broker coordinates all groups (0) or transactions (1)."""
+    broker.set_image(replace(broker.image, offset=2, brokers={1: registration(1)}))
+    broker.add_topic("orders")
+    admin = user(broker, "admin")
+    await admin.request(ApiKey.FIND_COORDINATOR, 4, {"key_type": key_type, "coordinator_keys": ["any"]})
+    return admin
+
+
+def allow_describe(resource: Resource, name: str) -> Acl:
+    return Acl(resource, Pattern.LITERAL, name, "User:alice", "*", Operation.DESCRIBE, Permission.ALLOW)
+
+
+def test_list_groups_hides_other_groups_unless_the_client_may_describe_the_cluster() -> None:
+    async def run(broker: LoneBroker) -> None:
+        admin, alice = await coordinating_admin(broker, 0), user(broker, "alice")
+        topics = [{"name": "orders", "partitions": [{"partition_index": 0, "committed_offset": 0}]}]
+        for name in ("hers", "other"):
+            await admin.request(ApiKey.OFFSET_COMMIT, 8, {"group_id": name, "topics": topics})
+        for acl, expected in (
+            (allow_describe(Resource.GROUP, "hers"), ["hers"]),
+            (allow_describe(Resource.CLUSTER, "kafka-cluster"), ["hers", "other"]),
+        ):
+            await grant(broker, acl)
+            assert [group.group_id for group in (await alice.request(ApiKey.LIST_GROUPS, 4, {})).groups] == expected
+
+    secured(run, STRICT | ONE_REPLICA)
+
+
+def test_transactions_and_their_topics_are_shown_only_if_the_client_may_describe_them() -> None:
+    async def run(broker: LoneBroker) -> None:
+        admin, alice = await coordinating_admin(broker, 1), user(broker, "alice")
+        broker.add_topic("payments")
+        for name in ("other", "hers"):
+            fields = {"transactional_id": name, "transaction_timeout": timedelta(seconds=10)}
+            producer = await admin.request(ApiKey.INIT_PRODUCER_ID, 4, fields)
+        addition = {
+            "v3_and_below_transactional_id": "hers",
+            "v3_and_below_producer_id": producer.producer_id,
+            "v3_and_below_producer_epoch": producer.producer_epoch,
+            "v3_and_below_topics": [{"name": name, "partitions": [0]} for name in ("orders", "payments")],
+        }
+        await admin.request(ApiKey.ADD_PARTITIONS_TO_TXN, 3, addition)
+        await grant(broker, allow_describe(Resource.TRANSACTIONAL_ID, "hers"), allow_describe(T, "orders"))
+        for client, names, topics in (admin, ["hers", "other"], ["orders", "payments"]), (alice, ["hers"], ["orders"]):
+            listed = await client.request(ApiKey.LIST_TRANSACTIONS, 0, {})
+            assert [each.transactional_id for each in listed.transaction_states] == names
+            described = await client.request(ApiKey.DESCRIBE_TRANSACTIONS, 0, {"transactional_ids": ["hers"]})
+            assert [each.topic for each in described.transaction_states[0].topics] == topics
+
+    secured(run, STRICT | ONE_REPLICA)
+
+
+@pytest.mark.parametrize(("pattern", "is_allowed"), [(Pattern.LITERAL, False), (Pattern.PREFIXED, True)])
+def test_denied_topic_cancels_only_a_grant_of_exactly_that_topic(pattern: Pattern, is_allowed: bool) -> None:
+    acls = [
+        allow(Operation.WRITE, "orders", pattern=pattern),
+        allow(Operation.WRITE, "orders", permission=Permission.DENY),
+    ]
+    assert Authorizer(acls, (), False).may_any("User:alice", "h", Operation.WRITE, T) == is_allowed

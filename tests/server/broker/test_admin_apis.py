@@ -8,11 +8,13 @@ from typing import Any
 from uuid import UUID
 
 import pytest
-from lone_broker import LoneBroker, batch, on_broker, registration, single_replica, three_replicas
+from lone_broker import SAFEGUARDED, LoneBroker, batch, on_broker, registration, single_replica, three_replicas
 from msgspec.structs import replace
+from share_client import on_share_broker, prepared
 
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import NO_NODE, NodeId
+from fencepost.protocol.wire import ApiKey
 from fencepost.rpc import controller_pb2, metadata_pb2
 
 API_VERSIONS, DESCRIBE_CONFIGS, ALTER_CONFIGS, INCREMENTAL_ALTER, UPDATE_FEATURES = 18, 32, 33, 44, 57
@@ -375,3 +377,40 @@ def test_dynamic_broker_config_applies_until_deleted() -> None:
             assert broker.replicas.configs.flag(name) is expected
 
     on_broker(run)
+
+
+QUOTA = {"entity": [{"entity_type": "user", "entity_name": "a"}], "ops": [{"key": "producer_byte_rate", "value": 9.0}]}
+PASSWORD = {"name": "a", "mechanism": 1, "iterations": 4096, "salt": b"salt", "salted_password": b"x" * 32}
+
+
+@pytest.mark.parametrize(
+    ("api", "fields"),
+    [
+        (ApiKey.ALTER_CLIENT_QUOTAS, {"entries": [QUOTA]}),
+        (ApiKey.ALTER_USER_SCRAM_CREDENTIALS, {"upsertions": [PASSWORD]}),
+        (ApiKey.CREATE_PARTITIONS, {"topics": [{"name": "a", "count": 2, "assignments": None}], "timeout": TIMEOUT}),
+    ],
+)
+def test_safeguards_respond_as_soon_as_the_broker_has_applied_a_change(api: ApiKey, fields: dict[str, Any]) -> None:
+    async def run(broker: LoneBroker) -> None:
+        broker.add_topic("a")
+        client, offset = broker.client(), broker.image.offset
+        client.send(api, 0, fields)
+        await client.next_response(timeout_ms=100)
+        assert broker.image.offset == offset + 1
+
+    on_broker(run, SAFEGUARDED)
+
+
+def test_consumer_group_describe_shows_subscription_and_assignment_of_a_member() -> None:
+    async def run(broker: LoneBroker) -> None:
+        (sharing,) = await prepared(broker, "m1")
+        joining = {"subscribed_topic_names": ["orders"], "topic_partitions": [], "rebalance_timeout": TIMEOUT}
+        await sharing.client.request(CONSUMER_HEARTBEAT, 1, {"group_id": "c", "member_id": "m2", **joining})
+        (group,) = (await sharing.client.request(CONSUMER_DESCRIBE, 1, {"group_ids": ["c"]})).groups
+        (member,) = group.members
+        assert (member.member_id, member.subscribed_topic_names, member.member_type) == ("m2", ("orders",), 1)
+        assert [(each.topic_name, each.partitions) for each in member.assignment.topic_partitions] == [("orders", (0,))]
+        assert member.target_assignment == member.assignment
+
+    on_share_broker(run)

@@ -9,7 +9,7 @@ import pytest
 from lone_broker import LoneBroker, batch, on_broker, run_ready
 
 from fencepost.base.config.configs import Configs
-from fencepost.base.errors import ErrorCode
+from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.server.broker.requests.quotas import FETCH, PRODUCE, ClientQuotas, QuotaSensor
 from fencepost.server.metadata import MetadataImage, QuotaEntity, quota_entity, read_snapshot, write_snapshot
 from fencepost.server.rate import Rate
@@ -328,5 +328,14 @@ def test_no_sensors_are_created_without_quotas() -> None:
         await broker.client().request(0, 7, produce(bytes(9_000)))
         assert not broker.context.quotas.is_enforced
         assert broker.context.quotas._sensors == {}
+
+    on_broker(run)
+
+
+def test_each_entity_gets_the_error_of_an_unavailable_controller() -> None:
+    async def run(broker: LoneBroker) -> None:
+        broker.controller_error = KafkaError(ErrorCode.REQUEST_TIMED_OUT)
+        entries = entry(ANONYMOUS, producer_byte_rate=1.0), entry(DEFAULT, producer_byte_rate=2.0)
+        assert await alter(broker, *entries) == ["REQUEST_TIMED_OUT"] * 2
 
     on_broker(run)

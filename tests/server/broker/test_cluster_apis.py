@@ -239,3 +239,16 @@ def test_api_versions_match_the_registry(version: int) -> None:
             assert error_of(response) == "INVALID_REQUEST"
 
     on_broker(run)
+
+
+@pytest.mark.parametrize(
+    ("version", "topic_id", "error"), [(11, UUID(int=1), "INVALID_REQUEST"), (13, None, "UNKNOWN_SERVER_ERROR")]
+)
+def test_metadata_for_a_topic_without_a_usable_name_or_id_fails(
+    version: int, topic_id: UUID | None, error: str
+) -> None:
+    async def run(broker: LoneBroker) -> None:
+        response = await broker.client().request(METADATA, version, {"topics": [{"name": None, "topic_id": topic_id}]})
+        assert ([error_of(topic) for topic in response.topics], response.brokers) == ([error], ())
+
+    on_broker(run)

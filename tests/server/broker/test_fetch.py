@@ -350,3 +350,15 @@ def test_offline_replica_returns_an_error_that_the_version_knows(version: int, e
         assert error_of(part_of(await broker.client().request(FETCH, version, fetch(("orders", 0))))) == error
 
     on_broker(run)
+
+
+@pytest.mark.parametrize(("version", "errors"), [(12, ["UNKNOWN_SERVER_ERROR"]), (13, [])])
+def test_unknown_isolation_level_fails_the_whole_fetch(version: int, errors: list[str]) -> None:
+    async def run(broker: LoneBroker) -> None:
+        topic_id = broker.add_topic("orders")
+        fields = fetch((topic_id if version >= 13 else "orders", 0), isolation_level=2)
+        response = await broker.client().request(FETCH, version, fields)
+        assert error_of(response) == "UNKNOWN_SERVER_ERROR"
+        assert [error_of(part) for part in parts(response)] == errors
+
+    on_broker(run)

@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import dataclasses
 import re
+from unittest.mock import AsyncMock
 from uuid import UUID
 
 import pytest
-from lone_broker import LoneBroker, on_broker, registration, three_replicas
+from lone_broker import FakeTransport, LoneBroker, on_broker, registration, run_ready, three_replicas
 from msgspec.structs import replace
 
 from fencepost.base.ids import NodeId
 from fencepost.base.security.listeners import Listener, listener_configs, parse_listeners
+from fencepost.server.broker import KafkaListener
 from fencepost.server.metadata import Endpoint, broker_record, read_broker
 from fencepost.server.node.config import NodeConfig
 
@@ -95,3 +97,20 @@ def test_listener_ports_are_offset_for_additional_brokers() -> None:
         "HOST", 9094, advertised_host="a", advertised_port=82
     )
     assert Listener("HOST", 9092).with_port_offset(1).advertised_port == 0
+
+
+def test_client_beyond_the_connection_limit_is_disconnected(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("fencepost.server.broker.network.listener.CONNECTIONS_MAX", 1)
+
+    async def run(broker: LoneBroker) -> None:
+        broker.runtime.listen = listen = AsyncMock()
+        listener = KafkaListener(broker.context)
+        await listener.start("host-1", [INSIDE])
+        accept = listen.call_args.args[0]
+        first, second = FakeTransport(accept()), FakeTransport(accept())
+        assert (first.is_closed, second.is_closed, len(listener.clients())) == (False, True, 1)
+        first.close()
+        await run_ready()
+        assert not FakeTransport(accept()).is_closed
+
+    on_broker(run)

@@ -27,7 +27,9 @@ from fencepost.base.ids import NodeId
 from fencepost.base.trace.clients import ShareRecordsFetched
 from fencepost.base.trace.shares import ShareRecordsAcquired
 from fencepost.protocol.records import EndMarker, build_batch, iterate_headers
+from fencepost.protocol.wire import ApiKey
 from fencepost.server.metadata import GROUP_RESOURCE
+from fencepost.server.node.inspection.activity import describe_activity
 from fencepost.server.replication.truncation import truncate_by_divergence
 from fencepost.server.request_faults import RequestFaults, RequestRule
 from fencepost.server.share import ACCEPT, GAP, REJECT, RELEASE, RENEW
@@ -515,3 +517,39 @@ def test_member_acquires_compacted_offsets_between_batches(max_records, acquired
         assert await member.acquire() == [(6, 6, 1)]
 
     on_broker(run, {**PROPERTIES, "log.cleanup.policy": "compact"})
+
+
+def test_share_fetch_that_renews_locks_must_not_ask_for_records() -> None:
+    async def run(broker: LoneBroker) -> None:
+        (member,) = await prepared(broker, "m1")
+        write(broker, 1)
+        await member.acquire()
+        member.limits = {"is_renew_ack": True}
+        assert error_of(await member.fetch((0, 0, RENEW))) == "INVALID_REQUEST"
+        member.limits |= {"min_bytes": 0, "max_bytes": 0, "max_records": 0}
+        assert await member.acquire((0, 0, RENEW), wait_ms=0) == []
+
+    on_share_broker(run)
+
+
+def test_offset_delete_does_not_find_a_share_group() -> None:
+    async def run(broker: LoneBroker) -> None:
+        (member,) = await prepared(broker, "m1")
+        fields = {"group_id": "g", "topics": [{"name": "orders", "partitions": [{"partition_index": 0}]}]}
+        assert error_of(await member.client.request(ApiKey.OFFSET_DELETE, 0, fields)) == "GROUP_ID_NOT_FOUND"
+
+    on_share_broker(run)
+
+
+def test_activity_shows_a_members_connection_and_locks() -> None:
+    async def run(broker: LoneBroker) -> None:
+        (member,) = await prepared(broker, "m1")
+        write(broker, 3)
+        await member.acquire()
+        await member.acknowledge(1, 1, ACCEPT)
+        activity = describe_activity(broker.context, [member.client.connection.trace])
+        assert [(each.group, each.member) for each in activity.connections] == [("g", "m1")]
+        deliveries = [(each.first, each.end, each.state) for each in activity.shares[0].deliveries]
+        assert deliveries == [(0, 1, "acquired"), (1, 2, "acknowledged"), (2, 3, "acquired")]
+
+    on_share_broker(run)

@@ -284,3 +284,15 @@ def test_classic_heartbeat_does_not_notice_new_partitions():
     assert classic.beat() is ErrorCode.NONE
     new.beat()
     assert classic.beat() is ErrorCode.REBALANCE_IN_PROGRESS
+
+
+def test_classic_member_rejoins_only_once_its_partitions_are_released() -> None:
+    groups = DrivenConsumers()
+    owner, classic = Consumer(groups, "owner"), ClassicConsumer(groups)
+    owner.beat()
+    classic.join()
+    classic.sync()
+    assert (classic.beat(), classic.owned) == (ErrorCode.NONE, ())
+    settle(owner)
+    assert classic.beat() is ErrorCode.REBALANCE_IN_PROGRESS
+    assert len(classic.owned) == len(owner.owned) == 2

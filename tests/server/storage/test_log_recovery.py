@@ -280,3 +280,16 @@ def test_empty_directory_reopens_as_empty_log() -> None:
     assert read_all(open_log(disk)) == b""
     log = open_log(disk)
     assert (log.log_start_offset, log.log_end_offset, log.latest_epoch, log.size_bytes) == (0, 0, -1, 0)
+
+
+def test_recovery_keeps_flushed_batches_after_a_corrupt_one() -> None:
+    disk = MemoryDisk()
+    log = open_log(disk)
+    first, corrupt, last = fill(log, 3)
+    sync_all(log, disk, NOW_MS + 60_000)  # the recovery point is stored at most once a minute
+    (unflushed,) = fill(log, 1)  # so the segment is scanned
+    (segment,) = log_files(disk)
+    disk.damage(segment, len(first) + len(corrupt) - 1)
+    again = open_log(disk)
+    assert (again.data_loss, again.log_end_offset) == (DataLoss(segment, 3, 9, was_synced=True), 12)
+    assert again.read(6, 1 << 20, 12, at_least_one=True) == last + unflushed
