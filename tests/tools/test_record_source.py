@@ -7,6 +7,7 @@ from typing import Any
 
 from fencepost.tools.interrupts import Interrupts
 from fencepost.tools.records.record_source import consume
+from fencepost.tools.records.share_source import consume_shared
 
 
 class Log:
@@ -36,6 +37,13 @@ def test_offset_is_stored_when_the_next_record_is_requested() -> None:
         assert log.stored == [0]
         assert list(records) == []
         assert log.stored == [0, 1]
+
+
+def test_share_consumer_with_a_limit_of_zero_takes_no_record() -> None:
+    log = Log()
+    with Interrupts() as interrupts:
+        assert list(consume_shared(log, None, (0, -1), print, interrupts)) == []
+    assert log.polled == 0
 
 
 class LateGroup:

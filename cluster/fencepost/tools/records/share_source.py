@@ -28,7 +28,7 @@ def consume_shared(
     count = 0
     last_s = time.monotonic()
     reported: set[str] = set()
-    while True:
+    while count != max_messages:
         with kafka_errors("Cannot consume"):
             messages = list(interrupts.call(consumer.poll, POLL_S))
         for message in messages:
