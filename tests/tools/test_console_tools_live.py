@@ -111,6 +111,12 @@ def test_console_consumer_prints_keys_headers_and_offsets(tools: Tools) -> None:
     assert (rest.stdout, rest.stderr) == ("", "Processed a total of 0 messages\n")
 
 
+def test_include_must_match_a_whole_topic_name(tools: Tools) -> None:
+    read = ("console-consumer", "--from-beginning", "--max-messages", "1")
+    assert tools.tool(*read, "--include", "none|^orders$").stdout == "first\n"
+    assert tools.tool(*read, "--include", "order|rders", "--timeout-ms", "1000").stdout == ""
+
+
 def test_deserializer_error_has_a_remedy(tools: Tools) -> None:
     read = ("console-consumer", "--topic", "orders", "--from-beginning", "--max-messages", "1")
     failed = tools.tool(*read, "--value-deserializer", "LongDeserializer", exit_code=1)
@@ -289,7 +295,7 @@ def test_performance_and_dump_log_output_matches_kafka(tools: Tools) -> None:
     assert consumed[0].startswith("start.time, end.time, data.consumed.in.MB, MB.sec, data.consumed.in.nMsg")
     assert consumed[1].split(", ")[4] == "500"
     nothing = tools.tool("consumer-perf-test", "--include", "none.*", "--messages", "1", "--timeout", "3000")
-    assert "Subscribed topic not available: ^none.*" in nothing.stderr
+    assert "Subscribed topic not available: ^(none.*)$" in nothing.stderr
     log = sorted(tools.home.glob("*/data/*/orders-0/*.log"))[0]
     dumped = tools.run("dump-log", "--files", str(log), "--print-data-log").stdout.splitlines()
     assert dumped[:2] == [f"Dumping {log}", "Log starting offset: 0"]

@@ -72,6 +72,7 @@ def consumer_perf_test(
         ConsumerStatistics,
         date_formatter,
     )
+    from fencepost.tools.records.record_source import whole_name
 
     if (topic is None) == (include is None):
         raise usage("Exactly one of --include/--topic is required.", "For example: --topic orders.")
@@ -91,7 +92,7 @@ def consumer_perf_test(
     consumer = make_consumer(properties, say)
     statistics = ConsumerStatistics(_now_ms(), date_formatter(date_format, None))
     interval_ms = reporting_interval if show_detailed_stats else None
-    wanted = topic or f"^{include}"
+    wanted = topic or whole_name(include or "")
     with Interrupts() as interrupts, closing(consumer):
         _consume(consumer, wanted, statistics, interrupts, count=messages, timeout_ms=timeout, interval_ms=interval_ms)
         end_ms = _now_ms()

@@ -66,7 +66,12 @@ def select(consumer: Consumer, selection: Selection, properties: Mapping[str, st
             start = {EARLIEST: OFFSET_BEGINNING, LATEST: OFFSET_END}.get(selection.offset, selection.offset)
             consumer.assign([TopicPartition(selection.topic, selection.partition, start)])
         else:
-            consumer.subscribe([selection.topic or f"^{selection.pattern}"], on_assign=on_assign)
+            consumer.subscribe([selection.topic or whole_name(selection.pattern or "")], on_assign=on_assign)
+
+
+def whole_name(pattern: str) -> str:
+    """Return the subscription for `--include`. Kafka matches the whole name, but librdkafka any part of it."""
+    return f"^({pattern})$"
 
 
 def _commit_start_offsets(consumer: Consumer, partitions: list[TopicPartition], reset: int, say: Say) -> None:
