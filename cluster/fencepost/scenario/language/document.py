@@ -308,8 +308,8 @@ def _patched_list(items: list[Any], patch: Document) -> list[Any]:
     ids = [item.get("id") if isinstance(item, dict) else None for item in items]
     known_ids = [name for name in ids if isinstance(name, str)]
     added = [_new_item(key, value, known_ids) for key, value in patch.items() if key not in known_ids]
-    kept = [item for item, name in zip(items, ids, strict=True) if name not in patch or patch[name] is not None]
-    return [_merged(item, patch[item["id"]]) if item.get("id") in patch else item for item in kept] + added
+    kept = [(item, name) for item, name in zip(items, ids, strict=True) if name not in patch or patch[name] is not None]
+    return [_merged(item, patch[name]) if name in patch else item for item, name in kept] + added
 
 
 def _new_item(key: str, value: Any, known_ids: Sequence[str]) -> Any:

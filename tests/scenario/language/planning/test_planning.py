@@ -165,6 +165,12 @@ def test_patch_merges_deletes_on_null_and_addresses_items_by_id() -> None:
     assert document["steps"] == [{"id": "a", "kill": "b1"}, {"id": "b", "at": "1s"}]
 
 
+def test_patch_of_a_list_keeps_the_items_that_are_not_mappings() -> None:
+    assert patched({"only": ["sim"]}, {"only": {}}) == {"only": ["sim"]}
+    with pytest.raises(ScenarioError, match="steps/0: write a mapping"):
+        make_plan(read_document(SOUND), None, ("steps=[oops]", "steps/crash={at: 1s, kill: b1}"))
+
+
 def test_override_path_uses_slashes_so_config_names_can_contain_dots() -> None:
     plan = make_plan(read_document(SOUND), None, ("cluster/topics/orders/config/min.insync.replicas=2",))
     assert plan.cluster.topics[0].configs == {"min.insync.replicas": "2"}
