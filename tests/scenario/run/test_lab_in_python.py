@@ -170,3 +170,23 @@ def test_lost_connections_print_nothing_without_logging_config() -> None:
     )
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
     assert done.stderr == ""
+
+
+@pytest.mark.thorough
+def test_hits_counts_the_requests_of_one_step() -> None:
+    async def story(lab: Lab) -> None:
+        await lab.fail("brokers", id="busy", apis=["Produce"], error="NOT_ENOUGH_REPLICAS", count=2)
+        await lab.sleep("1s")
+        assert (lab.hits("busy"), lab.hits("other")) == (2, 0)
+
+    run_fault_script(story)
+
+
+@pytest.mark.thorough
+def test_note_is_traced_like_a_note_step_and_is_no_fault() -> None:
+    async def story(lab: Lab) -> None:
+        lab.note("kill")
+        await lab.sleep("200ms")
+
+    fired = [traced.event for traced in run_fault_script(story).trace if isinstance(traced.event, StepFired)]
+    assert [(step.action, step.note) for step in fired] == [("note", "kill")]

@@ -322,7 +322,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
     def note(self, text: str) -> None:
         """Add a note to the trace."""
         self._count += 1
-        self._target.emit(LAB, StepFired(f"note-{self._count}", text, ()))
+        self._target.emit(LAB, StepFired(f"note-{self._count}", "note", (), text))
 
     # --- clients -----------------------------------------------------------------------------------
 
