@@ -17,7 +17,7 @@ from tests.cli.command_line import read_line
 
 from fencepost import LabError
 from fencepost.runtime.worker import Worker
-from fencepost.scenario import read_document
+from fencepost.scenario import Failure, read_document
 from fencepost.scenario.explore import dask_pool
 from fencepost.scenario.sweep.combinations import plan_sweep
 from fencepost.scenario.sweep.rounds import simulate_all
@@ -107,3 +107,15 @@ def test_sweep_has_the_local_results_until_its_scheduler_is_lost() -> None:
             list(runs)
     with Worker() as worker:  # Dask may have left threads in this process
         assert first == worker.submit(simulate, sweep.document, first.combination, first.seed).result()
+
+
+@pytest.mark.extended
+def test_shrinking_on_workers_finds_the_first_document_that_fails_alike(scheduler: str) -> None:
+    passing = read_document(TINY) | {"duration": "1s"}
+    failing = passing | {"expect": [{"id": "silent", "finally": "acked(p1) == 0"}]}
+    local = ["--host", "127.0.0.1", "--dashboard-address", "127.0.0.1:0"]
+    with ExitStack() as stack, Client(scheduler, set_as_default=False) as client:
+        dask(stack, "distributed.cli.dask_worker", scheduler, "--nthreads", "1", "--no-nanny", *local)
+        client.wait_for_workers(1, timeout=60)
+        with dask_pool.DaskPool(scheduler) as pool:
+            assert pool.first_alike([passing, failing, failing], 1, Failure(("silent",))) == 1

@@ -8,11 +8,21 @@ from random import Random
 import pytest
 
 from fencepost.lab.quantities import parse_duration_us
-from fencepost.scenario import ExploredSeeds, ScenarioError, explored, make_plan, read_document
+from fencepost.scenario import (
+    ExploredSeeds,
+    Failure,
+    ScenarioError,
+    explored,
+    make_plan,
+    read_document,
+    run_in_simulation,
+)
 from fencepost.scenario.explore.budget import COORDINATED_COUNTS, guarantees_of
 from fencepost.scenario.explore.generate import ScheduleGenerator
+from fencepost.scenario.explore.search import ProgramTrials
 from fencepost.scenario.explore.trial import try_document
 from fencepost.scenario.language.document import with_override
+from fencepost.scenario.language.programs.program import Execution
 
 SCENARIO = Path(__file__).resolve().parents[3] / "scenarios" / "leader-crash-acks-all.yaml"
 DOCUMENT = read_document(SCENARIO.read_text())
@@ -174,3 +184,19 @@ def test_seeds_keep_the_settings_and_topics_of_the_file() -> None:
         cluster = explored(document, seed)["cluster"]
         assert cluster["topics"] == document["cluster"]["topics"]
         assert cluster["config"] == {**dict.fromkeys(COORDINATED_COUNTS, 1), "log.retention.hours": 48}
+
+
+@pytest.mark.thorough
+def test_trials_of_programs_run_on_processes_with_the_users_consent(monkeypatch: pytest.MonkeyPatch) -> None:
+    calls = []
+
+    def simulate(backend, plan, seed, replay):
+        calls.append((backend, plan.execution))
+        return run_in_simulation(plan, seed, replay)
+
+    monkeypatch.setattr("fencepost.scenario.explore.trial.run_in", simulate)
+    document = {"lab": "v2", "name": "tiny", "duration": "1s", "cluster": {"brokers": 1, "controllers": 1}}
+    pool = ProgramTrials(Execution())
+    assert [trial.seed for trial in pool.tries([(document, 7, "", False)])] == [7]
+    assert calls == [("local", Execution())]
+    assert pool.first_alike([document], 7, Failure()) is None, "a run on processes is not shrunk"

@@ -19,7 +19,7 @@ from fencepost.lab.spec import BrokerSpec, ClusterSpec
 from fencepost.lab.targets.local.clock_offset import ClockOffset
 from fencepost.scenario import ScenarioError, make_plan
 from fencepost.scenario.run.backends.attached import RunScope
-from fencepost.scenario.run.backends.attached_plan import adapted_plan
+from fencepost.scenario.run.backends.attached_plan import adapted_plan, differences
 from fencepost.scenario.run.backends.launch import run_in_simulation
 from fencepost.scenario.run.checks.doubts import Limits
 from fencepost.scenario.run.checks.evaluation import evaluate_trace
@@ -138,3 +138,10 @@ def test_attached_cluster_must_have_the_release_of_the_scenario():
     assert adapted_plan(plan, old).cluster.version == "3.9"
     with pytest.raises(ScenarioError, match="the nodes run as Kafka 4"):
         adapted_plan(plan, ACTUAL)
+
+
+def test_attached_cluster_of_another_shape_and_profile_gets_warnings():
+    wanted = replace(make_plan(DOCUMENT).cluster, profile="fast")
+    shape, profile, *_ = differences(wanted, replace(ACTUAL, profile="kafka"))
+    assert shape.startswith("the cluster has 3 brokers and 2 controllers on 4 nodes; the scenario has 3 brokers and 3")
+    assert profile == "the cluster has the timeouts of the profile kafka, not fast"

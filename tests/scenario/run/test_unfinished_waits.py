@@ -565,3 +565,10 @@ def test_failover_that_outlasts_the_load_is_no_backlog():
     result = run("shop: {produce: orders, rate: 2/s, acks: 1}", "{at: 2s, kill: b1, for: 1s}", {}, duration_s=4)
     assert result.overtime.backlog_s > 5
     assert "backlog" not in " ".join(harm.summary(result))
+
+
+@pytest.mark.thorough
+def test_count_that_only_the_healing_completed_is_violated():
+    retrying = "shop: {produce: orders, rate: 2/s, library: aiokafka, config: {enable.idempotence: true}}"
+    result = run(retrying, "{at: 3s, isolate: shop}", {"finally: acked(shop) == sent(shop)": "violated"}, duration_s=4)
+    assert "when the faults were healed" in result.checks[0].detail

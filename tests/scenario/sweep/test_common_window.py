@@ -39,3 +39,10 @@ def test_edge_that_fails_in_another_variant_on_a_late_seed_is_not_claimed():
 def test_thresholds_without_an_overlap_are_no_window():
     results = swept(lambda value, _: value >= 300, lambda value, _: value <= 100)
     assert "No linger.ms that was tried suits all variants." in results.closing_line()
+
+
+def test_decisive_values_are_the_ends_and_both_sides_of_the_threshold():
+    first, _ = swept(lambda value, _: value >= 100, lambda value, _: True).ranges()
+    low, failing, working, high = sorted(int(each.values[0]) for each in first.decisive_combinations)
+    assert (low, working, high) == (10, 100, 1000)
+    assert 90 <= failing < 100

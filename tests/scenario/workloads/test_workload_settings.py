@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import asyncio
 import io
 import json
+import socket
+from types import SimpleNamespace
 
 import fastavro
 import psutil
@@ -12,9 +15,11 @@ import pytest
 from fencepost.base.trace.clients import ClientConnected, RecordsFetched
 from fencepost.base.trace.events import ConsumerPlaced, RecordConsumed, RecordFailed, RecordSent, RecordUnknown
 from fencepost.base.trace.groups import ConsumerAssigned
+from fencepost.base.trace.waits import WorkloadFailed
 from fencepost.lab.errors import LabError
 from fencepost.scenario import Lab, Plan, Run, ScenarioError, make_plan, read_document, run_in, run_story
 from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.workloads.libraries import library_of
 from fencepost.scenario.workloads.records import RecordSource
 from fencepost.scenario.workloads.value_formats import AVRO_SCHEMA
 
@@ -256,3 +261,67 @@ expect:
     assert any("confluent" in event.software for event in events(run, ClientConnected) if event.client == "p1")
     children = [child.as_dict(["cmdline"])["cmdline"] or [] for child in psutil.Process().children()]
     assert not [command for command in children if "librdkafka_process" in " ".join(command)]
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("keys", ["group: g, config: {auto.offset.reset: earliest}", "share-group: g"])
+def test_member_that_is_still_working_on_its_first_batch_at_the_end_has_recovered(keys: str) -> None:
+    passing(
+        f"""
+clients: {{w1: {{consume: orders, library: java, work: 5s, {keys}}}}}
+expect: [{{id: working, finally: clients-recover}}, {{id: unfinished, finally: consumed(w1) < 25}}]
+""",
+        "overtime=false",
+        "cluster/topics/orders/records=100",
+        "cluster/config/group.share.auto.offset.reset=earliest",
+        "cluster/config/share.coordinator.state.topic.num.partitions=1",
+    )
+
+
+@pytest.mark.thorough
+def test_java_producer_starts_over_after_its_transactions_could_not_be_initialized() -> None:
+    run = passing("""
+clients: {p1: {produce: orders, library: java, rate: 2/s, starts: 1s, transactional-id: job, transaction: 1s}}
+steps: [{at: 0s, fail: b1, apis: [InitProducerId], error: TRANSACTIONAL_ID_AUTHORIZATION_FAILED, count: 1}]
+expect: [{id: continues, finally: acked(p1) > 0}]
+""")
+    assert [event.problem for event in events(run, WorkloadFailed)] == [
+        "cannot connect: TransactionalIdAuthorizationException"
+    ]
+
+
+@pytest.mark.thorough
+def test_aiokafka_producer_gives_up_its_transaction_at_the_delivery_timeout() -> None:
+    run = passing("""
+clients:
+  p1: {produce: orders, rate: 2/s, transactional-id: job, transaction: 500ms, config: {delivery.timeout.ms: 500}}
+steps: [{id: stall, at: 2s, hold: p1 -> b1, apis: [Produce], for: 2s}]
+expect: [{id: stops, finally: sent(p1) < 8}]
+""")
+    assert {event.error for event in events(run, RecordFailed)} == {"KafkaTimeoutError"}
+
+
+@pytest.mark.live
+@pytest.mark.thorough
+def test_librdkafka_producer_names_its_timeout_and_reports_the_exit_of_its_process() -> None:
+    client = Client.model_validate({"produce": "t", "library": "librdkafka", "config": {"delivery.timeout.ms": "50"}})
+    library = library_of(client)
+
+    async def use_producer(target: SimpleNamespace) -> None:
+        producer = library.producer(target, "p1", client)
+        try:
+            await producer.start()
+            with pytest.raises(library.error) as timed_out:
+                await (await producer.send("t", value=b"late"))
+            assert library.limits_of(target, client, timed_out.value) == ("delivery.timeout.ms=50",)
+            producer.process.kill()
+            producer.process.wait()
+            with pytest.raises(LabError, match="The librdkafka process of p1 exited"):
+                await (await producer.send("t", value=b"abandoned"))
+        finally:
+            producer.kill()
+
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        asyncio.run(
+            use_producer(SimpleNamespace(spec=planned("").cluster, bootstrap=f"127.0.0.1:{silent.getsockname()[1]}"))
+        )

@@ -28,6 +28,7 @@ from fencepost.base.trace.groups import GroupAssigned, GroupStateChanged, Offset
 from fencepost.base.trace.transactions import TransactionEnded, TransactionStateChanged
 from fencepost.lab.selectors import SelectorError
 from fencepost.scenario.language.conditions.expressions import Scope, Vocabulary, parse_expression
+from fencepost.scenario.language.conditions.sources import Unobserved
 
 IDS = {"b1": 1, "b2": 2, "b3": 3, "c1": 101, "c2": 102}
 WORDS = Vocabulary(tuple(IDS), ("p1", "p2"), {"orders": 1})
@@ -262,3 +263,23 @@ def test_group_coordinator_is_leader_of_its_offsets_partition() -> None:
 def test_coordinator_requires_group_or_transactional_id(text: str) -> None:
     with pytest.raises(SelectorError, match=r"write coordinator\(group:NAME\)"):
         parse_expression(text, WORDS)
+
+
+@pytest.mark.parametrize(
+    ("condition", "in_gap", "had_gap", "missing"),
+    [
+        ("observers.size == 0", {"c2", "b1"}, set(), {"c2"}),
+        ("active-controller == c1", {"c1", "b1"}, set(), {"c1"}),
+        ("active-controller == c1", {"b1"}, {"c1"}, set()),
+        ("all-partitions-led", {"b2", "b3"}, set(), {"b2"}),
+        ("all-partitions-led", {"b3"}, set(), set()),
+        ("lag(orders-0) == 0", {"b3"}, {"b1"}, {"b3"}),
+        ("lso(orders-0) > 0", set(), {"b1", "c1"}, {"b1"}),
+    ],
+)
+def test_value_is_unknown_only_if_a_node_that_it_needs_has_a_gap(
+    condition: str, in_gap: set[str], had_gap: set[str], missing: set[str]
+) -> None:
+    unobserved = Unobserved(now=frozenset(in_gap), so_far=frozenset(in_gap | had_gap))
+    scope = Scope(view_of(*FAILOVER), {}, unobserved=unobserved)
+    assert parse_expression(condition, WORDS).missing_nodes(scope) == missing
