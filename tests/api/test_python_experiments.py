@@ -35,10 +35,22 @@ def test_notebook_runs_in_a_kernel_and_draws_both_results(tmp_path, monkeypatch)
 @pytest.mark.thorough
 @pytest.mark.live
 def test_script_without_a_main_guard_runs_the_sweep_of_a_mapping(tmp_path):
-    script = f"import fencepost\nprint([row['acked'] for row in fencepost.sweep({DOCUMENT!r}, seeds=1)])"
+    script = f"""
+import fencepost
+sweep = fencepost.sweep({DOCUMENT!r}, seeds=1)
+print(len(sweep), [row['acked'] for row in sweep])
+"""
     (tmp_path / "script.py").write_text(script)
     done = subprocess.run([sys.executable, "script.py"], cwd=tmp_path, capture_output=True, text=True, check=False)
-    assert (done.stdout, done.stderr) == ("[5, 10]\n", "")
+    assert (done.stdout, done.stderr) == ("2 [5, 10]\n", "")
+
+
+@pytest.mark.thorough
+@pytest.mark.live
+def test_run_has_the_json_and_the_closing_line_of_the_command():
+    run = fencepost.run(DOCUMENT, seed=7)
+    assert (run.to_json()["seed"], run.to_json()["verdict"]) == (7, "as-expected")
+    assert repr(run).splitlines()[-1].startswith("PASS")
 
 
 @pytest.mark.parametrize(

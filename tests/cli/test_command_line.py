@@ -8,6 +8,7 @@ import re
 import subprocess
 import sys
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from tests.cli.command_line import Shell, run_in_home
@@ -220,3 +221,22 @@ def test_common_mistake_gets_its_remedy(tmp_path, command, remedy):
     done = run_in_home(tmp_path, *command.split())
     assert done.returncode == 2
     assert remedy in done.stderr
+
+
+def test_help_of_a_group_describes_each_subcommand_in_full(tmp_path: Path) -> None:
+    words = " ".join(run_in_home(tmp_path, "topic", "--help").stdout.split())
+    assert "Commands: create Create a topic; return when every replica is in sync. ls List the topics." in words
+    assert "and each replica's offsets. rm" in words
+
+
+def test_active_faults_are_listed_with_their_times_and_hits(tmp_path: Path, monkeypatch) -> None:
+    kill = {"id": "f1", "verb": "kill", "selectors": ["leader(t-0)"], "targets": ["b1"], "until_ms": None}
+    slow = {"id": "f2", "verb": "slow", "selectors": ["b2", "b3"], "targets": ["b2", "b3"], "until_ms": 70_000}
+    rows = [{**kill, "since_ms": 48_000}, {**slow, "since_ms": 57_000, "hits": 4}]
+    monkeypatch.setattr("fencepost.cli.experiments.faults.send_command", lambda *_: rows)
+    monkeypatch.setattr("fencepost.cli.experiments.faults.time", SimpleNamespace(time_ns=lambda: 60 * 10**9))
+    _, *lines = run_in_home(tmp_path, "faults").stdout.splitlines()
+    assert [" ".join(line.split()) for line in lines] == [
+        "f1 kill leader(t-0) b1 12 s ago manual -",
+        "f2 slow b2 -> b3 b2,b3 3 s ago in 10 s 4",
+    ]

@@ -17,8 +17,11 @@ from tests.cli.in_process import run_in_process
 from tests.doubles.waiting import eventually
 
 from dead_port import DEAD_ADDRESS
+from fencepost.base.ids import TopicPartition
 from fencepost.cli import _run as command_line
 from fencepost.lab.supervisor.client import send_command
+from fencepost.tools.client.protocol_client import ProtocolClient
+from fencepost.tools.records.partition_reader import PartitionReader
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
@@ -115,6 +118,20 @@ def test_include_must_match_a_whole_topic_name(tools: Tools) -> None:
     read = ("console-consumer", "--from-beginning", "--max-messages", "1")
     assert tools.tool(*read, "--include", "none|^orders$").stdout == "first\n"
     assert tools.tool(*read, "--include", "order|rders", "--timeout-ms", "1000").stdout == ""
+
+
+def test_minimum_isr_above_the_replication_factor_gets_a_note(tools: Tools) -> None:
+    tools.tool("topics", "--create", "--topic", "pair", "--partitions", "1", "--replication-factor", "2")
+    altered = tools.tool("configs", "--alter", "--topic", "pair", "--add-config", "min.insync.replicas=3")
+    tools.tool("topics", "--delete", "--topic", "pair")
+    assert "pair has 2 replicas, so Kafka treats min.insync.replicas=3 as 2." in altered.stderr
+
+
+def test_partition_reader_finds_the_end_of_a_leader_epoch(tools: Tools) -> None:
+    orders = TopicPartition("orders", 0)
+    with ProtocolClient(tools.servers, 30_000) as client:
+        (leader,) = (node for node in client.nodes() if node.node_id == client.leaders()[orders])
+        assert PartitionReader(client, leader, orders).end_of_epoch(0) == (0, 2)
 
 
 def test_deserializer_error_has_a_remedy(tools: Tools) -> None:

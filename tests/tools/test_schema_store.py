@@ -176,6 +176,11 @@ def test_config_that_was_read_can_be_written_back(path: str) -> None:
     assert client.request("PUT", path, {"compatibilityLevel": "SOME"}, 422)["error_code"] == 42203
 
 
+def test_avro_union_names_the_type_that_it_cannot_read() -> None:
+    (problem,) = reading_problems("AVRO", SchemaSource('["null", "string"]'), SchemaSource(record(ID)))
+    assert problem.reason == "no branch of the reader's union can read R"
+
+
 def test_equivalent_avro_schemas_are_the_same_version() -> None:
     client = Client()
     client.register("s", '{"type": "record", "name": "R", "namespace": "x", "fields": [{"name": "id", "type": "int"}]}')

@@ -90,6 +90,8 @@ def test_cluster_follows_its_file(project):
     (data / "settings.json").write_text(json.dumps(settings))
     project.write_schema(FIELD)
     (project.folder / "orders.jsonl").write_text('{"value": {"id": 1}, "partition": 0}\n' * 3)
+    _, preview = project.changes(grown, 2, options=["--dry-run"])
+    assert preview == {"orders": ["completed to 3 records from orders.jsonl"]}
     assert project.changes(grown, 2) == (
         ["message.max.bytes 5000 → 1048588"],
         {"orders": ["completed to 3 records from orders.jsonl"]},

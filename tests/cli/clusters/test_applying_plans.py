@@ -1,8 +1,10 @@
 """What `up --from` and `--topic` plan for a cluster, without running one."""
 
+import asyncio
 import json
 from collections import Counter
 from dataclasses import replace
+from unittest.mock import AsyncMock, Mock
 from uuid import UUID
 
 import pytest
@@ -12,7 +14,10 @@ from fencepost.cli.clusters.settings import ClusterSettings
 from fencepost.cli.clusters.up_spec import choose_cluster, starting_spec
 from fencepost.lab import LabError
 from fencepost.project.brokers import plan_configs
+from fencepost.project.execution import Execution
 from fencepost.project.plan import plan_changes
+from fencepost.project.progress import Progress
+from fencepost.project.report import changes_of
 from fencepost.project.state import ClusterState, Usage
 from fencepost.server.metadata import MetadataImage, PartitionState, TopicState
 
@@ -260,3 +265,18 @@ def test_reset_names_each_group_with_members(plan):
 def test_new_default_does_not_reach_a_topic_before_its_own_retention(plan, default, stated, held, final):
     (change,) = plan({"config": default, **orders(config=stated)}).topics
     assert (change.interim_configs, change.configs) == (held, final)
+
+
+def test_failed_creation_reports_as_applied_only_the_topics_that_exist_as_stated(plan):
+    changes = plan({"topics": {name: {"replication-factor": 1} for name in ("created", "other", "missing")}})
+    partition = PartitionState(UUID(int=2), (1,), (1,), 1)
+    shapes = {"created": (partition,), "other": (partition, partition)}
+    topics = {name: TopicState(name, UUID(int=2), partitions) for name, partitions in shapes.items()}
+    error = LabError("The connection was lost.", "Try again.")
+    target = Mock(request_topics=AsyncMock(side_effect=error))
+    target.read_metadata = AsyncMock(return_value=MetadataImage(2, 1, "c", topics=topics))
+    progress = Progress(list(changes_of(changes)))
+    with pytest.raises(LabError):
+        asyncio.run(Execution(Mock(target=target), changes, progress).change_topics())
+    _, *report = progress.explained(error).cause.splitlines()
+    assert report == ["Applied:", "  created  created", "Not applied:", "  other  created", "  missing  created"]

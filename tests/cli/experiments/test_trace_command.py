@@ -15,6 +15,7 @@ import yaml
 from confluent_kafka import Producer
 from tests.analysis.sequence.runs import LOSS, assert_replicated_before_response
 from tests.cli.command_line import COMMAND, Shell, run_in_home
+from tests.cli.in_process import run_in_process
 from tests.doubles.waiting import eventually
 from tests.tidy.generate_diagrams import DOCS, PAGES, with_diagrams
 from tests.ui.live_cluster import fencepost, running_cluster
@@ -94,10 +95,18 @@ def write(config):
 
 def test_real_processes_show_the_simulators_messages_for_a_record(client_config):
     write(client_config)
+    earlier = run_in_process("trace", "--record", "orders-0@0", "--to", "30s")
+    assert earlier.returncode == 2 and "The next record will be orders-0@1" in earlier.stderr
     with tracing("--record", "orders-0@1") as process:
         write(client_config)
         output, _ = process.communicate(timeout=60)
     assert_replicated_before_response(messages_in(output))
+
+
+def test_messages_of_a_running_cluster_are_printed_as_they_arrive(client_config):
+    with tracing("--api", "AppendEntries") as process:
+        messages = (message for line in process.stdout for message in messages_in(line))
+        assert next(messages)["api"] == "AppendEntries"
 
 
 def test_no_output_has_a_planted_secret(client_config):

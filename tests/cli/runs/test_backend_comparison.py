@@ -52,3 +52,17 @@ def test_unexplained_difference_fails_although_both_runs_pass(compare):
 
 def test_json_has_one_object_for_each_backend(compare):
     assert [json.loads(line)["target"] for line in compare("--json").stdout.splitlines()] == ["sim", "local"]
+
+
+def test_seeds_on_processes_run_one_after_another_there(tmp_path, monkeypatch):
+    (tmp_path / "quiet.yaml").write_text(SCENARIO)
+    run_in, backends = single_run.run_in, []
+
+    def simulate(backend, *arguments, **keywords):
+        backends.append(backend)
+        return run_in("sim", *arguments, **keywords)
+
+    monkeypatch.setattr(single_run, "run_in", simulate)
+    done = run_in_process("run", "quiet.yaml", "--on", "local", "--seeds", "2", "--json", directory=tmp_path)
+    assert (done.returncode, backends) == (0, ["local", "local"])
+    assert [json.loads(line)["seed"] for line in done.stdout.splitlines()] == [1, 2]

@@ -76,3 +76,13 @@ def test_command_names_of_other_tools_get_a_suggestion() -> None:
     rejected = run_in_process("stop")
     assert rejected.returncode == 2
     assert "Did you mean 'down'?" in rejected.stderr
+
+
+@pytest.mark.thorough
+def test_ui_opens_the_run_that_was_just_saved(tmp_path: Path, monkeypatch) -> None:
+    opened: list[dict[str, str]] = []
+    monkeypatch.setattr("fencepost.cli.clusters.ui.serve_page", opened.append)
+    (tmp_path / "short.yaml").write_text(SHORT)
+    assert run_in_process("run", "short.yaml", "--ui", directory=tmp_path).returncode == 0
+    (result,) = tmp_path.glob("runs/short/*/result.json")
+    assert [tmp_path / page["run"] for page in opened] == [result.parent]

@@ -200,6 +200,12 @@ def test_unsupported_call_fails_with_a_remedy(line, remedy, capsys):
     assert remedy in capsys.readouterr().err
 
 
+def test_random_uuid_prints_a_new_cluster_id_each_time(capsys):
+    assert [script("kafka-storage random-uuid") for _ in range(2)] == [0, 0]
+    first, second = capsys.readouterr().out.split()
+    assert first != second and len(first) == len(second) == 22
+
+
 @pytest.mark.live
 @pytest.mark.thorough
 class TestInstalled:

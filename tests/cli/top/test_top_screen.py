@@ -15,7 +15,7 @@ from fencepost.base.trace import events, gaps
 from fencepost.base.trace.events import Traced
 from fencepost.cli.fault_text import targets_text
 from fencepost.cli.top.keyboard import KeyDecoder
-from fencepost.cli.top.keys import DOWN, UP, Keys
+from fencepost.cli.top.keys import DOWN, LEFT, RIGHT, UP, Keys
 from fencepost.cli.top.lines import plain
 from fencepost.cli.top.replica_logs import partition_lines
 from fencepost.cli.top.screen import Choices, frame, worst_first
@@ -292,3 +292,15 @@ def test_unreachable_nodes_are_not_called_stopped_and_recover_when_they_respond(
     story.emit("lab", *(gaps.TraceResumed(node, has_gap=False) for node in nodes))
     assert "can be reached" not in story.screen()
     assert {story.frames.state[f"node/{node}/state"] for node in nodes} == {"running"}
+
+
+def test_keys_move_from_the_worst_partition_to_its_neighbors_and_to_the_next_topic():
+    story, choices = Story(), Choices()
+    story.metadata(0, (1, 2, 3))
+    story.metadata(1, (1,))
+    story.metadata(0, (1, 2, 3), topic="payments")
+    keys, shown = Keys(story.watch, choices, lambda: None), []
+    for key in (LEFT, "t", RIGHT, "w"):
+        keys.press(key)
+        shown.append(worst_first(story.watch.state, choices)[0])
+    assert shown == ["orders-0", "payments-0", "orders-0", "orders-1"]

@@ -203,6 +203,7 @@ def test_simulated_answer_is_the_same_in_json_the_summary_and_python(command, tm
     assert f"Set linger.ms={change['value']}." in (tmp_path / "answer.md").read_text()
     tuning = fencepost.tune("shop.yaml", seeds=2, jobs=1)
     assert tuning.settings == {"linger.ms": change["value"]}
+    assert f"linger.ms={change['value']}" in repr(tuning)
     assert json.loads(json.dumps(tuning.to_json())) == answer
 
 
