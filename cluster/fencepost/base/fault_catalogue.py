@@ -84,6 +84,9 @@ class FaultKind:
     ends_process: ProcessEnd = field(kw_only=True)
     """Whether and how the fault ends its target's process, even if it starts a new one at once."""
 
+    loses_responses: bool = field(kw_only=True)
+    """A node can execute a client's request and keep running, while the response does not reach the client."""
+
     signals_clients: bool = False
     """A process fault that also applies to the process of a client."""
 
@@ -200,68 +203,68 @@ _NEEDS_USERS = "needs security: sasl or both"
 _NEEDS_DYNAMIC_QUORUM = "needs a cluster that was created with `voters`"
 
 _on_any_process = partial(FaultKind, signals_clients=True)
-_operator_step = partial(FaultKind, ends_process="no")
+_operator_step = partial(FaultKind, ends_process="no", loses_responses=False)
 
 CATALOGUE: tuple[FaultKind, ...] = (
     # --- processes ---
     _on_any_process(
         "kill", "process", "nodes", "kill a node or client, as kill -9 does; unsynced writes survive in the page cache",
-        _STARTS, example="kill: leader(orders-0)", takes_down=True, ends_process="abruptly",
+        _STARTS, example="kill: leader(orders-0)", takes_down=True, ends_process="abruptly", loses_responses=False,
     ),
     _on_any_process(
         "stop", "process", "nodes", "shut a node or client down gracefully",
-        _STARTS, ("grace",), example="stop: b1", takes_down=True, ends_process="gracefully",
+        _STARTS, ("grace",), example="stop: b1", takes_down=True, ends_process="gracefully", loses_responses=False,
     ),
     _on_any_process(
         "start", "process", "nodes", "start a node or client that is down", "", ("version",),
-        example="start: $victim", ends_process="no",
+        example="start: $victim", ends_process="no", loses_responses=False,
     ),
     _on_any_process(
         "restart", "process", "nodes", "shut down gracefully, then start", "", ("grace", "version"),
-        example="restart: one(brokers)", ends_process="gracefully",
+        example="restart: one(brokers)", ends_process="gracefully", loses_responses=False,
     ),
     _on_any_process(
         "pause", "process", "nodes", "freeze a node or client, as a long GC pause does; connections stay open",
-        "resumes the process", example="pause: active-controller", ends_process="no",
+        "resumes the process", example="pause: active-controller", ends_process="no", loses_responses=False,
     ),
     _on_any_process(
         "resume", "process", "nodes", "resume a paused node or client", "", example="resume: $victim",
-        ends_process="no",
+        ends_process="no", loses_responses=False,
     ),
     _on_any_process(
         "crash-loop", "process", "nodes", "kill and start a node or client repeatedly",
         _STARTS, ("up", "down"), example="{crash-loop: b1, up: 3s, down: 1s}",
-        ends_process="abruptly",
+        ends_process="abruptly", loses_responses=False,
     ),
     _on_any_process(
         "rolling-restart", "process", "nodes", "restart nodes or clients gracefully, one at a time",
         "skips the remaining ones", ("up", "down", "grace", "version", "rejoin"),
         example="{rolling-restart: brokers, up: 10s}",
-        ends_process="gracefully",
+        ends_process="gracefully", loses_responses=False,
     ),
     FaultKind(
         "readdress", "process", "nodes", "kill a broker, which returns at a new address, as a rescheduled pod does",
         "starts the process; the address stays", ("reused-by",), example="readdress: b1", takes_down=True,
         limits="only its port for clients changes; a scenario's `stable-bootstrap` lets clients start at the old one",
         lacking=dict.fromkeys(("docker", "kafka"), "its brokers have fixed ports: use kill"),
-        ends_process="abruptly",
+        ends_process="abruptly", loses_responses=False,
     ),
     # --- power and disks ---
     FaultKind(
         "power-off", "disk", "nodes", "cut a node's power, so that it loses unsynced writes",
         _STARTS, example="power-off: leader(orders-0)",
         limits="on real processes, a node that is already down loses nothing",
-        takes_down=True, lacking=_UNSYNCED, ends_process="abruptly",
+        takes_down=True, lacking=_UNSYNCED, ends_process="abruptly", loses_responses=False,
     ),
     FaultKind(
         "torn-write", "disk", "nodes", "kill a node during a write, so that each log ends with a partial batch",
         _STARTS, example="torn-write: leader(orders-0)", limits="only unsynced data can be torn",
-        takes_down=True, loses_unsynced=True, lacking=_UNSYNCED, ends_process="abruptly",
+        takes_down=True, loses_unsynced=True, lacking=_UNSYNCED, ends_process="abruptly", loses_responses=False,
     ),
     FaultKind(
         "wipe", "disk", "nodes", "kill a node and erase its disk; it keeps its node ID",
         _STARTS, ("directory",), example="wipe: one(followers(orders-0))", takes_down=True, damages_disk=True,
-        ends_process="abruptly",
+        ends_process="abruptly", loses_responses=False,
     ),
     FaultKind(
         "damage", "disk", "nodes", "kill a node and corrupt one of its files at a random position",
@@ -270,41 +273,41 @@ CATALOGUE: tuple[FaultKind, ...] = (
         limits="the files that a controller needs to start are spared unless `files` names them",
         takes_down=True, damages_disk=True,
         lacking={"kafka": "Fencepost has no model of how Apache Kafka handles corrupt files"},
-        ends_process="abruptly",
+        ends_process="abruptly", loses_responses=False,
     ),
     FaultKind(
         "bit-rot", "disk", "nodes", "flip bits in stored files", "restores the bytes that still exist",
         ("files", "count", "directory"), example='{bit-rot: b2, files: ["orders-0/*.log"], count: 1}',
-        damages_disk=True, ends_process="no",
+        damages_disk=True, ends_process="no", loses_responses=False,
     ),
     FaultKind(
         "disk-misread", "disk", "nodes", "flip one bit in the result of a read; the file stays intact", _ENDS,
         ("files", "rate", "directory"), example='{disk-misread: b2, files: ["orders-0/*.log"], rate: 50%}',
         limits="a batch's checksum does not cover its offset, length and leader epoch, so errors there go unnoticed",
-        spares_processes=True, damages_disk=True, lacking=_DISK, ends_process="no",
+        spares_processes=True, damages_disk=True, lacking=_DISK, ends_process="no", loses_responses=False,
     ),
     FaultKind(
         "disk-error", "disk", "nodes", "fail reads, writes or syncs with EIO", _ENDS,
         ("operations", "files", "rate", "directory"), example="{disk-error: b2, operations: [write]}",
-        spares_processes=True, lacking=_DISK, ends_process="no",
+        spares_processes=True, lacking=_DISK, ends_process="no", loses_responses=False,
     ),
     FaultKind(
         "disk-full", "disk", "nodes", "fail writes with ENOSPC, at once or when a capacity is reached", _ENDS,
         ("capacity", "directory"), example="disk-full: b2", spares_processes=True, lacking=_DISK,
-        ends_process="no",
+        ends_process="no", loses_responses=False,
     ),
     FaultKind(
         "disk-slow", "disk", "nodes", "add latency to disk reads, writes or syncs", _ENDS,
         ("latency", "jitter", "operations", "files", "directory"), ("latency", "jitter"),
         example="{disk-slow: b2, operations: [read, write], latency: 300ms}",
         limits="without `operations`, only syncs are slow",
-        spares_processes=True, lacking=_DISK, ends_process="no",
+        spares_processes=True, lacking=_DISK, ends_process="no", loses_responses=False,
     ),
     FaultKind(
         "disk-lie", "disk", "nodes", "acknowledge syncs without performing them, which a power loss then reveals",
         "later syncs work again", ("files", "directory"), example="disk-lie: brokers",
         limits="small files that are replaced whole, such as a controller's vote, still survive",
-        spares_processes=True, damages_disk=True, lacking=_DISK, ends_process="no",
+        spares_processes=True, damages_disk=True, lacking=_DISK, ends_process="no", loses_responses=False,
     ),
     # --- clocks ---
     FaultKind(
@@ -313,77 +316,77 @@ CATALOGUE: tuple[FaultKind, ...] = (
         ("bump", "drift", "strobe", "period"), ("bump", "drift", "strobe"), "{clock: leader(orders-0), bump: 10m}",
         limits="clients keep the right time; as on Linux, a jump does not move the monotonic clock of timers",
         spares_processes=True, lacking={"kafka": "Apache Kafka reads this machine's clock directly"},
-        ends_process="no",
+        ends_process="no", loses_responses=False,
     ),
     FaultKind(
         "expire-timer", "clock", "nodes", "expire a controller's election timer, so that it requests pre-votes", "",
         example="expire-timer: one(controllers - active-controller)",
         limits="a leader has no such timer, and voters that still get its heartbeats ignore the request",
         spares_processes=True, lacking={"kafka": "Apache Kafka reads this machine's clock directly"},
-        ends_process="no",
+        ends_process="no", loses_responses=False,
     ),
     # --- links ---
     FaultKind(
         "partition", "network", "sides", "split the network into sides; a member of two sides reaches both",
         _RETRANSMITS, ("direction",), example="partition: {one: [leader(orders-0), p1], other: [rest]}",
         limits="with direction: forward, only traffic from earlier sides to later ones is blocked",
-        spares_processes=True, ends_process="no",
+        spares_processes=True, ends_process="no", loses_responses=True,
     ),
     FaultKind(
         "ring", "network", "nodes", "let each of these nodes reach only its two neighbors among them",
         _RETRANSMITS, example="ring: brokers", limits="needs at least four nodes", spares_processes=True,
-        ends_process="no",
+        ends_process="no", loses_responses=True,
     ),
     FaultKind(
         "isolate", "network", "nodes", "cut a node or client off from every other node and client",
         _RETRANSMITS, example="isolate: followers(orders-0)", spares_processes=True,
-        ends_process="no",
+        ends_process="no", loses_responses=True,
     ),
     FaultKind(
         "disconnect", "network", "nodes", "detach a container from its network: connections and DNS lookups fail",
         "attaches it again", example="disconnect: leader(orders-0)",
         limits="isolate, by contrast, keeps connections and the data in flight", spares_processes=True,
         lacking=dict.fromkeys(("sim", "local", "kafka"), "only containers have a network to detach from: use isolate"),
-        ends_process="no",
+        ends_process="no", loses_responses=True,
     ),
     FaultKind(
         "slow", "network", "link", "add latency to a link, or to all that one node sends", _ENDS,
         ("apis", "latency", "jitter", "distribution", "direction", "count"), ("latency", "jitter"),
         "{slow: followers(orders-0) -> leader(orders-0), apis: [Fetch], latency: 300ms}",
         "later messages on the same connection wait behind a delayed one", spares_processes=True,
-        ends_process="no", default_destination="nodes,clients",
+        ends_process="no", loses_responses=False, default_destination="nodes,clients",
     ),
     FaultKind(
         "drop", "network", "link", "drop packets on a link, by default all", _ENDS,
         ("apis", "rate", "direction", "nth"), (), "{drop: p1 -> brokers, rate: 20%}",
         "TCP retransmits, so each loss is a delay of 200 ms or more, and 100% blocks the link", spares_processes=True,
-        ends_process="no",
+        ends_process="no", loses_responses=True,
     ),
     FaultKind(
         "hold", "network", "link", "hold messages back until the fault is healed", "delivers them at once",
         ("apis", "direction", "count", "nth"), (), "{hold: leader(orders-0) -> followers(orders-0), apis: [Fetch]}",
         "with `count`, later requests pass, so a retry can overtake the original", spares_processes=True,
-        ends_process="no",
+        ends_process="no", loses_responses=True,
     ),
     FaultKind(
         "blackhole", "network", "link", "silently drop all traffic on open connections; new ones work",
         "resets those connections", ("ending",), example="blackhole: p1 -> brokers", spares_processes=True,
-        ends_process="no",
+        ends_process="no", loses_responses=True,
     ),
     FaultKind(
         "throttle", "network", "link", "limit the bandwidth of a link", _ENDS, ("apis", "bandwidth", "direction"),
         ("bandwidth",), "{throttle: leader(orders-0) -> followers(orders-0), bandwidth: 64KB/s}",
-        "`apis` works only between nodes", spares_processes=True, ends_process="no",
+        "`apis` works only between nodes", spares_processes=True, ends_process="no", loses_responses=False,
     ),
     FaultKind(
         "duplicate", "network", "link", "deliver messages twice", _ENDS, ("apis", "rate", "direction"),
         ("rate",), "{duplicate: controllers -> controllers, rate: 30%}", _NOT_ON_STREAMS,
-        spares_processes=True, lacking=_STREAMS, ends_process="no",
+        spares_processes=True, lacking=_STREAMS, ends_process="no", loses_responses=False,
     ),
     FaultKind(
         "reorder", "network", "link", "let later messages overtake earlier ones", _ENDS,
         ("apis", "rate", "direction"), ("rate",), "{reorder: controllers -> controllers, rate: 30%}", _NOT_ON_STREAMS,
-        spares_processes=True, lacking=_STREAMS, ends_process="no",
+        spares_processes=True, lacking=_STREAMS, ends_process="no", loses_responses=False,
     ),
     # --- client requests ---
     FaultKind(
@@ -392,19 +395,19 @@ CATALOGUE: tuple[FaultKind, ...] = (
         "{fail: leader(orders-0), apis: [Produce], error: NOT_LEADER_OR_FOLLOWER, count: 10}",
         "a single partition can fail in Produce, Fetch, ListOffsets, OffsetCommit, TxnOffsetCommit, DeleteRecords and "
         "OffsetForLeaderEpoch, and a single topic also in Metadata, CreateTopics, DeleteTopics and CreatePartitions",
-        spares_processes=True, ends_process="no",
+        spares_processes=True, ends_process="no", loses_responses=False,
     ),
     FaultKind(
         "lose-reply", "requests", "nodes", "execute client requests, then close the connection without responding",
         _ENDS, ("apis", "clients", "rate", "count"), (), "{lose-reply: leader(orders-0), apis: [Produce], rate: 10%}",
         "to lose a response between nodes, use hold or drop", spares_processes=True,
-        ends_process="no",
+        ends_process="no", loses_responses=True,
     ),
     FaultKind(
         "limit", "requests", "nodes", "change a broker's capacity: the cost of a request, or its network bandwidth",
         "restores the earlier capacity", _CAPACITY, _CAPACITY, "{limit: b1, request-time: 50ms}",
         "values that are left out stay as they are", spares_processes=True,
-        lacking={"kafka": "Apache Kafka has the capacity of this machine"}, ends_process="no",
+        lacking={"kafka": "Apache Kafka has the capacity of this machine"}, ends_process="no", loses_responses=False,
     ),
     FaultKind(
         "expire-certificate", "requests", "nodes",
@@ -412,7 +415,7 @@ CATALOGUE: tuple[FaultKind, ...] = (
         "restores the certificate", example="expire-certificate: b1",
         limits="needs TLS, such as security: both; outside the simulator, only clients are affected",
         spares_processes=True, lacking={"kafka": "Apache Kafka is started without certificates"},
-        ends_process="no",
+        ends_process="no", loses_responses=False,
     ),
     # --- operator steps ---
     _operator_step(
@@ -496,7 +499,7 @@ CATALOGUE: tuple[FaultKind, ...] = (
     FaultKind(
         "remove-broker", "operation", "nodes", "shut a broker down gracefully and permanently", "", ("drain",),
         example="remove-broker: b3", limits="without drain, its partitions stay under-replicated",
-        takes_down=True, ends_process="gracefully",
+        takes_down=True, ends_process="gracefully", loses_responses=False,
     ),
     _operator_step(
         "produce", "operation", "operation", "send records from a temporary producer", "",

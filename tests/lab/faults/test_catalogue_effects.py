@@ -106,11 +106,14 @@ def test_fault_ends_process_as_catalogue_states(kind: FaultKind) -> None:
     assert run_simulation(main, 1).value == kind.ends_process
 
 
-def test_catalogue_entry_must_state_whether_it_ends_a_process() -> None:
-    with pytest.raises(TypeError, match="ends_process"):
-        FaultKind("evict", "process", "nodes", "evict a pod", "starts the process")
+@pytest.mark.parametrize("missing", ["ends_process", "loses_responses"])
+def test_catalogue_entry_must_state_each_property(missing: str) -> None:
+    properties = {"ends_process": "abruptly", "loses_responses": False}
+    del properties[missing]
+    with pytest.raises(TypeError, match=missing):
+        FaultKind("evict", "process", "nodes", "evict a pod", "starts the process", **properties)
 
 
 def test_action_outside_catalogue_has_no_effect() -> None:
     kind = kind_of("the zombie is about to write")
-    assert not (kind.is_lasting or kind.interrupts_process or kind.damages_disk)
+    assert not (kind.is_lasting or kind.interrupts_process or kind.damages_disk or kind.loses_responses)
