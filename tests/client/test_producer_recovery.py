@@ -1,6 +1,7 @@
 """A producer after errors and expired logins, against simulated brokers."""
 
 import asyncio
+from itertools import groupby
 
 import pytest
 
@@ -117,3 +118,15 @@ def test_producer_workload_that_never_gets_metadata_is_stalled():
     text = SHORT_LOGINS.replace("ACKS", "all").replace("retries: 0", "request.timeout.ms: 0")
     result = run_in_simulation(make_plan(read_document(text)), 1, "").result
     assert [check.id for check in result.checks if check.violations] == ["clients-recover"]
+
+
+@pytest.mark.thorough
+@simulated
+async def test_records_without_a_key_fill_a_batch_before_they_go_to_another_partition(sim):
+    producer = new_producer(sim, {"batch.size": "1000"})
+    outcomes = [await producer.send("orders", b"." * 100) for _ in range(200)]
+    await producer.close()
+    runs = [len(list(same)) for _, same in groupby(outcome.result().partition for outcome in outcomes)]
+    records_per_batch = 8
+    assert len(runs) > 3
+    assert min(runs[:-1]) >= 2 * records_per_batch  # batch.size is reached in the middle of the second batch

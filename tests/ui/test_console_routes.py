@@ -9,13 +9,15 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
-from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka import Consumer, Producer, ShareConsumer, TopicPartition
 from starlette.testclient import TestClient
 from tests.doubles.waiting import eventually
 from tests.ui.live_cluster import running_cluster, running_registry, write_transactions
 
+from fencepost.base.trace.recorder import checksum_of
 from fencepost.lab.faults.parsing import fault_request
 from fencepost.lab.supervisor.client import send_command
+from fencepost.ui.console.connection import ClusterConnection
 from fencepost.ui.web.server import make_app
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
@@ -210,6 +212,48 @@ def test_group_is_reset_only_on_request_and_without_members(api, tmp_path):
     assert lag() == 1
     api.do("empty-topic", topic="jobs")
     assert "since the preview" in api.post("reset-group", **reset, previewed={0: 1}, execute=True)["cause"]
+
+
+def test_change_is_visible_only_once_the_cluster_shows_it(api):
+    def is_visible(kind, **change):
+        return api.get("outcome", change=json.dumps({"kind": kind, **change}))["is_visible"]
+
+    api.create("changed", **{"retention.ms": "-1"})
+    assert is_visible("topic", topic="changed", configs={"retention.ms": "-1", "retention.bytes": None})
+    assert not is_visible("topic", topic="changed", configs={"retention.ms": "1"})
+    assert not is_visible("topic", topic="changed", partitions=2)
+
+    api.do("send", topic="changed", value={"text": "tea"})
+    record = {"topic": "changed", "timestamp": api.record("changed", 0)["timestamp"]}
+    assert is_visible("record", **record, checksum=checksum_of(None, b"tea"))
+    assert not is_visible("record", **record, checksum=checksum_of(None, b"coffee"))
+
+    group = {"group": "changers", "topic": "changed"}
+    assert not is_visible("offsets", **group, offsets={0: 1})
+    with closing(Consumer({**api.config, "group.id": "changers"})) as consumer:
+        consumer.commit(offsets=[TopicPartition("changed", 0, 1)], asynchronous=False)
+    assert [is_visible("offsets", **group, offsets={0: offset}) for offset in (0, 1)] == [False, True]
+
+    assert not is_visible("log-start", topic="changed", partition=0, offset=1)
+    api.do("empty-topic", topic="changed")
+    assert is_visible("log-start", topic="changed", partition=0, offset=1)
+
+    with ClusterConnection("default") as cluster:
+        topic_id = cluster.topic_ids["changed"]
+    assert not is_visible("deletion", topic_id=topic_id)
+    api.do("delete-topic", topic="changed")
+    eventually(lambda: is_visible("deletion", topic_id=topic_id), timeout_s=90)
+
+
+def test_listing_has_the_partitions_of_a_share_groups_member(api):
+    def assignments():
+        groups = {group["name"]: group for group in api.get("listing")["groups"]}
+        return [member["partitions"] for member in groups.get("sharers", {}).get("members", ())]
+
+    api.create("shared")
+    with closing(ShareConsumer({**api.config, "group.id": "sharers"})) as consumer:
+        consumer.subscribe(["shared"])
+        eventually(lambda: not consumer.poll(0.3) and assignments() == [["shared-0"]], timeout_s=90)
 
 
 def test_reading_does_not_use_up_a_fault(api):

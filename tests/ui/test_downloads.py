@@ -11,6 +11,7 @@ import tarfile
 import pytest
 
 from fencepost.lab.errors import LabError
+from fencepost.ui.browser import downloads
 from fencepost.ui.browser.downloads import NPM_PACKAGES, NpmPackage, cache_directory, npm_files
 
 
@@ -51,3 +52,14 @@ def test_missing_npm_is_reported(archive):
     archive.with_name("npm").unlink()
     with pytest.raises(LabError, match="needs npm"):
         npm_files("editor")
+
+
+def test_wheels_are_downloaded_with_the_pip_on_the_path_if_the_environment_has_none(archive, monkeypatch):
+    monkeypatch.setattr(downloads, "find_spec", lambda _name: None)
+    with pytest.raises(LabError, match="needs pip"):
+        downloads.wheels()
+    pip = archive.with_name("pip")
+    pip.write_text('#!/bin/sh\necho "cannot $1" >&2\nexit 1\n')
+    pip.chmod(0o755)
+    with pytest.raises(LabError, match="cannot download"):
+        downloads.wheels()

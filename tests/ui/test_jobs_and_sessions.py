@@ -113,3 +113,11 @@ def test_source_survives_its_query_string():
     source = Source(scenario="a b&c", seed=0, changes=("x=1", "y=é"), steps=("{at: 1s}",), answer="{}", grade=True)
     assert parse_source(source.query) == source
     assert parse_source(Source(run="runs/x").query) == Source(run="runs/x")
+
+
+def test_unexpected_error_of_a_job_is_sent_to_the_page(monkeypatch):
+    monkeypatch.setitem(JOBS, "broken", JobDefinition("operator:truediv"))
+    messages = []
+    worker.execute(json.dumps({"job": "broken", "arguments": {}}), messages.append)
+    (message,) = map(json.loads, messages)
+    assert message["error"]["cause"].startswith("The run ended early: TypeError")

@@ -6,10 +6,12 @@ import asyncio
 import json
 import re
 import shutil
+import subprocess
 from base64 import b64encode
 from collections.abc import Iterator
 from hashlib import sha256
 from pathlib import Path
+from time import mktime
 from typing import Any
 from urllib.parse import urlencode
 
@@ -19,11 +21,14 @@ from starlette.testclient import TestClient
 from fencepost import __version__
 from fencepost.course.answers import editable_parts
 from fencepost.course.exercises import solved
+from fencepost.lab.errors import COULD_NOT_START
 from fencepost.scenario import RunFolder, make_plan, read_document, run_in_simulation
 from fencepost.scenario.library import known_scenarios
+from fencepost.ui.live.clock import time_of_day
 from fencepost.ui.live.recordings import Recording
 from fencepost.ui.runs.plans import document_of
 from fencepost.ui.runs.sources import Source
+from fencepost.ui.web import cluster_start
 from fencepost.ui.web.server import make_app
 
 PORT, TOKEN = 8123, "a-token"
@@ -224,3 +229,24 @@ def test_edited_scenario_runs_again(client, tmp_path):
         path.write_text(f"{{lab: v1, name: {name}, duration: 1s, cluster: {{brokers: 1, controllers: 1}}}}")
         names.append(watched(client, scenario=str(path))[0]["head"]["name"])
     assert names == ["before", "edited"]
+
+
+@pytest.mark.parametrize("has_settings", [False, True])
+def test_home_page_starts_only_a_new_cluster_on_another_port(client, tmp_path, monkeypatch, has_settings):
+    def up_with_busy_port(command, **_options):
+        exit_code = 0 if "--port" in command else COULD_NOT_START
+        return subprocess.CompletedProcess(command, exit_code, "", "fencepost: The port is in use.\n")
+
+    monkeypatch.setenv("FENCEPOST_HOME", str(tmp_path))
+    monkeypatch.setattr(subprocess, "run", up_with_busy_port)
+    if has_settings:
+        cluster_start.own_data_directory("default").mkdir(parents=True)
+    response = client.post("/api/clusters", params={"token": TOKEN}).json()
+    if has_settings:
+        assert response["cause"] == "The cluster did not start. The port is in use."
+    else:
+        assert response == {"name": "default"}
+
+
+def test_event_of_a_live_cluster_is_dated_in_local_time():
+    assert time_of_day(mktime((2027, 1, 8, 12, 0, 0, 0, 0, -1)), 61_000_000) == "12:01:01"

@@ -264,3 +264,15 @@ def test_orders_with_acks_0_are_unconfirmed():
     with closing(Page("mission", "lose-an-order")) as page:
         page.play([(2.5, "acks p1 0")], 6)
     assert page.state["client/p1/acked"] - page.state["client/p1/unconfirmed"] == 3
+
+
+@pytest.mark.thorough
+def test_goal_can_wait_for_the_acks_of_a_completed_request(tmp_path):
+    hints = [{"text": "Wait."}]
+    goals = [{"text": f"acks={acks}", "when": [f"acks(p1) == {acks}"], "hints": hints} for acks in (-1, 1)]
+    with closing(Page("mission", own_mission(tmp_path, {"mission": {"goals": goals}}))) as page:
+        page.send(3)
+        assert page.state["mission"]["reached"] == 1
+        page.send(3, act=["acks", "p1", "1"])
+        page.send(6)
+        assert page.state["mission"]["reached"] == 2

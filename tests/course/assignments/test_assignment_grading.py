@@ -204,3 +204,13 @@ def test_file_that_cannot_be_loaded_is_explained(source, line, message):
 def test_ordinary_module_loads(preamble):
     answer = Answer(f"{preamble}\ndef rule(a): return a", {"rule": ["a"]})
     assert answer.call("rule", {"a": 1}).value == 1
+
+
+@pytest.mark.parametrize(
+    ("name", "body", "summary"),
+    [("raft-vote", "return False", "no leader"), ("raft-commit", "return current", "entries are never committed")],
+)
+def test_raft_rule_that_never_acts_fails_the_direct_calls(name, body, summary):
+    (outcome,) = outcomes(only(find_assignment(name)), source_of(name, body))
+    assert (outcome.verdict, outcome.diagnosis.kind, outcome.summary) == ("failed", "stall", summary)
+    assert "No schedule reached this state" in outcome.diagnosis.context
