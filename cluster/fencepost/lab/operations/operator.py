@@ -34,8 +34,6 @@ from fencepost.lab.targets.interface import LAB, RenamesDirectories, SkipsTime, 
 from fencepost.lab.targets.user_calls import new_password
 from fencepost.protocol.wire import ApiKey, Fields
 
-"""The start of `StepEnded.outcome` for a step that the cluster rejected. The reason follows."""
-
 _TOPIC, _BROKER, _GROUP = 2, 4, 32
 _SET, _DELETE, _APPEND, _SUBTRACT = range(4)
 _UPGRADE, _SAFE_DOWNGRADE = 1, 2

@@ -27,7 +27,7 @@ for line in sys.stdin:
     call, *arguments = [bytes.fromhex(each["hex"]) if isinstance(each, dict) else each for each in json.loads(line)]
     print(json.dumps(getattr(files, call)(*arguments)), flush=True)
 """
-"""A script and not a module, so that it also works in the images of earlier releases."""
+"""The helper's program. Each line of its input names a method of `NodeDirectory` and its arguments."""
 
 
 class VolumeFiles:
