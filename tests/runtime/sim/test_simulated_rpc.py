@@ -210,23 +210,6 @@ def test_calls_to_powered_off_server_hang_until_deadline() -> None:
     assert simulate(with_channel(main)) == (Code.DEADLINE_EXCEEDED, Code.DEADLINE_EXCEEDED)
 
 
-@pytest.mark.parametrize("has_failed", [False, True], ids=["first attempt", "between two attempts"])
-def test_wait_for_ready_call_waits_for_server(has_failed: bool) -> None:
-    async def main(simulation: Simulation, services: ToyServices, channel: Any) -> int:
-        simulation.machine("a").kill()
-        if has_failed:
-            await code_of(send_request(channel, 7))
-        stub = controller_pb2_grpc.ControllerStub(channel)
-        call = stub.AllocateProducerIds(controller_pb2.AllocateProducerIdsRequest(broker_id=7), wait_for_ready=True)
-        await asyncio.sleep(10)
-        assert not call.done()
-        start_services(simulation, "a")
-        reply = await call
-        return int(reply.producer_id_start)
-
-    assert simulate(with_channel(main)) == 7
-
-
 @pytest.mark.parametrize(("source", "target"), [("p", "a"), ("a", "p")])
 def test_call_on_cut_link_completes_after_heal(source: str, target: str) -> None:
     async def main(simulation: Simulation, services: ToyServices, channel: Any) -> tuple[object, bool, int]:

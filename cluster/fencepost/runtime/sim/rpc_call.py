@@ -103,7 +103,6 @@ class SimCall:
         self.loop = loop
         self.number = self.loop.next_number()
         self.deadline = None if timeout is None else loop.now + timeout
-        self.wait_for_ready = False
         self.first_request = b""  # a unary request is sent with the start of the call
         self.outcome: CallOutcome | None = None
         self.is_writer_waiting = False
@@ -226,10 +225,6 @@ class SimCall:
         )
         return True
 
-    def cancelled(self) -> bool:
-        """Whether the call ended as CANCELLED."""
-        return self.outcome is not None and self.outcome.code is StatusCode.CANCELLED
-
     def done(self) -> bool:
         return self.outcome is not None
 
@@ -242,15 +237,6 @@ class SimCall:
     async def code(self) -> StatusCode:
         """Wait for the call to finish and return its status code."""
         return (await self._ended()).code
-
-    async def details(self) -> str:
-        """Wait for the call to finish and return its status details."""
-        return (await self._ended()).details
-
-    async def wait_for_connection(self) -> None:
-        """Wait until the call has started. Raises SimRpcError if it has failed."""
-        await self._connected()
-        self._raise_when_done()
 
     # --- internals ---
 
@@ -277,18 +263,14 @@ class SimCall:
         self.outstanding_bytes += len(data)
         deliver_request(data, self._end, self.number)
 
-    def feed(self, requests: Any) -> None:
+    def feed(self, requests: AsyncIterator[Any]) -> None:
         """Send all requests of an iterator, from a task of its own."""
         self._feeder = asyncio.ensure_future(self._feed(requests))
 
-    async def _feed(self, requests: Any) -> None:
+    async def _feed(self, requests: AsyncIterator[Any]) -> None:
         try:
-            if hasattr(requests, "__aiter__"):
-                async for request in requests:
-                    await self.write(request)
-            else:
-                for request in requests:
-                    await self.write(request)
+            async for request in requests:
+                await self.write(request)
             await self.done_writing()
         except (SimRpcError, asyncio.InvalidStateError):
             pass  # the reader of the responses gets the error

@@ -70,7 +70,6 @@ class SimChannel:
         self._waiting: list[SimCall] = []
         self._backoff_s = BACKOFF_S_MIN
         self._retry_at = 0.0
-        self._retry_timer: SimTimer | None = None
         self._connect_timer: SimTimer | None = None
         self._state_changes: list[asyncio.Future[None]] = []
         self._last_failure = ""
@@ -78,7 +77,7 @@ class SimChannel:
     # --- calls ---
 
     def start(self, call: SimCall) -> None:
-        """Start a call, connecting first if necessary. During a backoff it fails unless it has `wait_for_ready`."""
+        """Start a call, connecting first if necessary. During a backoff it fails."""
         if self._state is ConnectivityState.SHUTDOWN:
             raise RuntimeError("Channel is closed.")
         self._calls[call.number] = call
@@ -86,14 +85,12 @@ class SimChannel:
         if self._state is ConnectivityState.READY:
             assert self._end is not None
             call.begin(self._end)
-        elif self._state is ConnectivityState.TRANSIENT_FAILURE and not call.wait_for_ready and not self._may_retry:
+        elif self._state is ConnectivityState.TRANSIENT_FAILURE and not self._may_retry:
             call.fail(StatusCode.UNAVAILABLE, self._last_failure)
         else:
             self._waiting.append(call)
             if self._state is not ConnectivityState.CONNECTING and self._may_retry:
                 self._connect()
-            elif self._state is ConnectivityState.TRANSIENT_FAILURE:
-                self._retry_timer = self.network.loop.call_at(self._retry_at, self._retry)
 
     def _ended(self, call: SimCall) -> None:
         self._calls.pop(call.number, None)
@@ -159,14 +156,8 @@ class SimChannel:
         self._backoff_s = min(self._backoff_s * BACKOFF_FACTOR, BACKOFF_S_MAX)
         self._end = None
         self._become(ConnectivityState.TRANSIENT_FAILURE)
-        for call in [call for call in self._waiting if not call.wait_for_ready]:
+        for call in list(self._waiting):
             call.fail(StatusCode.UNAVAILABLE, self._last_failure)
-        if self._waiting:
-            self._retry_timer = loop.call_at(self._retry_at, self._retry)
-
-    def _retry(self) -> None:
-        if self._waiting and self._state is ConnectivityState.TRANSIENT_FAILURE:
-            self._connect()
 
     def _lost(self) -> None:
         self._end = None
@@ -195,9 +186,8 @@ class SimChannel:
             return
         for call in list(self._calls.values()):
             call.cancel()
-        for timer in (self._retry_timer, self._connect_timer):
-            if timer is not None:
-                timer.cancel()
+        if self._connect_timer is not None:
+            self._connect_timer.cancel()
         if self._end is not None:
             self._end.close()
             self._end = None
@@ -229,23 +219,11 @@ class SimMultiCallable:
         self._channel = channel
         self._method = method
 
-    def __call__(
-        self,
-        request: Any = None,
-        timeout: float | None = None,
-        metadata: Any = None,
-        *,
-        credentials: Any = None,
-        wait_for_ready: bool | None = None,
-        compression: Any = None,
-        request_iterator: Any = None,
-    ) -> SimCall:
+    def __call__(self, request: Any = None, timeout: float | None = None, metadata: Any = None) -> SimCall:
         call = SimCall(self._channel.network.loop, self._method, timeout, metadata)
-        call.wait_for_ready = bool(wait_for_ready)
-        requests = request if request_iterator is None else request_iterator
         if not self._method.request_streaming:
             call.first_request = self._method.serialize(request)
         self._channel.start(call)
-        if self._method.request_streaming and requests is not None:
-            call.feed(requests)
+        if self._method.request_streaming and request is not None:
+            call.feed(request)
         return call

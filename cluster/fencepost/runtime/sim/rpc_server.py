@@ -19,7 +19,7 @@ OK = StatusCode.OK
 
 
 class _Aborted(Exception):
-    """Ends a handler that has called `abort`."""
+    """Ends a handler that has called `abort`. Its arguments are the status code and the details."""
 
 
 class SimRpcServer:
@@ -131,8 +131,6 @@ class ServerCall:
         self._is_writer_waiting = False
         self._is_abandoned = False
         self._outcome: CallOutcome | None = None
-        self._code = OK
-        self._details = ""
         self._timer: SimTimer | None = None
 
     # --- messages from the client ---
@@ -180,11 +178,11 @@ class ServerCall:
                     await self.write(message)
             elif handler.response_streaming or inspect.isawaitable(result):
                 result = await result
-            if not handler.response_streaming and self._code is OK:
+            if not handler.response_streaming:
                 response = bytes(handler.response_serializer(result))
-            outcome = CallOutcome(self._code, self._details)
-        except _Aborted:
-            outcome = CallOutcome(self._code, self._details)
+            outcome = CallOutcome(OK)
+        except _Aborted as aborted:
+            outcome = CallOutcome(*aborted.args)
         except asyncio.CancelledError:
             if not self._is_abandoned and not self._connection.server.is_stopping:
                 raise
@@ -235,19 +233,11 @@ class ServerCall:
     async def abort(self, code: StatusCode, details: str = "") -> NoReturn:
         """End the call with a status."""
         assert code is not OK, "cannot abort with status OK"
-        self._code, self._details = code, details
-        raise _Aborted
+        raise _Aborted(code, details)
 
     def invocation_metadata(self) -> Any:
         """Return the metadata that the client sent."""
         return tuple(self._metadata)
-
-    def set_code(self, code: StatusCode) -> None:
-        """Set the status code to send when the handler returns."""
-        self._code = code
-
-    def set_details(self, details: str) -> None:
-        self._details = details
 
     # --- internals ---
 
