@@ -143,10 +143,12 @@ def test_sync_latency_is_bounded_and_higher_on_slow_disk() -> None:
         loop = asyncio.get_running_loop()
         times = []
 
-        async def write(disk: Disk) -> None:
+        async def write(bare: Disk) -> None:
+            faults = simulation.machine("b1").faults
+            disk = faults.attach_disk(bare)
             disk.append("a", [b"x"])
             for delay_ms in (0.0, 500.0):
-                simulation.machine("b1").disk.sync_delay_ms = delay_ms
+                faults.replace([DiskRule("b1", "slow", latency_ms=delay_ms)])
                 begin = loop.time()
                 await disk.sync("a")
                 times.append((loop.time() - begin) * 1000)

@@ -98,7 +98,7 @@ class _Files(dict[str, SimFile]):
 
 
 class SimDisk:
-    """An in-memory `Disk`. `capacity_bytes` limits its size and `sync_delay_ms` slows it down; both may change."""
+    """An in-memory `Disk`. `capacity_bytes` limits its size, and may change."""
 
     def __init__(
         self,
@@ -109,7 +109,6 @@ class SimDisk:
         wall_time_s: Callable[[], float] | None = None,
     ) -> None:
         self.capacity_bytes: int | None = None
-        self.sync_delay_ms = 0.0
         self.has_rotted = False  # bits were flipped, so reads may return data that was never written
         self._name = name
         self._rng = rng
@@ -228,7 +227,7 @@ class SimDisk:
         beside = {name: self._put[name] for name in near if name in self._put and name.rpartition("/")[0] == directory}
         sync = [len(file.content)]
         file.syncs.append(sync)
-        delay_ms = SYNC_MS_MIN + self._rng.random() * (SYNC_MS_MAX - SYNC_MS_MIN) + self.sync_delay_ms
+        delay_ms = SYNC_MS_MIN + self._rng.random() * (SYNC_MS_MAX - SYNC_MS_MIN)
         try:
             await asyncio.sleep(delay_ms / 1000)
             file.durable_bytes = max(file.durable_bytes, sync[0])
