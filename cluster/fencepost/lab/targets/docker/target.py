@@ -3,22 +3,18 @@
 from __future__ import annotations
 
 import uuid
-from collections.abc import Mapping, Sequence
-from pathlib import Path
 from typing import Any
 
-from fencepost.base.security.listeners import Listener
 from fencepost.lab.errors import LabError
 from fencepost.lab.spec import ClusterSpec
 from fencepost.lab.targets.docker.engine import IMAGE
 from fencepost.lab.targets.docker.launcher import ContainerLauncher, Containers
 from fencepost.lab.targets.local.clock_offset import EngineClock
 from fencepost.lab.targets.local.target import LocalTarget
-from fencepost.lab.targets.node_layout import NodeAddress
 
 
 class DockerTarget(LocalTarget):
-    """A cluster of containers. Without a `name`, their names get a random prefix."""
+    """A cluster of containers. Without a `name`, their names get a random prefix. Options go to `LocalTarget`."""
 
     kind = "docker"
     start_s = 120.0  # each container imports the server, since there is no zygote
@@ -30,31 +26,12 @@ class DockerTarget(LocalTarget):
         engine: Any,
         image: str = IMAGE,
         name: str = "",
-        directory: Path | None = None,
-        kafka_port: int = 0,
-        listeners: Sequence[Listener] = (),
-        ports_before: Mapping[str, int] | None = None,
-        trace: bool = True,
-        users_file: Path | None = None,
         containers: Containers | None = None,
-        addresses: Mapping[str, NodeAddress] | None = None,
-        cluster_id: str = "",
+        **options: Any,
     ) -> None:
         self._containers = containers or ContainerLauncher(engine, f"fencepost-{name or uuid.uuid4().hex[:8]}", image)
         self._disconnected: dict[str, None] = {}
-        super().__init__(
-            spec,
-            name=name,
-            directory=directory,
-            kafka_port=kafka_port,
-            listeners=listeners,
-            ports_before=ports_before,
-            trace=trace,
-            launcher=self._containers,
-            addresses=addresses,
-            users_file=users_file,
-            cluster_id=cluster_id,
-        )
+        super().__init__(spec, name=name, launcher=self._containers, **options)
         self.tracing.subscription.engine_clock = EngineClock()
 
     async def disconnect(self, name: str) -> None:
