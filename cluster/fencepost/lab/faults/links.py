@@ -61,22 +61,9 @@ def ways(sources: Sequence[str], targets: Sequence[str], direction: str = "forwa
     return tuple(dict.fromkeys(chosen))
 
 
-def degrade(
-    directions: Iterable[tuple[str, str]],
-    *,
-    latency_ms: float = 0.0,
-    jitter_ms: float = 0.0,
-    drop_rate: float = 0.0,
-    apis: Sequence[str] = (),
-    **more: Any,
-) -> tuple[LinkRule, ...]:
-    """Return rules that add latency or packet loss to links. A link that is named twice gets one rule."""
-    return tuple(
-        LinkRule(
-            source, target, latency_ms=latency_ms, jitter_ms=jitter_ms, drop_rate=drop_rate, apis=tuple(apis), **more
-        )
-        for source, target in dict.fromkeys(directions)
-    )
+def degrade(directions: Iterable[tuple[str, str]], *, apis: Sequence[str] = (), **fields: Any) -> tuple[LinkRule, ...]:
+    """Return a rule with these fields for each link, such as a latency. A link that is named twice gets one rule."""
+    return tuple(LinkRule(source, target, apis=tuple(apis), **fields) for source, target in dict.fromkeys(directions))
 
 
 def link_rules(
@@ -158,4 +145,4 @@ def _delay(settings: Mapping[str, Any]) -> dict[str, Any]:
 
 def _cut(pairs: Iterable[tuple[str, str]]) -> tuple[LinkRule, ...]:
     both_ways = [way for party, other in pairs for way in ((party, other), (other, party))]
-    return tuple(LinkRule(source, target, cut=True) for source, target in dict.fromkeys(both_ways))
+    return degrade(both_ways, cut=True)
