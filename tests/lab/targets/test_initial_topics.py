@@ -23,7 +23,7 @@ def test_stored_topic_is_not_new_if_the_first_listing_times_out():
     calls = AsyncMock()
     calls.describe_all.side_effect = chain([{}], repeat({"b1": response}))
     provisioner = Provisioner(spec, calls, Mock(), lambda: ["b1"])
-    assert asyncio.run(provisioner.create_initial_topics(retry_for_s=60)) == []
+    asyncio.run(provisioner.create_initial_topics(retry_for_s=60))
     calls.create_topics.assert_not_called()
 
 

@@ -78,7 +78,7 @@ class TraceSubscriptions:
     def _begin(self) -> TraceLog:
         from fencepost.lab.supervisor.trace_log import TraceLog  # the model would slow down every start
 
-        self._target.follow_nodes()
+        self._target.tracing.follow()
         self.log = TraceLog(self._target.spec, self._directory, self._limit_bytes)
         self._target.subscribe(self.log.on_event)
         return self.log

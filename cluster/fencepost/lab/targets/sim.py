@@ -444,9 +444,7 @@ class SimTarget:
 
     async def describe_nodes(self) -> Mapping[str, inspect_pb2.DescribeReply]:
         """Return the state of each node that responds, by name."""
-        lab = self._simulation.machine(LAB).process
-        assert lab is not None
-        runtime, states = self._simulation.runtime(lab), {}
+        runtime, states = self._lab_runtime(), {}
 
         async def describe(name: str) -> None:
             channel = runtime.channel(self.node_ids[name], name, RPC_PORT)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
@@ -74,10 +75,7 @@ class Observation:
 
     def topics(self) -> Mapping[str, int]:
         """Topics and how many partitions each has."""
-        counts: dict[str, int] = {}
-        for state in self.known():
-            counts[state.topic] = counts.get(state.topic, 0) + 1
-        return counts
+        return dict(Counter(state.topic for state in self.known()))
 
     def partition_count(self, topic: str) -> int:
         """How many partitions a topic has; 0 when it is unknown."""

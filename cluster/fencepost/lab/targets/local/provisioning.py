@@ -21,7 +21,7 @@ from fencepost.lab.targets.local.node_status import (
 from fencepost.lab.targets.local.processes import NodeProcesses
 from fencepost.lab.targets.local.rpc import NodeCalls
 
-_CONTROLLER_S = 15.0  # longer than any election takes: without a controller by then there is no quorum
+CONTROLLER_S = 15.0  # longer than any election takes: without a controller by then there is no quorum
 _DESCRIBE_S = 5.0  # so that a slow response on a busy machine is not mistaken for an unready node
 _ELECTION_S = 5.0  # for a busy controller to commit an election, or for another to take over
 _FIRST_FETCH_S = 3.0  # two fetches and a backoff. A fault may keep a follower away for longer
@@ -54,24 +54,19 @@ class Provisioner:
 
     async def set_users(self, users: Mapping[str, str], *, keep_existing: bool) -> None:
         """Set the users' passwords."""
-        await self._calls.set_users(self._spec.node_names, users, keep_existing, _CONTROLLER_S)
+        await self._calls.set_users(self._spec.node_names, users, keep_existing, CONTROLLER_S)
 
     async def create_topics(self, topics: Sequence[TopicSpec]) -> None:
         """Create topics, and wait until every broker knows them and every ISR is full."""
-        await self._calls.create_topics(self._spec.node_names, topics, _CONTROLLER_S)
+        await self._calls.create_topics(self._spec.node_names, topics, CONTROLLER_S)
         await self._wait_for_full_isr(topics)
 
-    async def delete_topics(self, topics: Sequence[str]) -> None:
-        """Delete topics."""
-        await self._calls.delete_topics(self._spec.node_names, topics, _CONTROLLER_S)
-
-    async def create_initial_topics(self, retry_for_s: float) -> list[TopicSpec]:
-        """Create and return the spec's missing topics."""
+    async def create_initial_topics(self, retry_for_s: float) -> None:
+        """Create the spec's missing topics."""
         existing = await self._partition_counts()
         missing = [topic for topic in self._spec.topics if topic.name not in existing]
         await self._create_with_retries(missing, retry_for_s)
         await self._wait_for_full_isr(missing)
-        return missing
 
     async def wait_for_leaders(self, timeout_s: float) -> list[OfflinePartition]:
         """Wait as long as the elections of stored partitions can take, and return the partitions that stay offline.
@@ -121,7 +116,7 @@ class Provisioner:
         deadline_s = asyncio.get_running_loop().time() + retry_for_s
         while topics:
             try:
-                await self._calls.create_topics(self._spec.node_names, topics, _CONTROLLER_S)
+                await self._calls.create_topics(self._spec.node_names, topics, CONTROLLER_S)
                 return
             except ClusterStateError:
                 if asyncio.get_running_loop().time() > deadline_s:
@@ -164,9 +159,7 @@ class Provisioner:
             await asyncio.sleep(_POLL_S)
 
     async def _wait_until_empty(self, unready: Callable[[Observation], list[str]]) -> None:
-        while True:
-            if not unready(await self._observe_brokers(brief=True)):
-                return
+        while unready(await self._observe_brokers(brief=True)):
             self._processes.raise_if_crashed(tolerated=self._left_out())
             await asyncio.sleep(_POLL_S)
 

@@ -38,7 +38,7 @@ from fencepost.lab.targets.local.node_status import Observation, OfflinePartitio
 from fencepost.lab.targets.local.node_tracing import NodeTracing
 from fencepost.lab.targets.local.ports import HeldPorts, assign_addresses, bootstrap_servers
 from fencepost.lab.targets.local.processes import NodeProcesses
-from fencepost.lab.targets.local.provisioning import Provisioner
+from fencepost.lab.targets.local.provisioning import CONTROLLER_S, Provisioner
 from fencepost.lab.targets.local.rpc import NodeCalls
 from fencepost.lab.targets.local.rule_table import RuleTable
 from fencepost.lab.targets.local.start_errors import StartLogs
@@ -70,7 +70,6 @@ START_S = 60.0
 """The timeout for a starting cluster to accept acks=all writes."""
 
 _CLEAR_RULES_S = 1.0
-_CONTROLLER_S = 15.0
 
 _REPORTED_EXITS = (*HALTS, COULD_NOT_START)
 
@@ -365,15 +364,15 @@ class LocalTarget:
 
     async def request_topics(self, topics: Sequence[TopicSpec]) -> None:
         """Create topics; return when the controller has committed them. Raises LabError."""
-        await self._calls.create_topics(self._awake_nodes(), topics, _CONTROLLER_S)
+        await self._calls.create_topics(self._awake_nodes(), topics, CONTROLLER_S)
 
     async def read_metadata(self) -> MetadataImage:
         """Return the active controller's committed metadata. Raises LabError if there is none."""
-        return await self._calls.read_metadata(self._awake_nodes(), _CONTROLLER_S)
+        return await self._calls.read_metadata(self._awake_nodes(), CONTROLLER_S)
 
     async def delete_topics(self, topics: Sequence[str]) -> None:
         """Delete topics. Raises LabError."""
-        await self._provisioner().delete_topics(topics)
+        await self._calls.delete_topics(self.node_names, topics, CONTROLLER_S)
 
     def _provisioner(self) -> Provisioner:
         return Provisioner(self.spec, self._calls, self._processes, self._awake_nodes, self._left_out)
@@ -531,10 +530,6 @@ class LocalTarget:
     def emit(self, node: str, event: TraceEvent) -> None:
         """Add a client's or the lab's event to the trace."""
         self._trace.emit(node, event)
-
-    def follow_nodes(self) -> None:
-        """Deliver the nodes' events to subscribers, also without a full trace."""
-        self.tracing.follow()
 
     async def read_replica(self, name: str, topic_partition: TopicPartition, from_offset: int = 0) -> StoredReplica:
         """Read a replica straight from the node's disk. Batches before `from_offset` may be left out."""
