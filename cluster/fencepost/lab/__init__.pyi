@@ -1,16 +1,11 @@
-from .errors import COULD_NOT_START as COULD_NOT_START
 from .errors import USAGE as USAGE
 from .errors import LabError as LabError
 from .spec import BrokerSpec as BrokerSpec
 from .spec import ClusterSpec as ClusterSpec
 from .spec import RackLatency as RackLatency
 from .spec import TopicSpec as TopicSpec
-from .spec import check_topic as check_topic
 from .spec import numbered_cluster as numbered_cluster
 from .targets.interface import LAB as LAB
-from .targets.interface import ClientHandle as ClientHandle
 from .targets.interface import Target as Target
-from .targets.node_layout import NodeAddress as NodeAddress
 from .targets.node_layout import layout as layout
-from .targets.stored_replica import StoredBatch as StoredBatch
 from .targets.stored_replica import StoredReplica as StoredReplica

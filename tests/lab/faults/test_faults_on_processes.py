@@ -22,7 +22,6 @@ from fault_scripts import (
 from fencepost.base.trace.clients import RequestFailed
 from fencepost.base.trace.events import RecordAcknowledged, RecordFailed, RecordSent
 from fencepost.lab.targets.local.target import LocalTarget
-from fencepost.lab.targets.node_directory import NodeDirectory
 from fencepost.protocol.records import iterate_headers
 from fencepost.scenario import Lab
 
@@ -32,9 +31,8 @@ STAMPED = "{orders: {partitions: 1, replication-factor: 3, config: {message.time
 
 
 def stored(lab: Lab, name: str) -> bytes:
-    files = lab.target.files(name)
-    assert isinstance(files, NodeDirectory)
-    return files.read(SEGMENT)
+    assert isinstance(lab.target, LocalTarget)
+    return (lab.target.directory(name) / SEGMENT).read_bytes()
 
 
 def test_full_corrupt_torn_and_wiped_disks_recover_after_heal() -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
@@ -18,14 +19,15 @@ from fencepost.base.trace.events import (
     LogTruncated,
     PartitionRoleChanged,
     Traced,
+    TraceEvent,
 )
+from fencepost.base.trace_lines import encode_lines
 from fencepost.lab.home import TRACE_DIRECTORY
 from fencepost.lab.spec import TopicSpec, numbered_cluster
 from fencepost.lab.supervisor.manual_faults import ManualFaults
 from fencepost.lab.supervisor.trace_segments import follow_segments
 from fencepost.lab.supervisor.trace_subscriptions import TraceSubscriptions
 from fencepost.lab.targets.local.target import LocalTarget
-from fencepost.runtime.live.tracing.trace_file import TraceFile
 from fencepost.runtime.live.tracing.trace_summary import TraceSummary
 
 ORDERS = ("orders", 0)
@@ -35,11 +37,21 @@ def reported(path: Path) -> list[dict[str, Any]]:
     return [json.loads(line) for line in path.read_text().splitlines()] if path.exists() else []
 
 
+def summary_in(path: Path) -> TraceSummary:
+    """Return a summary of b1's events that is appended to a file."""
+
+    def write(events: Sequence[tuple[int, TraceEvent]]) -> None:
+        with path.open("ab") as file:
+            file.write(encode_lines([Traced(time_us, "b1", event) for time_us, event in events]))
+
+    return TraceSummary(write)
+
+
 def test_first_events_are_written_immediately_and_later_ones_merged(tmp_path: Path) -> None:
     path = tmp_path / "trace.jsonl"
 
     async def main() -> None:
-        trace = TraceSummary(TraceFile(path, "b1").emit_at)
+        trace = summary_in(path)
         trace.emit(BatchAppended(*ORDERS, "leader", 0, 0, 1))
         assert [row["last_offset"] for row in reported(path)] == [0]
         for offset in range(1, 1000):
@@ -70,7 +82,7 @@ def test_merged_client_events_count_the_same_records(tmp_path: Path) -> None:
     path = tmp_path / "trace.jsonl"
 
     async def main() -> None:
-        trace = TraceSummary(TraceFile(path, "b1").emit_at)
+        trace = summary_in(path)
         for offset in range(0, 2000, 2):
             trace.emit(BatchAppended(*ORDERS, "leader", offset, offset + 1, 1))
             trace.emit(ProduceAppended("app", *ORDERS, offset, 2, 1, -1, checksum=offset, size_bytes=80))
@@ -144,7 +156,7 @@ def test_records_of_a_merged_append_are_acknowledged_only_by_their_response(tmp_
     path = tmp_path / "trace.jsonl"
 
     async def main() -> None:
-        trace = TraceSummary(TraceFile(path, "b1").emit_at)
+        trace = summary_in(path)
         for offset in range(0, 2000, 2):
             trace.emit(BatchAppended(*ORDERS, "leader", offset, offset + 1, 1))
             trace.emit(ProduceAppended("app", *ORDERS, offset, 2, 1, -1, checksum=offset))

@@ -63,10 +63,6 @@ class NodeDirectory:
             return None
         return content[0] if content else None
 
-    def read(self, path: str) -> bytes:
-        """Return a whole file."""
-        return self._file(path).read_bytes()
-
     def flip(self, path: str, offset: int, mask: int) -> None:
         """XOR one byte with a mask."""
         before = self.byte(path, offset)

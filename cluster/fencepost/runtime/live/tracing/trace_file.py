@@ -15,7 +15,6 @@ import errno
 import logging
 import os
 import time
-from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 
@@ -72,10 +71,6 @@ class TraceFile:
     def emit(self, event: TraceEvent) -> None:
         """Record an event at the current time."""
         self._append(encode_lines([Traced(monotonic_us(), self._node, event)]))
-
-    def emit_at(self, events: Iterable[tuple[int, TraceEvent]]) -> None:
-        """Record events at the given times."""
-        self._append(encode_lines([Traced(time_us, self._node, event) for time_us, event in events]))
 
     def flush(self) -> None:
         """Try again to write the buffered events."""
