@@ -134,9 +134,6 @@ class LinkedTransport(asyncio.Transport):
         """Close at once."""
         self.bare.abort()
 
-    def is_reading(self) -> bool:
-        return self.bare.is_reading()
-
     def pause_reading(self) -> None:
         self.reading_paused = True
         self.bare.pause_reading()
@@ -144,18 +141,6 @@ class LinkedTransport(asyncio.Transport):
     def resume_reading(self) -> None:
         self.reading_paused = False
         self.bare.resume_reading()
-
-    def set_write_buffer_limits(self, high: int | None = None, low: int | None = None) -> None:
-        self.bare.set_write_buffer_limits(high, low)
-
-    def get_write_buffer_size(self) -> int:
-        return self.bare.get_write_buffer_size()
-
-    def can_write_eof(self) -> bool:
-        return self.bare.can_write_eof()
-
-    def write_eof(self) -> None:
-        self.bare.write_eof()
 
 
 class LinkFilter(asyncio.Protocol):

@@ -19,7 +19,7 @@ from fencepost.runtime.live.faults.link_table import LinkTable, Outbox
 from fencepost.runtime.live.peers.connecting import CONNECT_MS, connecting_options
 from fencepost.runtime.live.peers.identity import open_link
 from fencepost.runtime.live.peers.raft_stream import RaftStream
-from fencepost.server.node.waiting.shared_future import result_of, retrieve_exception
+from fencepost.server.node.waiting.shared_future import retrieve_exception
 
 USER_AGENT = "fencepost/"
 """Prefix of a client's user agent. The node's name follows, which identifies the caller at no cost per call."""
@@ -192,17 +192,6 @@ class HeldCall:
         """Return the next response of a stream."""
         return await (await self._carried).read()
 
-    async def code(self) -> grpc.StatusCode:
-        """Wait for the call to finish and return its status code."""
-        try:
-            call = await result_of(self._carried)
-        except grpc.aio.AioRpcError as error:
-            return error.code()
-        except asyncio.CancelledError:
-            return grpc.StatusCode.CANCELLED
-        status: grpc.StatusCode = await call.code()
-        return status
-
     def cancel(self) -> bool:
         """Cancel the call, and return whether it was still in progress."""
         if not self._carried.done():
@@ -210,12 +199,6 @@ class HeldCall:
         if self._carried.cancelled() or self._carried.exception() is not None:
             return False
         return bool(self._carried.result().cancel())
-
-    def done(self) -> bool:
-        if not self._carried.done():
-            return False
-        ended = self._carried.cancelled() or self._carried.exception() is not None
-        return ended or bool(self._carried.result().done())
 
     async def _reply(self) -> Any:
         return await (await self._carried)
@@ -231,20 +214,12 @@ class _RequestStream:
         self._bare = bare
 
     def __call__(self, request_iterator: Any = None, **kwargs: Any) -> Any:
-        outbox = Outbox(self._table, self._table.name, self._peer, self._api)
+        call = self._bare(**kwargs)
         if request_iterator is None:
-            return LinkedStream(self._bare(**kwargs), outbox)
-        if self._api == RAFT_STREAM:
-            call = self._bare(**kwargs)
-            call.add_done_callback(RaftStream(self._table, self._peer, call, request_iterator).close)
-            return call
-        return self._bare(self._carried(request_iterator), **kwargs)
-
-    async def _carried(self, messages: Any) -> AsyncIterator[Any]:
-        async for message in messages:
-            if self._table.active:
-                await self._table.carry(self._table.name, self._peer, self._api)
-            yield message
+            return LinkedStream(call, Outbox(self._table, self._table.name, self._peer, self._api))
+        assert self._api == RAFT_STREAM, "the other streams use `write`"
+        call.add_done_callback(RaftStream(self._table, self._peer, call, request_iterator).close)
+        return call
 
 
 class LinkedStream:
@@ -270,10 +245,6 @@ class LinkedStream:
         if self._outbox.must_wait:
             return self._post(self._call.done_writing)
         return self._call.done_writing()
-
-    def __aiter__(self) -> AsyncIterator[Any]:
-        replies: AsyncIterator[Any] = self._call.__aiter__()
-        return replies
 
     def __await__(self) -> Generator[Any, None, Any]:
         return (yield from self._call.__await__())
