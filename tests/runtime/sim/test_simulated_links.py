@@ -311,3 +311,24 @@ def test_server_ends_its_open_connections(method: str, outcome: str) -> None:
         return await seen
 
     assert simulate(main) == outcome
+
+
+@pytest.mark.parametrize("way", ["close the server", "cancel the task"])
+def test_serve_forever_ends_together_with_its_server(way: str) -> None:
+    async def main(_: Simulation) -> None:
+        server = await asyncio.start_server(lambda _reader, _writer: None, "lab", 1)
+        serving = asyncio.create_task(server.serve_forever())
+        await asyncio.sleep(1)
+        assert server.is_serving()
+        if way == "close the server":
+            server.close()
+        else:
+            serving.cancel()
+        await asyncio.sleep(1)
+        assert serving.cancelled()
+        assert not server.is_serving()
+        await server.wait_closed()
+        with pytest.raises(ConnectionRefusedError):
+            await asyncio.open_connection("lab", 1)
+
+    simulate(main)

@@ -230,6 +230,7 @@ class SimServer(asyncio.AbstractServer):
         self._open: dict[SimTransport, None] = {}  # ordered, unlike a set
         self._is_serving = True
         self._closed: list[asyncio.Future[None]] = []
+        self._serving_forever: asyncio.Future[None] | None = None
         network.listen(process, port, self._accept)
 
     def _accept(self, end: End) -> None:
@@ -254,6 +255,8 @@ class SimServer(asyncio.AbstractServer):
         if self._is_serving:
             self._is_serving = False
             self._network.stop_listening(self._process, self._port)
+            if self._serving_forever is not None:
+                self._serving_forever.cancel()
             self._wake()
 
     def close_clients(self) -> None:
@@ -276,8 +279,15 @@ class SimServer(asyncio.AbstractServer):
         """Do nothing: the server accepts connections from its creation."""
 
     async def serve_forever(self) -> None:
-        """Wait until cancelled."""
-        await self._network.loop.create_future()
+        """Wait until cancelled. As in asyncio, that closes the server, and `close` cancels this call."""
+        if not self._is_serving:
+            raise RuntimeError(f"server {self!r} is closed")
+        self._serving_forever = self._network.loop.create_future()
+        try:
+            await self._serving_forever
+        except asyncio.CancelledError:
+            self.close()
+            raise
 
     async def wait_closed(self) -> None:
         """Wait until the server and its last connection are closed."""
