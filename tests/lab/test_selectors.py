@@ -15,6 +15,7 @@ from fencepost.lab.selectors import (
     SelectorError,
     check_selector,
     describe,
+    is_name,
     parse_selector,
     resolve,
 )
@@ -136,3 +137,8 @@ def test_other_name_of_a_node_suggests_that_node(text, node):
 def test_single_follower_suggests_picking_one():
     with pytest.raises(SelectorError, match=r"did you mean one\(followers\(orders-0\)\)"):
         parse_selector("follower(orders-0)")
+
+
+def test_client_id_is_a_name_only_if_a_selector_would_read_it_as_one() -> None:
+    assert is_name("shop-1.eu")
+    assert not any(map(is_name, ("brokers", "$shop", "shop(1)", "my shop", "shop,billing", "")))

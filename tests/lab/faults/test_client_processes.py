@@ -115,3 +115,20 @@ def test_in_process_client_is_paused_and_killed_with_its_tasks_and_connections()
         server.close()
 
     asyncio.run(main())
+
+
+def test_stopping_a_live_client_runs_its_clean_up_and_raises_its_error() -> None:
+    async def client_main() -> None:
+        try:
+            await asyncio.Event().wait()
+        finally:
+            raise LookupError("in the clean-up")
+
+    async def main() -> None:
+        client = ClientTask("shop", client_main())
+        await asyncio.sleep(0)
+        with pytest.raises(LookupError, match="in the clean-up"):
+            await client.stop()
+        assert client.done
+
+    asyncio.run(main())

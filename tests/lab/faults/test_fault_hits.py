@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from pathlib import Path
 from random import Random
 from types import SimpleNamespace
 from typing import Any
@@ -23,6 +24,7 @@ from fencepost.lab.faults.resolved_fault import ResolvedFault
 from fencepost.lab.faults.rules import RuleBuilder
 from fencepost.protocol.wire import ApiKey
 from fencepost.runtime.links import verdict_for
+from fencepost.runtime.live.faults.hit_ledger import LedgerHitCounter
 from fencepost.scenario import Lab, ScenarioError, make_plan
 from fencepost.server.request_faults import RequestFaults, RequestRule
 
@@ -213,3 +215,8 @@ def test_a_fault_that_cannot_affect_its_targets_is_rejected(step: Any, message: 
 def test_a_scope_without_effect_is_rejected(verb: str, scope: Any, message: str) -> None:
     with pytest.raises(LabError, match=message):
         fault_request(verb, "b1", {}, **scope)
+
+
+def test_brokers_share_the_count_of_a_fault_through_its_ledger(tmp_path: Path) -> None:
+    one, other, ledger = LedgerHitCounter(), LedgerHitCounter(), str(tmp_path / "f1")
+    assert [broker.claim("f1", 3, ledger) for broker in (one, other, other, one, other)] == [True] * 3 + [False] * 2

@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+from random import Random
+from statistics import fmean
+
 import pytest
 
-from fencepost.lab import LabError
+from fencepost.lab import LabError, numbered_cluster
 from fencepost.lab.faults import links as link_faults
+from fencepost.lab.faults.rules import RuleBuilder
 from fencepost.runtime.links import LinkRule, verdict_for
 
 
@@ -42,3 +46,20 @@ def test_client_links_cannot_duplicate_or_reorder(verb: str) -> None:
 def test_roles_that_resolve_to_one_node_have_no_link(verb: str) -> None:
     ways = link_faults.ways(("b1",), ("b1",))
     assert link_faults.link_rules(verb, ways, {"rate": 0.5, "bandwidth": 1.0}, ["p1"]) == ((), ())
+
+
+def test_exponential_jitter_has_its_mean_and_a_long_tail() -> None:
+    rules = link_faults.degrade([("b1", "b2")], latency_ms=5, jitter_ms=10, distribution="exponential")
+    verdict, rng = verdict_for(rules, "b1", "b2", None), Random(0)
+    delays_ms = [verdict.delay_ms(rng) for _ in range(2000)]
+    assert fmean(delays_ms) == pytest.approx(15, rel=0.05)
+    assert min(delays_ms) >= 5
+    assert max(delays_ms) > 50
+
+
+def test_rule_for_a_program_applies_to_each_of_its_client_ids() -> None:
+    builder = RuleBuilder(numbered_cluster(1, 1), {"shop": ["shop-producer", "shop-consumer"]})
+    assert builder.with_client_ids([LinkRule("shop", "b1", latency_ms=5)]) == [
+        LinkRule("shop-producer", "b1", latency_ms=5),
+        LinkRule("shop-consumer", "b1", latency_ms=5),
+    ]

@@ -5,6 +5,7 @@ import shutil
 import subprocess
 from dataclasses import replace
 from random import Random
+from types import SimpleNamespace
 
 import msgspec
 import pytest
@@ -20,6 +21,7 @@ from fencepost.lab.targets.admin_client import admin_client
 from fencepost.lab.targets.attachment import find_target
 from fencepost.lab.targets.docker import launcher
 from fencepost.lab.targets.docker.compose import ComposeContainers
+from fencepost.lab.targets.docker.project import node_in
 from fencepost.lab.targets.local.clock_offset import EngineClock
 from fencepost.protocol.wire import ApiKey
 from fencepost.runtime.live.processes.node_record import RECORD_VARIABLE, NodeRecord
@@ -223,3 +225,10 @@ def test_engine_clock_keeps_the_order_of_events_that_arrive_late(offset_us):
     times_us = [time_us for _, time_us in sorted(converted)]
     assert times_us == sorted(times_us)
     assert all(0 <= true_us - time_us < 51_000 for true_us, time_us in converted)
+
+
+def test_node_with_the_variables_of_fencepost_node_needs_no_record():
+    variables = ["FENCEPOST_NODE_ID=2", "FENCEPOST_ROLES=broker, controller", "FENCEPOST_PORT=9000", "FENCEPOST_NAME="]
+    record = node_in(SimpleNamespace(attrs={"Config": {"Env": variables}})).record
+    assert (record.node_id, record.name, record.roles) == (2, "n2", ("broker", "controller"))
+    assert (record.rpc_port, record.listeners) == (19092, (Listener("PLAINTEXT", 9000),))

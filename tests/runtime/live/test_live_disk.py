@@ -184,3 +184,14 @@ def test_many_files_do_not_exhaust_descriptors(tmp_path: Path) -> None:
     assert disk.read("log0", 0, 1) == b"x", "an evicted descriptor should be reopened"
     disk.close()
     assert open_logs() == 0
+
+
+def test_modification_time_and_space_are_those_of_the_file_system(tmp_path: Path) -> None:
+    disk = LiveDisk(tmp_path)
+    disk.replace("orders-0/checkpoint", b"1")
+    os.utime(tmp_path / "orders-0/checkpoint", (1, 2))
+    assert disk.modified_ms("orders-0/checkpoint") == 2000
+    path, total_bytes, _ = disk.space()
+    assert (path, total_bytes) == (str(tmp_path), psutil.disk_usage(str(tmp_path)).total)
+    with pytest.raises(DiskError):
+        disk.modified_ms("orders-0/missing")

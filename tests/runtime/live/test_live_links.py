@@ -322,3 +322,29 @@ def test_lost_message_is_traced_once() -> None:
         assert reported == [MessageLost("b2", "Fetch", False)]
 
     asyncio.run(main())
+
+
+def test_held_stream_can_be_read_and_cancelled(tmp_path: Path) -> None:
+    async def claim(two: Pair) -> None:
+        two.rule(LinkRule("b1", "b2", latency_ms=1))
+        call = two.controller.FollowMetadata(controller_pb2.FollowMetadataRequest(next_offset=7))
+        assert (await call.read()).high_watermark == 7
+        call.cancel()
+        two.rule(LinkRule("b1", "b2", held=True))
+        call = two.controller.FollowMetadata(controller_pb2.FollowMetadataRequest())
+        assert call.cancel()
+        with pytest.raises(asyncio.CancelledError):
+            await call.read()
+        assert not call.cancel()
+
+    with_pair(tmp_path, claim)
+
+
+def test_rule_that_names_a_raft_message_discards_only_that_kind() -> None:
+    table = LinkTable("c1", random.Random(0))
+    table.replace([LinkRule("c1", "c2", drop_rate=1, apis=("RequestVote",), fault="f1")])
+    assert table.singles_out("c1", "c2", "RequestVote")
+    assert table.discards("c1", "c2", "RequestVote", None)
+    assert not table.singles_out("c1", "c2", "AppendEntries")
+    assert not table.discards("c1", "c3", "RequestVote", None)
+    assert table.hits.faults["f1"].count == 1

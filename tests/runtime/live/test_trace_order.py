@@ -164,3 +164,16 @@ class FullDisk:
         written = self._write(descriptor, content[: self.room_bytes])
         self.room_bytes -= written
         return written
+
+
+def test_damaged_line_is_skipped_and_recorded_as_a_gap_if_gaps_are_tolerated(tmp_path: Path) -> None:
+    merge = TraceMerge([tmp_path / "b1"])
+    merge.tolerates_gaps = True
+    delivered: list[Traced] = []
+    merge.subscribe(delivered.append)
+    lines = [encode_lines([Traced(merge.origin_us, "b1", event)]) for event in (APPENDED, COMMITTED)]
+    (tmp_path / "b1").write_bytes(b"{damaged\n".join(lines))
+    asyncio.run(merge.close())
+    assert [traced.event for traced in delivered] == [APPENDED, COMMITTED]
+    assert merge.gap is not None
+    assert "has a damaged line" in merge.gap.cause

@@ -332,3 +332,41 @@ def test_serve_forever_ends_together_with_its_server(way: str) -> None:
             await asyncio.open_connection("lab", 1)
 
     simulate(main)
+
+
+def test_half_closed_stream_still_receives_its_response() -> None:
+    async def main(simulation: Simulation) -> bytes:
+        async def respond(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+            writer.write((await reader.read()).upper())
+            writer.close()
+
+        await asyncio.start_server(respond, "lab", 1)
+        reader, writer = await asyncio.open_connection("lab", 1)
+        writer.writelines([b"a", b"b"])
+        assert writer.can_write_eof()
+        writer.write_eof()
+        return await reader.read()
+
+    assert simulate(main) == b"AB"
+
+
+def test_transport_reports_its_flow_control_and_takes_another_protocol() -> None:
+    async def main(simulation: Simulation) -> None:
+        _, writer = await connected(simulation)
+        transport = writer.transport
+        assert isinstance(transport, asyncio.Transport)
+        transport.set_write_buffer_limits(high=400)
+        assert transport.get_write_buffer_limits() == (100, 400)
+        reader = asyncio.StreamReader()
+        protocol = asyncio.StreamReaderProtocol(reader)
+        transport.set_protocol(protocol)
+        assert transport.get_protocol() is protocol
+        transport.write(b"abc\n")
+        assert transport.get_write_buffer_size() == 4
+        assert await reader.readline() == b"ABC\n"
+        assert transport.get_write_buffer_size() == 0
+        assert transport.is_reading()
+        transport.pause_reading()
+        assert not transport.is_reading()
+
+    simulate(main)

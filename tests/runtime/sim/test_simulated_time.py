@@ -10,6 +10,7 @@ import threading
 import time
 import uuid
 from contextlib import suppress
+from contextvars import copy_context
 from typing import Any
 
 import pytest
@@ -24,6 +25,7 @@ from fencepost.runtime.sim import (
     Simulation,
     run_simulation,
 )
+from fencepost.runtime.sim.sorted_sets import SortedSet
 
 
 def test_long_sleep_advances_only_virtual_time() -> None:
@@ -200,3 +202,35 @@ def test_executor_runs_functions_inline_after_delay() -> None:
         return name, time.monotonic() > begin
 
     assert simulate(main) == (threading.current_thread().name, True)
+
+
+def test_loop_offers_what_applications_expect_of_asyncio() -> None:
+    async def main(_: Simulation) -> None:
+        loop = asyncio.get_running_loop()
+        context = copy_context()
+        timer = loop.call_later(1, print, context=context)
+        assert timer.get_context() is context
+        assert not timer.cancelled()
+        timer.cancel()
+        assert timer.cancelled()
+        assert [address for *_, address in await loop.getaddrinfo("b1", 9092)] == [("b1", 9092)]
+        assert loop.get_exception_handler() is None
+        loop.set_exception_handler(print)
+        assert loop.get_exception_handler() is print
+
+    simulate(main)
+
+
+def test_strftime_formats_the_virtual_time() -> None:
+    async def main(_: Simulation) -> str:
+        await asyncio.sleep(40 * 86_400)
+        return time.strftime("%Y-%m")
+
+    assert simulate(main, virtual_time_limit_s=1e7) == "2026-02"
+
+
+def test_sorted_set_pops_strings_in_order() -> None:
+    names = SortedSet("cab")
+    assert [names.pop() for _ in range(3)] == ["a", "b", "c"]
+    with pytest.raises(KeyError):
+        names.pop()
