@@ -18,7 +18,7 @@ from three_brokers import COORDINATOR_PARTITIONS, ThreeBrokers
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
-from fencepost.server.broker.coordinator import key_hash
+from fencepost.base.key_hash import key_hash
 
 pytestmark = pytest.mark.live
 

@@ -15,7 +15,7 @@ from tests.doubles.waiting import SOON_S
 from three_brokers import COORDINATOR_PARTITIONS, ThreeBrokers, leader_high_watermark
 
 from fencepost.base.ids import TopicPartition
-from fencepost.server.broker.coordinator import key_hash
+from fencepost.base.key_hash import key_hash
 
 pytestmark = [pytest.mark.live, pytest.mark.java, pytest.mark.extended]
 

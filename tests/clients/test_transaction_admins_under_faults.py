@@ -15,7 +15,7 @@ from kafka.admin._transactions import AbortTransactionSpec
 from three_brokers import ThreeBrokers
 
 from fencepost.base.ids import TopicPartition
-from fencepost.server.broker.coordinator import key_hash
+from fencepost.base.key_hash import key_hash
 
 pytestmark = [pytest.mark.live, pytest.mark.extended]
 

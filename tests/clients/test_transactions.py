@@ -21,7 +21,7 @@ from confluent_kafka import TopicPartition as ConfluentTopicPartition
 from three_brokers import ThreeBrokers
 
 from fencepost.base.ids import TopicPartition
-from fencepost.server.broker.coordinator import key_hash
+from fencepost.base.key_hash import key_hash
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 

@@ -12,8 +12,9 @@ from fencepost.base.ids import NodeId, TopicPartition
 from fencepost.server.broker.coordinator import CONSUMER_OFFSETS, TRANSACTION_STATE, HostedShard
 from fencepost.server.broker.transactions.coordinator import TransactionCoordinator
 from fencepost.server.coordination.decisions import Decision
-from fencepost.server.groups import ClassicGroup, SyncRequest
+from fencepost.server.groups import SyncRequest
 from fencepost.server.groups import shard as group_shard
+from fencepost.server.groups.classic.group import ClassicGroup
 from fencepost.server.groups.classic.operation import ClassicOperation
 from fencepost.server.groups.consumer.group import ConsumerGroup
 from fencepost.server.replication import Partition

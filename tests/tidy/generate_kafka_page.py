@@ -18,7 +18,7 @@ from fencepost.base.config.configs import (
     TOPIC_DEFINITIONS,
 )
 from fencepost.base.config.types import Basis, ConfigDefinition
-from fencepost.server.broker import APIS
+from fencepost.server.broker.registry import APIS
 
 PAGE = Path(__file__).resolve().parents[2] / "docs/reference/kafka.md"
 

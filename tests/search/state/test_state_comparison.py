@@ -16,8 +16,9 @@ from fencepost.server.node.metadata import follower
 from fencepost.server.raft import RaftStorage
 from fencepost.server.replication import Replicas
 from fencepost.server.share import shard as share_shard
-from fencepost.server.storage import ProducerStates, log
+from fencepost.server.storage import log
 from fencepost.server.storage.epochs import LeaderEpochs
+from fencepost.server.storage.producers import ProducerStates
 from fencepost.server.storage.transaction_index import TransactionIndex
 from fencepost.server.transactions import shard as transaction_shard
 

@@ -14,7 +14,7 @@ from named_requests import named_body, named_request
 from fencepost.base.security.acls import Acl, Authorizer, Operation, Pattern, Permission, Resource
 from fencepost.base.security.listeners import SASL_PLAINTEXT, Listener
 from fencepost.protocol.wire import ApiKey
-from fencepost.server.broker import APIS
+from fencepost.server.broker.registry import APIS
 from fencepost.server.broker.requests.request import Request
 from fencepost.server.broker.security.authorization import serve_authorized
 

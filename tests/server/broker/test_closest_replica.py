@@ -11,8 +11,8 @@ from msgspec.structs import replace
 from test_fetch import FETCH, append, error_of, fetch, part_of, values
 
 from fencepost.base.ids import NodeId
-from fencepost.server.replication import FollowerFetch
 from fencepost.server.replication.follower_progress import LastFetchTime
+from fencepost.server.replication.outcomes import FollowerFetch
 
 RACKS = {1: "east", 2: "west", 3: "west"}
 RACK_AWARE = {"replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector"}

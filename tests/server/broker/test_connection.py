@@ -34,7 +34,7 @@ from fencepost.base.kafka_releases import newest_version
 from fencepost.base.limits import CONNECTION_REPLIES_PENDING_MAX, CONNECTION_REQUESTS_PER_TURN, REQUEST_ELEMENTS_MAX
 from fencepost.protocol.wire import FrameBuffer, MalformedMessage, is_flexible, version_range
 from fencepost.protocol.wire.primitives import string, unsigned_varint
-from fencepost.server.broker import APIS
+from fencepost.server.broker.registry import APIS
 from fencepost.server.broker.requests.deadlines import Deadlines
 
 PRODUCE, FETCH, METADATA, API_VERSIONS = 0, 1, 3, 18

@@ -19,7 +19,7 @@ from named_requests import named_body, named_request
 from fencepost.base.errors import ErrorCode
 from fencepost.lab.errors import LabError
 from fencepost.lab.targets.kafka.distribution import find_distribution
-from fencepost.server.broker import APIS
+from fencepost.server.broker.registry import APIS
 from fencepost.server.broker.requests.error_responses import error_response
 from fencepost.server.broker.requests.request import Request
 

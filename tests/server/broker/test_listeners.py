@@ -14,7 +14,8 @@ from msgspec.structs import replace
 from fencepost.base.ids import NodeId
 from fencepost.base.security.listeners import Listener, listener_configs, parse_listeners
 from fencepost.server.broker import KafkaListener
-from fencepost.server.metadata import Endpoint, broker_record, read_broker
+from fencepost.server.metadata import Endpoint, broker_record
+from fencepost.server.metadata.records import read_broker
 from fencepost.server.node.config import NodeConfig
 
 METADATA, FIND_COORDINATOR, DESCRIBE_CLUSTER, PRODUCE = 3, 10, 60, 0

@@ -15,8 +15,8 @@ from test_fetch import FETCH, fetch, part_of, values
 from test_produce import PRODUCE, produce, result_of
 from test_transaction_apis import END_TXN, PROPERTIES, TransactionalClient
 
-from fencepost.server.broker import APIS
 from fencepost.server.broker.network import router
+from fencepost.server.broker.registry import APIS
 from fencepost.server.broker.requests.request import ResponseSlot
 
 LIST_OFFSETS, DELETE_RECORDS = 2, 21

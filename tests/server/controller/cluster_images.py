@@ -19,8 +19,8 @@ from fencepost.server.controller import (
     create_topics,
     heartbeat,
     register_broker,
-    topic_settings,
 )
+from fencepost.server.controller.decision import topic_settings
 from fencepost.server.metadata import MetadataImage, PartitionState, apply_batch
 
 CLUSTER_ID = "test-cluster"

@@ -16,9 +16,9 @@ from fencepost.server.controller import (
     balance_leaders,
     elect_leaders,
     fence_broker,
-    topic_settings,
 )
 from fencepost.server.controller.config_changes import APPEND, DELETE, SET, SUBTRACT
+from fencepost.server.controller.decision import topic_settings
 from fencepost.server.metadata import (
     BROKER_RESOURCE,
     CLIENT_METRICS_RESOURCE,

@@ -14,7 +14,6 @@ from msgspec.structs import replace
 
 from fencepost.base.errors import ErrorCode
 from fencepost.server.groups import (
-    ConsumerGroup,
     DescribedConsumerGroup,
     HeartbeatRequest,
     HeartbeatResponse,
@@ -22,6 +21,7 @@ from fencepost.server.groups import (
     Topics,
     named,
 )
+from fencepost.server.groups.consumer.group import ConsumerGroup
 from fencepost.server.metadata import MetadataImage, PartitionState, TopicState
 
 REBALANCE_MS = 60_000

@@ -13,6 +13,7 @@ from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
 from fencepost.base.ports import SilentTracer
 from fencepost.server.coordination.decisions import Decision, LogRecord
+from fencepost.server.coordination.moments import Moment
 from fencepost.server.groups import (
     CommitOffset,
     DescribedGroup,
@@ -21,7 +22,6 @@ from fencepost.server.groups import (
     JoinRequest,
     JoinResponse,
     MemberIdentity,
-    Moment,
     SyncRequest,
     SyncResponse,
     Topics,

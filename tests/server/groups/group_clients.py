@@ -17,7 +17,7 @@ from confluent_kafka.admin import AdminClient
 from tests.doubles.waiting import SOON_S, eventually
 from tests.parity.broker_connection import BrokerConnection
 
-from fencepost.server.broker.coordinator import key_hash
+from fencepost.base.key_hash import key_hash
 
 ROOT = Path(__file__).resolve().parents[3]
 COMMAND = [sys.executable, "-c", "from fencepost.cli import main; main()"]

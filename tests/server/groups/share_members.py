@@ -11,7 +11,7 @@ from confluent_kafka.admin import AlterConfigOpType, ConfigEntry, ConfigResource
 from group_clients import Brokers
 from tests.doubles.waiting import SOON_S, eventually
 
-from fencepost.server.broker.coordinator import key_hash
+from fencepost.base.key_hash import key_hash
 from fencepost.server.share import SharePartitionKey
 
 RecordId = tuple[int, int]

@@ -14,8 +14,9 @@ from driven_consumers import Consumer, DrivenConsumers, settle
 from msgspec.structs import replace
 
 from fencepost.base.errors import ErrorCode
-from fencepost.server.groups import ConsumerGroup, ConsumerGroupState, MemberState
 from fencepost.server.groups.consumer import heartbeat, reconciliation
+from fencepost.server.groups.consumer.group import ConsumerGroup
+from fencepost.server.groups.consumer.states import ConsumerGroupState, MemberState
 
 SIZES = (0, 1, 3, 5)
 TOPICS = ("orders", "payments", "refunds")

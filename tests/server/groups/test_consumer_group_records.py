@@ -9,22 +9,15 @@ import pytest
 from msgspec.structs import replace
 
 from fencepost.protocol.wire import MalformedMessage
-from fencepost.server.groups import (
-    ConsumerGroup,
-    ConsumerMember,
-    GroupKey,
-    MemberState,
-    RecordType,
-    TopicIdPartition,
-    read_key,
-)
+from fencepost.server.groups import TopicIdPartition
 from fencepost.server.groups import modern_records as common
 from fencepost.server.groups.consumer import record_codec as codec
-from fencepost.server.groups.consumer.group import ResolvedRegex
-from fencepost.server.groups.consumer.member import ClassicMemberMetadata
+from fencepost.server.groups.consumer.group import ConsumerGroup, ResolvedRegex
+from fencepost.server.groups.consumer.member import ClassicMemberMetadata, ConsumerMember
 from fencepost.server.groups.consumer.record_codec import LAYOUT, difference
+from fencepost.server.groups.consumer.states import MemberState
 from fencepost.server.groups.modern_records import ReplayedGroups
-from fencepost.server.groups.record_codec import write_key
+from fencepost.server.groups.record_codec import GroupKey, RecordType, read_key, write_key
 
 TOPIC = UUID("11223344-5566-7788-99aa-bbccddeeff00")
 MEMBER = ConsumerMember(

@@ -11,8 +11,9 @@ from msgspec.structs import replace
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
-from fencepost.server.groups import CommitOffset, ConsumerGroupState, MemberIdentity, MemberState
+from fencepost.server.groups import CommitOffset, MemberIdentity
 from fencepost.server.groups.consumer.record_codec import read_current, write_current
+from fencepost.server.groups.consumer.states import ConsumerGroupState, MemberState
 from fencepost.server.metadata import MetadataImage
 from fencepost.server.metadata.image import GROUP_RESOURCE
 

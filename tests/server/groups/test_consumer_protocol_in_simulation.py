@@ -19,12 +19,12 @@ from tests.doubles.waiting import until
 
 from fencepost.analysis.invariants.registry import INVARIANTS
 from fencepost.base.errors import ErrorCode
+from fencepost.base.key_hash import key_hash
 from fencepost.base.trace.events import CoordinatorLoaded, Traced
 from fencepost.base.trace.groups import ConsumerAssigned, ConsumerGone, ConsumerReported
 from fencepost.lab.targets.sim import SimTarget
 from fencepost.protocol.wire import decode_response, encode_request
 from fencepost.runtime.sim import Simulation, run_simulation
-from fencepost.server.broker.coordinator import key_hash
 from fencepost.server.broker.coordinator.hosted_shard import HostedShard
 
 HEARTBEAT, FIND_COORDINATOR = 68, 10

@@ -6,7 +6,7 @@ import pytest
 from driven_groups import REBALANCE_MS, SESSION_MS, DrivenGroups
 
 from fencepost.base.errors import ErrorCode
-from fencepost.server.groups import TRANSITIONS, GroupEvent, GroupState, next_state
+from fencepost.server.groups.classic.states import TRANSITIONS, GroupEvent, GroupState, next_state
 
 
 @pytest.mark.parametrize("state", GroupState)

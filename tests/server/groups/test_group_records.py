@@ -12,22 +12,22 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from fencepost.base.ids import TopicPartition
+from fencepost.base.key_hash import key_hash
 from fencepost.protocol.wire import MalformedMessage
-from fencepost.server.broker.coordinator import key_hash
-from fencepost.server.groups import (
-    ClassicGroup,
-    ClassicMember,
-    CommitOffset,
+from fencepost.server.groups import CommitOffset
+from fencepost.server.groups.classic.group import ClassicGroup, ClassicMember
+from fencepost.server.groups.classic.record_codec import read_group, write_group
+from fencepost.server.groups.classic.states import GroupState
+from fencepost.server.groups.record_codec import (
     GroupKey,
-    GroupState,
     OffsetKey,
     RecordType,
-    read_group,
     read_key,
     read_offset,
+    write_key,
+    write_offset,
+    write_offset_key,
 )
-from fencepost.server.groups.classic.record_codec import write_group
-from fencepost.server.groups.record_codec import write_key, write_offset, write_offset_key
 
 GROUP_VALUE_V3 = bytes.fromhex(
     "0003"  # version

@@ -17,13 +17,13 @@ from tests.doubles.waiting import until
 
 from fencepost.analysis.invariants.registry import INVARIANTS
 from fencepost.analysis.outcomes.evidence import Evidence
+from fencepost.base.key_hash import key_hash
 from fencepost.base.trace.events import CoordinatorLoaded, Traced
 from fencepost.base.trace.groups import GroupAssigned, OffsetCommitted
 from fencepost.lab import TopicSpec, numbered_cluster
 from fencepost.lab.targets.sim import SimTarget
 from fencepost.runtime.links import LinkRule
 from fencepost.runtime.sim import Simulation, run_simulation
-from fencepost.server.broker.coordinator import key_hash
 from fencepost.server.broker.coordinator.hosted_shard import HostedShard
 
 GROUP = "g"

@@ -11,14 +11,10 @@ from driven_groups import GROUP
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
 from fencepost.protocol.wire import INT16, INT32, string
-from fencepost.server.groups import (
-    ClassicGroup,
-    ConsumerGroup,
-    GroupState,
-    JoinResponse,
-    SyncResponse,
-    assigned_partitions,
-)
+from fencepost.server.groups import JoinResponse, SyncResponse, assigned_partitions
+from fencepost.server.groups.classic.group import ClassicGroup
+from fencepost.server.groups.classic.states import GroupState
+from fencepost.server.groups.consumer.group import ConsumerGroup
 from fencepost.server.groups.consumer_protocol import write_assignment
 
 UNKNOWN_MEMBER = ErrorCode.UNKNOWN_MEMBER_ID

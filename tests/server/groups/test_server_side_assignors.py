@@ -10,8 +10,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from fencepost.server.groups import ASSIGNORS, Partitions, TopicIdPartition
-from fencepost.server.groups.assignors import Subscriber, assign_range, assign_shared, assign_uniform
+from fencepost.server.groups import Partitions, TopicIdPartition
+from fencepost.server.groups.assignors import ASSIGNORS, Subscriber, assign_range, assign_shared, assign_uniform
 
 A, B, C = (UUID(int=number) for number in (1, 2, 3))
 TOPICS = {"a": A, "b": B, "c": C}

@@ -14,8 +14,9 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from fencepost.base.errors import ErrorCode
-from fencepost.server.groups import HeartbeatResponse, SharedTopic, ShareGroup, ShareHeartbeat, TopicIdPartition
+from fencepost.server.groups import HeartbeatResponse, SharedTopic, ShareHeartbeat, TopicIdPartition
 from fencepost.server.groups.assignors import Subscriber, assign_shared
+from fencepost.server.groups.share.group import ShareGroup
 from fencepost.server.metadata.image import GROUP_RESOURCE
 
 

@@ -20,10 +20,10 @@ from fencepost.server.raft import (
     RaftStorage,
     Ready,
     Snapshot,
-    Sync,
     from_protobuf,
     to_protobuf,
 )
+from fencepost.server.raft.storage import Sync
 from memory_disk import MemoryDisk
 
 FETCH_TIMEOUT_MS = 300

@@ -5,8 +5,9 @@ from __future__ import annotations
 import pytest
 from lone_voter import FETCH_MS, HEARTBEAT_MS, START_MS, LoneVoter, disk, disks, elected, entries_of
 
-from fencepost.server.raft import HardState, RaftRole, Snapshot
+from fencepost.server.raft import HardState, Snapshot
 from fencepost.server.raft.messages import AppendEntries, RequestVote, RequestVoteReply, TimeoutNow
+from fencepost.server.raft.roles import RaftRole
 from fencepost.server.raft.settings import Restored
 
 

@@ -13,7 +13,7 @@ from raft_invariants import Invariants, Violation
 from raft_situations import exchange, make_cluster, responses_to, terms_of, with_log
 
 from fencepost.base.ids import NO_NODE, NodeId
-from fencepost.server.raft import Entry, EntryKind, Message, RaftRole, Snapshot
+from fencepost.server.raft import Entry, EntryKind, Message, Snapshot
 from fencepost.server.raft.majority import replicated_index
 from fencepost.server.raft.messages import (
     AppendEntries,
@@ -23,6 +23,7 @@ from fencepost.server.raft.messages import (
     RequestVoteReply,
     TimeoutNow,
 )
+from fencepost.server.raft.roles import RaftRole
 
 # --- section 5.1: terms
 

@@ -10,9 +10,9 @@ from raft_cluster import FETCH_TIMEOUT_MS
 from raft_situations import exchange, make_cluster
 
 from fencepost.base.ids import NO_NODE, NodeId
-from fencepost.server.raft import Message, RaftRole
+from fencepost.server.raft import Message
 from fencepost.server.raft.messages import AppendEntriesReply, RequestVote, TimeoutNow
-from fencepost.server.raft.roles import TRANSITIONS, check_transition
+from fencepost.server.raft.roles import TRANSITIONS, RaftRole, check_transition
 
 
 def test_9_6_partitioned_voter_does_not_increase_its_term() -> None:

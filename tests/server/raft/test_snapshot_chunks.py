@@ -7,9 +7,10 @@ from lone_voter import LoneVoter, disk, disks, elected
 from msgspec.structs import replace
 
 from fencepost.base.limits import METADATA_CHUNK_BYTES_MAX as CHUNK_BYTES
-from fencepost.server.raft import HardState, Restored, Snapshot
+from fencepost.server.raft import HardState, Snapshot
 from fencepost.server.raft.chunks import ChunkBuffer, ChunkSource
 from fencepost.server.raft.messages import InstallSnapshotChunk
+from fencepost.server.raft.settings import Restored
 
 DATA = Random(1).randbytes(3 * CHUNK_BYTES + 1)
 

@@ -10,7 +10,7 @@ from fencepost.base.ids import NodeId, TopicPartition
 from fencepost.protocol.long_work import finish
 from fencepost.rpc.replication_pb2 import FetchRequest, FetchResponse
 from fencepost.server.metadata import MetadataImage, delta_between
-from fencepost.server.replication import FIRST_BACKOFF_MS
+from fencepost.server.replication.fetcher_state import FIRST_BACKOFF_MS
 from fencepost.server.replication.high_watermark_checkpoint import (
     HIGH_WATERMARK_FILE,
     read_high_watermarks,

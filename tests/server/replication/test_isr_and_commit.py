@@ -9,8 +9,9 @@ from fencepost.base.config.configs import Configs
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import NodeId
 from fencepost.base.trace.events import HighWatermarkAdvanced, IsrChangeAnswered, IsrChangeRequested
-from fencepost.server.replication import IsrResponse, LeaderState, PartitionRole
+from fencepost.server.replication import IsrResponse, PartitionRole
 from fencepost.server.replication import leadership as leadership_module
+from fencepost.server.replication.leadership import LeaderState
 from fencepost.server.replication.truncation import truncate_by_divergence
 from fencepost.server.storage import EpochEndOffset
 

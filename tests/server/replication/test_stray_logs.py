@@ -12,7 +12,8 @@ from fencepost.base.ids import NodeId
 from fencepost.protocol.long_work import finish
 from fencepost.server.metadata import MetadataImage
 from fencepost.server.replication.stray_logs import STRAY_RETENTION_MS
-from fencepost.server.storage import DELETED_SUFFIX, write_topic_id
+from fencepost.server.storage import DELETED_SUFFIX
+from fencepost.server.storage.log_checkpoints import write_topic_id
 
 NODE = NodeId(2)
 

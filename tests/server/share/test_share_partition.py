@@ -13,17 +13,15 @@ from fencepost.server.share import (
     REJECT,
     RELEASE,
     RENEW,
-    TRANSITIONS,
     Acknowledgement,
     Acquired,
-    RecordEvent,
     RecordState,
     ShareLimits,
     SharePartition,
     ShareState,
     StateBatch,
-    next_record_state,
 )
+from fencepost.server.share.record_states import TRANSITIONS, RecordEvent, next_record_state
 
 LIMITS = ShareLimits(lock_duration_ms=1_000, delivery_count_max=2, locks_max=10)
 INVALID = ErrorCode.INVALID_RECORD_STATE

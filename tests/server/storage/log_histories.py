@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from fencepost.base.config.configs import Configs
 from fencepost.protocol.records import BatchHeader, build_batch, iterate_headers
-from fencepost.server.storage import Appended, Log, ProducerStates
+from fencepost.server.storage import Appended, Log
+from fencepost.server.storage.producers import ProducerStates
 from memory_disk import MemoryDisk
 
 DIRECTORY = "orders-0"

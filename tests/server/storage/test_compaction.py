@@ -22,8 +22,9 @@ from fencepost.base.config.configs import SAFEGUARDS, Configs
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.protocol.long_work import finish
 from fencepost.protocol.records import build_batch, read_records
-from fencepost.server.storage import EpochStart, Log, compact, dirty_range
+from fencepost.server.storage import Log, compact, dirty_range
 from fencepost.server.storage.compaction import STEP_BYTES
+from fencepost.server.storage.epochs import EpochStart
 from fencepost.server.storage.snapshots import list_snapshots
 from memory_disk import MemoryDisk
 

@@ -6,7 +6,8 @@ import pytest
 from log_histories import DIRECTORY, NOW_MS, SMALL_SEGMENTS, append, batch_of, fill, log_files, open_log, sync_all
 
 from fencepost.protocol.records import build_batch
-from fencepost.server.storage import DataLoss, Log
+from fencepost.server.storage import Log
+from fencepost.server.storage.losses import DataLoss
 from memory_disk import MemoryDisk
 
 

@@ -16,7 +16,9 @@ from log_histories import DIRECTORY, NOW_MS, append, batch_of, fill, log_files, 
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import NodeId
 from fencepost.protocol.records import read_header
-from fencepost.server.storage import EpochStart, check_identity, read_topic_id, write_topic_id
+from fencepost.server.storage import check_identity, read_topic_id
+from fencepost.server.storage.epochs import EpochStart
+from fencepost.server.storage.log_checkpoints import write_topic_id
 from memory_disk import MemoryDisk
 
 

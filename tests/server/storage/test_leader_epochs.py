@@ -7,8 +7,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from log_histories import DIRECTORY
 
-from fencepost.server.storage import EpochEndOffset, EpochStart
-from fencepost.server.storage.epochs import LeaderEpochs
+from fencepost.server.storage import EpochEndOffset
+from fencepost.server.storage.epochs import EpochStart, LeaderEpochs
 from memory_disk import MemoryDisk
 
 UNKNOWN = EpochEndOffset(-1, -1)

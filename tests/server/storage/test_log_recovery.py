@@ -23,7 +23,9 @@ from log_histories import (
     sync_all,
 )
 
-from fencepost.server.storage import DataLoss, EpochStart, Log
+from fencepost.server.storage import Log
+from fencepost.server.storage.epochs import EpochStart
+from fencepost.server.storage.losses import DataLoss
 from memory_disk import MemoryDisk
 
 EPOCH_FIELD = range(12, 16)

@@ -29,7 +29,8 @@ from log_histories import (
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ports import Buffer
 from fencepost.protocol.long_work import finish
-from fencepost.server.storage import EpochStart, Log
+from fencepost.server.storage import Log
+from fencepost.server.storage.epochs import EpochStart
 from fencepost.server.storage.log_checkpoints import read_log_checkpoints
 from memory_disk import MemoryDisk
 

@@ -21,7 +21,8 @@ from log_histories import (
 from fencepost.base.config.configs import Configs
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.protocol.records import build_batch, read_header
-from fencepost.server.storage import Appended, Log, ProducerStates
+from fencepost.server.storage import Appended, Log
+from fencepost.server.storage.producers import ProducerStates
 from fencepost.server.storage.snapshots import read_snapshot, snapshot_path, write_snapshot
 from memory_disk import MemoryDisk
 

@@ -16,20 +16,17 @@ from fencepost.base.ports import SilentTracer
 from fencepost.server.coordination.decisions import Decision, LogRecord
 from fencepost.server.coordination.moments import Moment
 from fencepost.server.transactions import (
-    TRANSITIONS,
     AddRequest,
     EndRequest,
     InitRequest,
     Transaction,
-    TransactionEvent,
     TransactionResponse,
     TransactionSettings,
     TransactionShard,
     TransactionState,
-    next_state,
-    read_transaction,
-    write_transaction,
 )
+from fencepost.server.transactions.record_codec import read_transaction, write_transaction
+from fencepost.server.transactions.states import TRANSITIONS, TransactionEvent, next_state
 
 PARTITION = TopicPartition("orders", 0)
 STATES = TransactionState

@@ -2,7 +2,6 @@
 
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.network.listener import KafkaListener
-from fencepost.server.broker.registry import APIS
 from fencepost.server.broker.share.lag import serve_latest_offset
 from fencepost.server.broker.share.states import (
     serve_begin_state,
@@ -13,7 +12,6 @@ from fencepost.server.broker.share.states import (
 from fencepost.server.broker.transactions.requests import serve_add_partitions, serve_write_markers
 
 __all__ = [
-    "APIS",
     "BrokerContext",
     "KafkaListener",
     "serve_add_partitions",

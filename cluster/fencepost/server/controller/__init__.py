@@ -16,7 +16,7 @@ from fencepost.server.controller.brokers import (
     unregister_broker,
 )
 from fencepost.server.controller.config_changes import alter_configs
-from fencepost.server.controller.decision import ControllerResult, topic_settings
+from fencepost.server.controller.decision import ControllerResult
 from fencepost.server.controller.directories import assign_replicas_to_directories, take_directories_offline
 from fencepost.server.controller.feature_changes import update_features
 from fencepost.server.controller.isr import alter_partitions
@@ -54,7 +54,6 @@ __all__ = [
     "register_broker",
     "remove_corrupt_replicas",
     "take_directories_offline",
-    "topic_settings",
     "unregister_broker",
     "update_features",
 ]

@@ -8,11 +8,10 @@ from fencepost.server.raft.codec import from_protobuf, to_protobuf
 from fencepost.server.raft.leader import VoterStatus
 from fencepost.server.raft.messages import Entry, EntryKind, Message, Snapshot, VoterDisk
 from fencepost.server.raft.node import RaftNode
-from fencepost.server.raft.roles import RaftRole
 from fencepost.server.raft.rules import RAFT_RULES, RaftRules
-from fencepost.server.raft.settings import HardState, RaftSettings, Restored
+from fencepost.server.raft.settings import HardState, RaftSettings
 from fencepost.server.raft.state import Ready
-from fencepost.server.raft.storage import METADATA_DIRECTORY, RaftStorage, Sync
+from fencepost.server.raft.storage import METADATA_DIRECTORY, RaftStorage
 
 __all__ = [
     "METADATA_DIRECTORY",
@@ -22,14 +21,11 @@ __all__ = [
     "HardState",
     "Message",
     "RaftNode",
-    "RaftRole",
     "RaftRules",
     "RaftSettings",
     "RaftStorage",
     "Ready",
-    "Restored",
     "Snapshot",
-    "Sync",
     "VoterDisk",
     "VoterStatus",
     "from_protobuf",

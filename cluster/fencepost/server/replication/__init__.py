@@ -3,15 +3,13 @@
 Start with `partition.py`. This package does no network I/O; `server/node/replication/shell.py` drives it.
 """
 
-from fencepost.server.replication.fetcher_state import FIRST_BACKOFF_MS, FetcherState
+from fencepost.server.replication.fetcher_state import FetcherState
 from fencepost.server.replication.follower_session import FollowerSession
-from fencepost.server.replication.leadership import LeaderState
 from fencepost.server.replication.log_directories import LogDirectories
 from fencepost.server.replication.log_directory import LogDirectory, future_name
 from fencepost.server.replication.outcomes import (
     AppendOutcome,
     EpochOutcome,
-    FollowerFetch,
     IsrProposal,
     IsrResponse,
     OffsetOutcome,
@@ -26,18 +24,15 @@ from fencepost.server.replication.waiters import PartitionWatch, Waiter
 
 __all__ = [
     "ACKS_ALL",
-    "FIRST_BACKOFF_MS",
     "READ_ALL",
     "READ_COMMITTED",
     "AppendOutcome",
     "EpochOutcome",
     "FetcherState",
-    "FollowerFetch",
     "FollowerSession",
     "FutureReplica",
     "IsrProposal",
     "IsrResponse",
-    "LeaderState",
     "LogDirectories",
     "LogDirectory",
     "OffsetOutcome",

@@ -1,6 +1,6 @@
 """Share partitions and the share coordinator's state (KIP-932)."""
 
-from fencepost.server.share.record_states import TRANSITIONS, RecordEvent, RecordState, next_record_state
+from fencepost.server.share.record_states import RecordState
 from fencepost.server.share.shard import ShareShard
 from fencepost.server.share.share_partition import (
     ACCEPT,
@@ -23,11 +23,9 @@ __all__ = [
     "REJECT",
     "RELEASE",
     "RENEW",
-    "TRANSITIONS",
     "Acknowledgement",
     "Acquired",
     "Gap",
-    "RecordEvent",
     "RecordState",
     "ShareLimits",
     "SharePartition",
@@ -36,5 +34,4 @@ __all__ = [
     "ShareState",
     "StateBatch",
     "StateWrite",
-    "next_record_state",
 ]

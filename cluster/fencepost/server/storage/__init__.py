@@ -6,12 +6,11 @@ from fencepost.server.storage.cleaning_plan import DirtyRange
 from fencepost.server.storage.compaction import KeptOffsets, compact, dirty_range
 from fencepost.server.storage.deleted_files import DELETED_SUFFIX, DeletedFiles, mark_deleted
 from fencepost.server.storage.disk_views import FolderDisk
-from fencepost.server.storage.epochs import EpochEndOffset, EpochStart
+from fencepost.server.storage.epochs import EpochEndOffset
 from fencepost.server.storage.identity import check_identity, claim_directory
 from fencepost.server.storage.log import Appended, Log
-from fencepost.server.storage.log_checkpoints import read_log_start, read_topic_id, was_compacted, write_topic_id
-from fencepost.server.storage.losses import DataLoss
-from fencepost.server.storage.producers import NO_SEQUENCE, ProducerState, ProducerStates
+from fencepost.server.storage.log_checkpoints import read_log_start, read_topic_id, was_compacted
+from fencepost.server.storage.producers import NO_SEQUENCE, ProducerState
 from fencepost.server.storage.timestamps import TimestampOffset
 
 __all__ = [
@@ -19,16 +18,13 @@ __all__ = [
     "NO_SEQUENCE",
     "Admitted",
     "Appended",
-    "DataLoss",
     "DeletedFiles",
     "DirtyRange",
     "EpochEndOffset",
-    "EpochStart",
     "FolderDisk",
     "KeptOffsets",
     "Log",
     "ProducerState",
-    "ProducerStates",
     "TimestampOffset",
     "check_identity",
     "claim_directory",
@@ -40,5 +36,4 @@ __all__ = [
     "read_topic_id",
     "was_compacted",
     "write_checkpoint",
-    "write_topic_id",
 ]

@@ -1,6 +1,5 @@
 """The coordinator runtime: state stored in an internal topic and hosted by each partition's leader."""
 
-from fencepost.base.key_hash import key_hash
 from fencepost.server.broker.coordinator.hosted_shard import HostedShard, ShardState
 from fencepost.server.broker.coordinator.runtime import CoordinatorHost, CoordinatorRuntime
 from fencepost.server.broker.coordinator.topic import (
@@ -21,5 +20,4 @@ __all__ = [
     "HostedShard",
     "InternalTopic",
     "ShardState",
-    "key_hash",
 ]
