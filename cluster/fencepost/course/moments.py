@@ -15,8 +15,7 @@ from fencepost.scenario.language.keys.lesson import DETAILS, Detail, GuidedMomen
 from fencepost.scenario.language.planning.lesson_planner import PlannedMoment, lesson_problems, plan_moment
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import step_planner
-from fencepost.scenario.run.checks.observer import StepTimes
-from fencepost.scenario.run.checks.watches import current_values
+from fencepost.scenario.run.checks.watches import StepTimes, current_values
 
 _TICK_US = 50_000
 """Moments can also fall between events, when the cluster is idle."""

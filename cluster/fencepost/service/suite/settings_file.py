@@ -12,10 +12,11 @@ from pydantic import BeforeValidator, Field, StrictInt, TypeAdapter, ValidationE
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.output_files import create, write_named
 from fencepost.lab.selectors import did_you_mean
+from fencepost.lab.strict_models import ConfigText
 from fencepost.lab.text_files import read_text
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import locate, read_mapping
-from fencepost.scenario.language.keys.field_types import ConfigText, Flag
+from fencepost.scenario.language.keys.field_types import Flag
 from fencepost.scenario.language.programs.service_settings import GROUPS, SETTINGS, ServiceSetting
 from fencepost.service.suite.options import describe_problem
 from fencepost.service.suite.project import Project

@@ -14,7 +14,8 @@ from fencepost.base.plain_text import shown
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.faults.verbs import scenario_keys
 from fencepost.lab.selectors import did_you_mean
-from fencepost.scenario.language.keys.field_types import Flag, TextList
+from fencepost.lab.strict_models import TextList
+from fencepost.scenario.language.keys.field_types import Flag
 from fencepost.scenario.language.programs.contract import Contract, FieldName
 from fencepost.scenario.language.programs.program import Guarantee, InputTopic, Verify
 from fencepost.scenario.language.validation_errors import problems_of

@@ -13,16 +13,9 @@ from fencepost.client.consumer.config import ConsumerConfig, ShareConsumerConfig
 from fencepost.client.producer.config import IDEMPOTENT_IN_FLIGHT_MAX, ProducerConfig
 from fencepost.lab.faults.clients import GRACE_PERIOD_US
 from fencepost.lab.quantities import parse_rate_per_second
+from fencepost.lab.strict_models import ConfigText, Strict
 from fencepost.scenario.language.keys.cluster import KafkaVersion
-from fencepost.scenario.language.keys.field_types import (
-    ConfigText,
-    DurationUs,
-    Flag,
-    OffsetUs,
-    RecordSize,
-    Share,
-    Strict,
-)
+from fencepost.scenario.language.keys.field_types import DurationUs, Flag, OffsetUs, RecordSize, Share
 
 ValueFormat = Literal["text", "json", "avro", "protobuf"]
 

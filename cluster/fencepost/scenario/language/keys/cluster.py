@@ -11,16 +11,8 @@ from fencepost.analysis.scenario_defaults import DEFAULT_PARTITIONS, with_counts
 from fencepost.base.capacity import CapacityRule, check_capacity
 from fencepost.base.features import parse_version
 from fencepost.lab.quantities import parse_bandwidth
-from fencepost.lab.strict_models import ANY_CASE_BOOLEANS
-from fencepost.scenario.language.keys.field_types import (
-    ConfigText,
-    DurationUs,
-    Flag,
-    Identifier,
-    RecordSize,
-    SizeBytes,
-    Strict,
-)
+from fencepost.lab.strict_models import ANY_CASE_BOOLEANS, ConfigText, Strict
+from fencepost.scenario.language.keys.field_types import DurationUs, Flag, Identifier, RecordSize, SizeBytes
 
 PREFILL = "prefill"
 """The client that writes the records that topics start with."""

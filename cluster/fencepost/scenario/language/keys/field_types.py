@@ -14,25 +14,7 @@ from fencepost.lab.quantities import (
     parse_share,
     parse_size_bytes,
 )
-from fencepost.lab.strict_models import ConfigText, Strict, TextList
-
-__all__ = [
-    "IDENTIFIER",
-    "Command",
-    "ConfigText",
-    "DurationUs",
-    "Flag",
-    "Identifier",
-    "OffsetUs",
-    "PerSecond",
-    "RecordSize",
-    "Share",
-    "SizeBytes",
-    "Strict",
-    "TextList",
-    "VerdictWord",
-    "with_parsed_booleans",
-]
+from fencepost.lab.strict_models import ConfigText
 
 RECORD_BYTES_MAX = 16 * 2**20
 

@@ -7,7 +7,7 @@ from typing import Literal
 
 from pydantic import Field, field_validator
 
-from fencepost.scenario.language.keys.field_types import ConfigText, Strict
+from fencepost.lab.strict_models import ConfigText, Strict
 
 FailureKind = Literal["broker", "controller", "rack", "disk", "restart", "power"]
 UnknownValue = Literal[

@@ -9,7 +9,8 @@ from pydantic import Field, model_validator
 
 from fencepost.lab.quantities import SEEDS_MAX
 from fencepost.lab.selectors import did_you_mean
-from fencepost.scenario.language.keys.field_types import DurationUs, Flag, Strict, TextList
+from fencepost.lab.strict_models import Strict, TextList
+from fencepost.scenario.language.keys.field_types import DurationUs, Flag
 
 View = Literal["overview", "cluster", "topic", "partition", "group", "transactions", "quorum", "metrics", "records"]
 Detail = Literal[

@@ -8,9 +8,10 @@ from typing import Annotated, Any, Literal, Self
 from pydantic import Field, model_validator
 
 from fencepost.lab.selectors import did_you_mean
+from fencepost.lab.strict_models import Strict
 from fencepost.scenario.language.keys.client_configs import check_client
 from fencepost.scenario.language.keys.clients import Acks, Client, Keys
-from fencepost.scenario.language.keys.field_types import DurationUs, PerSecond, Strict
+from fencepost.scenario.language.keys.field_types import DurationUs, PerSecond
 
 
 class ClientSettings(Strict):

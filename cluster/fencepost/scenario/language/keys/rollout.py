@@ -6,9 +6,9 @@ from collections.abc import Mapping
 
 from pydantic import Field
 
+from fencepost.lab.strict_models import ConfigText
 from fencepost.scenario.language.keys.clients import INSTANCE_ID, Client
 from fencepost.scenario.language.keys.cluster import KafkaVersion
-from fencepost.scenario.language.keys.field_types import ConfigText
 from fencepost.scenario.language.keys.reconfiguration import ClientSettings
 
 

@@ -9,21 +9,14 @@ from pydantic import Discriminator, Field, Tag, ValidationError, field_validator
 from fencepost.analysis.scenario_defaults import default_library, is_program
 from fencepost.base.config.configs import DEFINITIONS, TOPIC_DEFINITIONS
 from fencepost.lab.quantities import SEEDS_MAX
-from fencepost.lab.strict_models import BuiltOnUse
+from fencepost.lab.strict_models import BuiltOnUse, Strict, TextList
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.default_ids import with_default_ids
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.keys.client_configs import CLIENT_CONFIGS, role_problem
 from fencepost.scenario.language.keys.clients import Client as Client  # noqa: PLC0414
 from fencepost.scenario.language.keys.cluster import Broker, ClusterSection, Topic
-from fencepost.scenario.language.keys.field_types import (
-    DurationUs,
-    Flag,
-    Identifier,
-    Strict,
-    TextList,
-    VerdictWord,
-)
+from fencepost.scenario.language.keys.field_types import DurationUs, Flag, Identifier, VerdictWord
 from fencepost.scenario.language.keys.imported import Imported
 from fencepost.scenario.language.keys.lesson import Incident, Lesson
 from fencepost.scenario.language.keys.steps import FullStep

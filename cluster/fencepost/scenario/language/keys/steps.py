@@ -14,9 +14,9 @@ from fencepost.lab.faults.actions import join_selectors, name_sides
 from fencepost.lab.faults.instances import Strategy
 from fencepost.lab.faults.options import check_option_names, check_settings, parse_option
 from fencepost.lab.operations.models import OPERATIONS, TAKES_NAME_ALONE
-from fencepost.lab.strict_models import BuiltOnUse
+from fencepost.lab.strict_models import BuiltOnUse, Strict, TextList
 from fencepost.scenario.language.keys.clients import INSTANCES_MAX
-from fencepost.scenario.language.keys.field_types import IDENTIFIER, DurationUs, Identifier, Strict, TextList
+from fencepost.scenario.language.keys.field_types import IDENTIFIER, DurationUs, Identifier
 from fencepost.scenario.language.keys.reconfiguration import Reconfiguration
 from fencepost.scenario.language.keys.rollout import RestartSettings
 

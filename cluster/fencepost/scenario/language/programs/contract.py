@@ -7,7 +7,8 @@ from typing import Annotated, Any, Literal
 
 from pydantic import AfterValidator, BeforeValidator, Field, PlainSerializer, StrictInt, model_validator
 
-from fencepost.scenario.language.keys.field_types import Command, ConfigText, DurationUs, Strict, TextList
+from fencepost.lab.strict_models import ConfigText, Strict, TextList
+from fencepost.scenario.language.keys.field_types import Command, DurationUs
 
 RESULTS = "results"
 """As a destination: the lines that the results command prints."""

@@ -8,7 +8,8 @@ from pathlib import PurePath
 
 from pydantic import field_validator, model_validator
 
-from fencepost.scenario.language.keys.field_types import Command, Strict
+from fencepost.lab.strict_models import Strict
+from fencepost.scenario.language.keys.field_types import Command
 
 _SHELLS = ("sh", "bash", "dash", "ash", "ksh", "zsh", "fish")
 _INPUT_PLACEHOLDER = re.compile(r"(?<!\$)\{(id|uuid|ref|n|key|value)\}")

@@ -13,16 +13,8 @@ from fencepost.analysis.scenario_defaults import PROGRAM_KEYS, instance_names
 from fencepost.base.addresses import (
     parse_address,
 )
-from fencepost.scenario.language.keys.field_types import (
-    Command,
-    ConfigText,
-    DurationUs,
-    Flag,
-    Identifier,
-    PerSecond,
-    Strict,
-    TextList,
-)
+from fencepost.lab.strict_models import ConfigText, Strict, TextList
+from fencepost.scenario.language.keys.field_types import Command, DurationUs, Flag, Identifier, PerSecond
 from fencepost.scenario.language.programs.contract import RESULTS, BaselineCheck, Contract, Sink
 from fencepost.scenario.language.programs.feed import Feed
 

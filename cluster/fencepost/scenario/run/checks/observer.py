@@ -25,8 +25,6 @@ from fencepost.base.trace.faults import HealingBegan
 from fencepost.scenario.language.conditions.expressions import Expression, Scope
 from fencepost.scenario.run.checks.watches import StepTimes, Watch
 
-__all__ = ["Observer", "StepTimes"]
-
 _BATCH_SIZE = 10_000
 _SCHEDULE_KINDS = (StepFired.kind, HealingBegan.kind, StepEnded.kind, PhaseBegan.kind)
 
