@@ -198,3 +198,30 @@ def test_replay_with_a_decimal_in_raw_bytes_names_its_number_and_compares_nothin
     with pytest.raises(LabError, match=r"orders.jsonl:1: .* raw bytes, write 19\.99") as raised:
         replay(tmp_path)
     assert raised.value.exit_code == USAGE
+
+
+def cached_records(folder, topic, schema_id=7):
+    plan = make_plan(load(scenario(folder, {"records": "orders.jsonl", "value-schema": "order.avsc", **topic})))
+    files = TopicFiles("orders", plan.scenario.cluster.topics["orders"], plan.cluster)
+    return list(files.records({"orders-value": schema_id}, may_cache=True))
+
+
+def test_cached_file_is_encoded_again_after_a_change_of_its_lines_schema_or_schema_id(tmp_path):
+    (tmp_path / "order.avsc").write_text(AVRO)
+    (tmp_path / "orders.jsonl").write_text('{"value": {"id": 1}}')
+    (first,), (second,) = cached_records(tmp_path, {}), cached_records(tmp_path, {})
+    assert first.value == b"\0\0\0\0\x07\x02" and second.value is first.value and second is not first
+
+    assert cached_records(tmp_path, {}, schema_id=8)[0].value == b"\0\0\0\0\x08\x02"
+    (tmp_path / "orders.jsonl").write_text('{"value": {"id": 2}}')
+    assert cached_records(tmp_path, {})[0].value == b"\0\0\0\0\x07\x04"
+    (tmp_path / "order.avsc").write_text(AVRO.replace('"int"', '["null", "int"]'))
+    assert cached_records(tmp_path, {})[0].value == b"\0\0\0\0\x07\x02\x04"
+
+
+def test_cached_file_is_checked_against_each_topic(tmp_path):
+    (tmp_path / "order.avsc").write_text(AVRO)
+    (tmp_path / "orders.jsonl").write_text('\n{"value": {"id": 1}, "partition": 2}')
+    assert cached_records(tmp_path, {"partitions": 3})[0].partition == 2
+    with pytest.raises(LabError, match=r"orders.jsonl:2: orders has no partition 2"):
+        cached_records(tmp_path, {"partitions": 2})

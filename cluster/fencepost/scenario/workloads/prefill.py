@@ -42,8 +42,9 @@ async def prefill(
     schema_ids = register([schema for files in contents for schema in files.schemas])
     for files in contents:
         if files.records_file:
+            records = files.records(schema_ids, may_cache=target.kind == "sim")
             try:
-                await write_records(target, files, _traced(files.name, files.records(schema_ids)))
+                await write_records(target, files, _traced(files.name, records))
             except LabError:
                 check_files(filled, target.spec)  # only now, so that good files are read once
                 raise

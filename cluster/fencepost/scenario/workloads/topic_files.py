@@ -1,6 +1,6 @@
 """Reads a topic's schema files and its records file, which has one JSON object on each line.
 
-Records are streamed, so a file of any size takes little memory.
+Large files are streamed, so they take little memory.
 """
 
 from __future__ import annotations
@@ -8,10 +8,11 @@ from __future__ import annotations
 import hashlib
 import re
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
+from functools import lru_cache
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, NamedTuple
 
 import msgspec
 from msgspec import Raw, Struct
@@ -27,7 +28,7 @@ from fencepost.lab.schemas.formats import FRAME, MAGIC, Schema
 from fencepost.lab.schemas.schema_files import load_schema_file
 from fencepost.lab.schemas.schema_tree import SchemaTree
 from fencepost.lab.spec import ClusterSpec
-from fencepost.lab.text_files import file_lines
+from fencepost.lab.text_files import file_lines, note_input
 from fencepost.scenario.language.keys.cluster import SCHEMA_FORMATS, Topic
 
 _NULL = Raw(b"null")
@@ -35,6 +36,8 @@ _EXAMPLE = '{"key": "a", "value": {"id": 1}, "headers": {"source": "web"}, "part
 _FORM = f"Correct the line. Only `value` is required: {_EXAMPLE}"
 _PATH_ROOT = re.compile(r"^(value|\$)(?=[.\[:])")
 _REASON_LENGTH_MAX = 400
+_CACHED_BYTES_MAX = 8 * 2**20
+_CACHED_FILES_MAX = 16
 _TIMESTAMPS_IN_SECONDS = range(10**9, 10**10)
 """From 2001 to 2286. As milliseconds they would be in early 1970, and retention would delete their records."""
 
@@ -54,6 +57,23 @@ _LINES = msgspec.json.Decoder(RecordLine)
 
 class _FieldError(ValueError):
     """A well-formed line whose key or value does not match its schema."""
+
+
+class _Encoding(NamedTuple):
+    """How the keys or the values of a file are encoded."""
+
+    codec: Schema
+    schema_id: int
+    file_name: str
+
+
+class _EncodedLine(Struct, frozen=True, gc=False):
+    number: int
+    key: bytes | None
+    value: bytes | None
+    headers: tuple[tuple[str, bytes | None], ...]
+    partition: int | None
+    timestamp_ms: int | None
 
 
 class InitialRecord(Struct, gc=False):
@@ -120,32 +140,32 @@ class TopicFiles:
             cause = f"{self.records_file} cannot be read: {error.strerror}."
             raise LabError(cause, f"Correct `records` of {self.name}.", USAGE) from None
 
-    def records(self, schema_ids: Mapping[str, int]) -> Iterator[InitialRecord]:
-        """Yield the records of the file, given each subject's schema ID. Those without a key go round robin."""
+    def records(self, schema_ids: Mapping[str, int], *, may_cache: bool = False) -> Iterator[InitialRecord]:
+        """Yield the records of the file, given each subject's schema ID. Those without a key go round robin.
+
+        With `may_cache`, a small file is encoded only once, because every seed of a run needs it again.
+        """
         path, unkeyed = self.records_file, 0
         assert path is not None, "only a topic with a records file is read"
-        for number, text in enumerate(file_lines(path), 1):
-            if not text.strip():
-                continue
+        encodings = _encoding_of(self._key_schema, schema_ids), _encoding_of(self._value_schema, schema_ids)
+        if may_cache and path.is_file() and path.stat().st_size <= _CACHED_BYTES_MAX:
+            note_input(path)
+            lines: Iterable[_EncodedLine] = _cached_lines(path, self.digest(), *encodings)
+        else:
+            lines = _encoded_lines(path, *encodings)
+        for line in lines:
+            if line.partition is not None:
+                partition = line.partition
+            elif line.key is not None:
+                partition = key_hash(line.key) % self.topic.partitions
+            else:
+                partition = unkeyed % self.topic.partitions
+                unkeyed += 1
+            record = InitialRecord(partition, line.key, line.value, line.headers, line.timestamp_ms)
             try:
-                line = parse_line(text)
-                key = _encode("key", line.key, self._key_schema, schema_ids)
-                value = _encode("value", line.value, self._value_schema, schema_ids)
-                headers = (
-                    tuple((name, plain_bytes(given)) for name, given in line.headers.items()) if line.headers else ()
-                )
-                if line.partition is not None:
-                    partition = line.partition
-                elif key is not None:
-                    partition = key_hash(key) % self.topic.partitions
-                else:
-                    partition = unkeyed % self.topic.partitions
-                    unkeyed += 1
-                record = InitialRecord(partition, key, value, headers, line.timestamp)
                 self._check(record)
-            except (ValueError, RecursionError) as error:
-                cause = sentence(f"{path}:{number}: {shown(str(error), _REASON_LENGTH_MAX)}")
-                raise LabError(cause, "Correct the line." if isinstance(error, _FieldError) else _FORM, USAGE) from None
+            except ValueError as error:
+                raise _line_error(path, line.number, error) from None
             yield record
 
     def check_size(self, record: InitialRecord) -> None:
@@ -230,14 +250,42 @@ def plain_bytes(given: Raw) -> bytes | None:
     return on_one_line(text).encode() if has_escapes else msgspec.json.format(given, indent=-1)
 
 
-def _encode(part: str, given: Raw, schema: TopicSchema | None, schema_ids: Mapping[str, int]) -> bytes | None:
-    if schema is None or given == _NULL:
+def _encoding_of(schema: TopicSchema | None, schema_ids: Mapping[str, int]) -> _Encoding | None:
+    return schema and _Encoding(schema.codec, schema_ids[schema.subject], schema.file.name)
+
+
+def _encode(part: str, given: Raw, encoding: _Encoding | None) -> bytes | None:
+    if encoding is None or given == _NULL:
         return plain_bytes(given)
     try:
-        return FRAME.pack(MAGIC, schema_ids[schema.subject]) + schema.codec.encode(str(given, "utf-8"), framed=True)
+        return FRAME.pack(MAGIC, encoding.schema_id) + encoding.codec.encode(str(given, "utf-8"), framed=True)
     except ValueError as error:
         reason = _PATH_ROOT.sub(part, str(error))
-        raise _FieldError(f"the {part} does not match {schema.file.name}: {reason}") from None
+        raise _FieldError(f"the {part} does not match {encoding.file_name}: {reason}") from None
+
+
+def _encoded_lines(path: Path, keys: _Encoding | None, values: _Encoding | None) -> Iterator[_EncodedLine]:
+    for number, text in enumerate(file_lines(path), 1):
+        if not text.strip():
+            continue
+        try:
+            line = parse_line(text)
+            key, value = _encode("key", line.key, keys), _encode("value", line.value, values)
+            headers = tuple((name, plain_bytes(given)) for name, given in line.headers.items()) if line.headers else ()
+        except (ValueError, RecursionError) as error:
+            raise _line_error(path, number, error) from None
+        yield _EncodedLine(number, key, value, headers, line.partition, line.timestamp)
+
+
+@lru_cache(_CACHED_FILES_MAX)
+def _cached_lines(path: Path, digest: str, keys: _Encoding | None, values: _Encoding | None) -> list[_EncodedLine]:
+    """`digest` is part of the cache's key, so that an edited file is read again."""
+    return list(_encoded_lines(path, keys, values))
+
+
+def _line_error(path: Path, number: int, error: Exception) -> LabError:
+    cause = sentence(f"{path}:{number}: {shown(str(error), _REASON_LENGTH_MAX)}")
+    return LabError(cause, "Correct the line." if isinstance(error, _FieldError) else _FORM, USAGE)
 
 
 def read_topic_schema(subject: str, file: str) -> TopicSchema:
