@@ -8,6 +8,9 @@ from pathlib import Path
 import pytest
 from tests.ui.test_page_server import client, steps_of, watched  # noqa: F401  # `client` is a fixture
 
+from fencepost.analysis.report.remarks import Remark
+from fencepost.analysis.report.result import RESULT_FIELDS
+from fencepost.ui.runs.earlier_runs import restored_result
 from fencepost.ui.runs.saved_results import saved_comparison
 
 RELEASED = Path(__file__).parents[1] / "server" / "storage" / "released"
@@ -41,3 +44,13 @@ def test_released_sweep_without_a_summary_is_read_from_its_report(tmp_path):
         (["1"], "4"),
         (["all"], "0"),
     ]
+
+
+def test_run_without_a_summary_keeps_its_remarks(tmp_path):
+    with tarfile.open(RELEASED / "data-afa732f.tar.gz") as archive:
+        archive.extractall(tmp_path, [member for member in archive if "run/" in member.name], filter="data")
+    file = tmp_path / "run" / "result.json"
+    remarks = [Remark("unfired", "step late did not fire"), Remark("missed", "step drop hit nothing", "drop")]
+    saved = {"remarks": list(map(RESULT_FIELDS.object_of, remarks)), "warnings": [remarks[1].text]}
+    file.write_text(json.dumps(json.loads(file.read_text()) | saved))
+    assert list(restored_result(file.parent).remarks) == remarks

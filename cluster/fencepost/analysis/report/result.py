@@ -299,7 +299,7 @@ class RunResult:
     """The variant's changes, in the syntax of `--set`."""
 
     run_remarks: tuple[Remark, ...] = ()
-    """Those that do not depend on the outcome of a check. Outputs read `remarks`."""
+    """What the run did not cover, or did otherwise than stated. Outputs read it as `remarks`."""
 
     given_up: tuple[UnacknowledgedRecords, ...] = ()
     slowest_start_s: float = 0.0

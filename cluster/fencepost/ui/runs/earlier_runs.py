@@ -84,7 +84,9 @@ def _stored_result(stored: dict[str, Any]) -> RunResult:
 
 
 def _stored_remarks(stored: dict[str, Any]) -> tuple[Remark, ...]:
-    """Earlier releases saved no kinds, so warnings get one that no output omits."""
+    """A file with `unfired` is older than 0.12.0 and may lack kinds, so its warnings get one that no output omits."""
+    if "remarks" in stored and "unfired" not in stored:
+        return msgspec.convert(stored["remarks"], tuple[Remark, ...])
     return *remarks_of("unfired", stored.get("unfired", ())), *remarks_of("unobserved", stored.get("warnings", ()))
 
 
