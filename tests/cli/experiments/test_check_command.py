@@ -106,3 +106,17 @@ def test_documented_example_matches_the_output(tmp_path: Path) -> None:
 def test_the_documentation_lists_every_anomaly_as_the_code_defines_it() -> None:
     page = (ROOT / "docs/reference/history.md").read_text()
     assert dict(re.findall(r"^\| `([a-z0-9-]+)` \| (.*) \|$", page.split("## Anomalies")[1], re.MULTILINE)) == ANOMALIES
+
+
+@pytest.mark.parametrize("name", ["replication.factor", "min.insync.replicas", "delete.retention.ms"])
+def test_null_is_rejected_for_a_number_that_cannot_be_unlimited(tmp_path: Path, name: str) -> None:
+    done = run_in_process("check", written(tmp_path, [{"type": "setting", "default-topic": {name: None}}, *LOST]))
+    assert done.returncode == 2
+    assert f"line 1: default-topic/{name} must be a whole number" in done.stderr
+    assert "not null; omit it for the default" in done.stderr
+
+
+def test_null_means_unlimited_retention(tmp_path: Path) -> None:
+    topic = dict.fromkeys(("retention.ms", "retention.bytes", "flush.messages"))
+    done = run_in_process("check", written(tmp_path, [{"type": "setting", "default-topic": topic}, *SOUND]))
+    assert done.returncode == 0, done.stderr

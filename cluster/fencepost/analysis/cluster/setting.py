@@ -165,6 +165,8 @@ _TOPIC_NUMBERS = {
 }
 """The minimum value of each numeric config."""
 
+_MAY_BE_UNLIMITED = ("flush_messages", "retention_ms", "retention_bytes")
+
 _PARTS = (
     "type",
     "time_us",
@@ -238,9 +240,11 @@ def _client(where: str, given: object) -> ClientSetting:
 def _topic(where: str, given: object) -> TopicSetting:
     values = _values(where, given, _TOPIC_NAMES)
     for name, least in _TOPIC_NUMBERS.items():
-        value = values.get(name)
-        if value is not None and (type(value) is not int or value < least):
-            raise SettingError(f"{where}/{name.replace('_', '.')} must be a whole number from {least}, not {value!r}")
+        value = values.get(name, least)
+        is_unlimited = value is None and name in _MAY_BE_UNLIMITED
+        if not is_unlimited and (type(value) is not int or value < least):
+            shown = "null; omit it for the default" if value is None else repr(value)
+            raise SettingError(f"{where}/{name.replace('_', '.')} must be a whole number from {least}, not {shown}")
     policy = values.get("cleanup_policy", "delete")
     if policy not in CLEANUP_POLICIES:
         raise SettingError(f"{where}/cleanup.policy must be {', '.join(CLEANUP_POLICIES)}, not {policy!r}")
