@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from fencepost.cli.clusters.sample_service import SampleService
+from fencepost.cli.options import name_flag
 from fencepost.cli.show import say
 from fencepost.lab.errors import LabError
 from fencepost.lab.output_files import require_replaceable
@@ -47,7 +48,8 @@ class Health:
         async def status() -> str:
             observation = await supervisor.target.observe()
             is_serving = any(observation.is_fenced(broker) is False for broker in observation.brokers)
-            return HEALTHY if is_serving else "No broker is running and unfenced. Try `fencepost heal all`."
+            remedy = f"Try `fencepost heal all{name_flag(supervisor.name)}`."
+            return HEALTHY if is_serving else f"No broker is running and unfenced. {remedy}"
 
         self._port = await supervisor.companions.enter_async_context(serving_health(status))
 

@@ -7,7 +7,7 @@ from typing import Annotated
 
 import typer
 
-from fencepost.cli.options import DEFAULT, JsonOption, NameOption
+from fencepost.cli.options import DEFAULT, JsonOption, NameOption, name_flag
 from fencepost.cli.show import say, show_json
 from fencepost.lab.errors import LabError
 from fencepost.lab.home import cluster_home, last_data_directory, last_end_warnings, remove_cluster_home
@@ -49,7 +49,7 @@ def down(
         unhealed = ended.get("unhealed", "")
         if not await_process_end(ended["supervisor_pid"], _WAIT_S):
             cause = f"Cluster {name} did not stop within {_WAIT_S:g} s."
-            raise LabError(cause, "`fencepost ps` shows what still runs.")
+            raise LabError(cause, f"`fencepost ps{name_flag(name)}` shows what still runs.")
         for warning in last_end_warnings(name):
             say(f"Warning: {warning}")
     elif not purge or not directory.exists():

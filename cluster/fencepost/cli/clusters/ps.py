@@ -49,7 +49,7 @@ def ps(name: NameOption = DEFAULT, as_json: JsonOption = False) -> None:
         typer.echo(f"export SCHEMA_REGISTRY_URL={shlex.quote(status['schema_registry'])}")
     if "http" in status:
         typer.echo(f"export FENCEPOST_URL={shlex.quote(status['http']['url'])}")
-        say("Its token and the address of the web UI: fencepost ps --json")
+        say(f"Its token and the address of the web UI: fencepost ps --json{name_flag(name)}")
     for node in status["nodes"]:
         if node.get("crash"):
             say(f"{node['name']} crashed: {node['crash']}")

@@ -7,7 +7,7 @@ from typing import Annotated, Any
 import typer
 
 from fencepost.cli.command_list import FullHelpGroup
-from fencepost.cli.options import DEFAULT, JsonOption, NameOption
+from fencepost.cli.options import DEFAULT, JsonOption, NameOption, name_flag
 from fencepost.cli.show import say, show_json, show_table
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.supervisor import samples
@@ -36,7 +36,7 @@ def start(
     as_json: JsonOption = False,
 ) -> None:
     """Start the sample clients. Faults can select them by name, as in `fencepost break kill shop`."""
-    _report(samples.start_samples(name, topic=topic, acks=acks, rate=rate, consumers=consumers), as_json)
+    _report(samples.start_samples(name, topic=topic, acks=acks, rate=rate, consumers=consumers), name, as_json)
 
 
 def set_(
@@ -44,10 +44,9 @@ def set_(
 ) -> None:
     """Change the producer's acks or rate."""
     if acks is None and rate is None:
-        raise LabError(
-            "There is nothing to change.", "Give --acks or --rate, as in: fencepost sample set --acks 1", USAGE
-        )
-    _report(samples.change_samples(name, acks=acks, rate=rate), as_json)
+        remedy = f"Give --acks or --rate, as in: fencepost sample set --acks 1{name_flag(name)}"
+        raise LabError("There is nothing to change.", remedy, USAGE)
+    _report(samples.change_samples(name, acks=acks, rate=rate), name, as_json)
 
 
 def list_(name: NameOption = DEFAULT, as_json: JsonOption = False) -> None:
@@ -59,7 +58,7 @@ def list_(name: NameOption = DEFAULT, as_json: JsonOption = False) -> None:
         columns = ("name", "role", "state", "topic", "acks", "rate", "group", "problem")
         show_table([column.upper() for column in columns], [[row[column] for column in columns] for row in rows])
     else:
-        say("No sample client is running. Start them: fencepost sample start")
+        say(f"No sample client is running. Start them: fencepost sample start{name_flag(name)}")
 
 
 def stop(name: NameOption = DEFAULT, as_json: JsonOption = False) -> None:
@@ -71,13 +70,13 @@ def stop(name: NameOption = DEFAULT, as_json: JsonOption = False) -> None:
         say("The sample clients are stopped.")
 
 
-def _report(rows: list[dict[str, Any]], as_json: bool) -> None:
+def _report(rows: list[dict[str, Any]], name: str, as_json: bool) -> None:
     producer, *consumers = rows
     is_pending = producer["acks_pending"]
     if is_pending:
         waited = f"{samples.CHANGE_TIMEOUT_S:g} s"
         say(f"Warning: after {waited}, {producer['name']} has not yet sent a record with acks={producer['acks']}.")
-        say("The change applies once it can send. `fencepost faults` lists the active faults.")
+        say(f"The change applies once it can send. `fencepost faults{name_flag(name)}` lists the active faults.")
     if as_json:
         show_json(rows)
     elif not is_pending:

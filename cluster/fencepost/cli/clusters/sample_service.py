@@ -7,6 +7,7 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 from fencepost.base.ids import is_internal_topic
+from fencepost.cli.options import name_flag
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.supervisor.samples import sample_topic
 
@@ -56,7 +57,8 @@ class SampleService:
     async def _change(self, request: dict[str, Any]) -> list[dict[str, Any]]:
         async with self._lock:
             if self._clients is None or not self._clients.rows():
-                raise LabError("No sample client is running.", "Start them: fencepost sample start.", USAGE)
+                remedy = f"Start them: fencepost sample start{name_flag(self._supervisor.name)}"
+                raise LabError("No sample client is running.", remedy, USAGE)
             settings = {name: request.get(name) for name in ("acks", "rate")}
             await self._clients.change(self._clients.settings.changed(settings))
             return self._recorded(self._clients.rows())

@@ -36,7 +36,7 @@ def top(
     """
     nodes = send_command(name, "ps")["nodes"]  # fails before the slow imports if the cluster is not running
     if topic and any(node["state"] == "running" for node in nodes):
-        require_topic(topic, send_command(name, "topic-describe"))
+        require_topic(topic, send_command(name, "topic-describe"), name)
     import asyncio
 
     from fencepost.cli.top.screen import Choices

@@ -12,7 +12,7 @@ from fencepost.analysis.cluster.wording import count
 from fencepost.cli.clusters.stated_topic import parse_topic
 from fencepost.cli.command_list import FullHelpGroup
 from fencepost.cli.min_isr_note import note_capped_min_isr
-from fencepost.cli.options import DEFAULT, JsonOption, NameOption, properties
+from fencepost.cli.options import DEFAULT, JsonOption, NameOption, name_flag, properties
 from fencepost.cli.show import say, show_json, show_table
 from fencepost.lab import USAGE, LabError, TopicSpec
 from fencepost.lab.supervisor.client import send_command
@@ -52,7 +52,7 @@ def create(
     as_json: JsonOption = False,
 ) -> None:
     """Create a topic; return when every replica is in sync."""
-    given, stated = parse_topic(_required(topic, flag, "create"))
+    given, stated = parse_topic(_required(topic, flag, "create", name))
     brokers = [node for node in send_command(name, "ps")["nodes"] if "broker" in node["roles"]]
     default = given.replication_factor if "replication_factor" in stated else min(3, len(brokers))
     spec = TopicSpec(
@@ -97,7 +97,7 @@ def describe(
     """Show each partition's leader, which replicas keep up with it (the ISR), and each replica's offsets."""
     topic, rows = _chosen(topic, flag), send_command(name, "topic-describe")
     if topic is not None:
-        require_topic(topic, rows)
+        require_topic(topic, rows, name)
         rows = [row for row in rows if row["topic"] == topic]
     if as_json:
         show_json(rows)
@@ -116,7 +116,7 @@ def remove(
     topic: TopicArgument = None, flag: TopicFlag = None, name: NameOption = DEFAULT, as_json: JsonOption = False
 ) -> None:
     """Remove a topic and all its records."""
-    topic = _required(topic, flag, "rm")
+    topic = _required(topic, flag, "rm", name)
     removed = send_command(name, "topic-rm", topic=topic)
     if as_json:
         show_json(removed)
@@ -124,11 +124,12 @@ def remove(
         say(f"Removed {topic}.")
 
 
-def require_topic(topic: str, partitions: list[dict[str, Any]]) -> None:
+def require_topic(topic: str, partitions: list[dict[str, Any]], cluster: str) -> None:
     """Raise LabError (usage) unless one of the rows of `topic-describe` belongs to a topic."""
     topics = [row["topic"] for row in partitions]
     if topic not in topics:
-        raise LabError(f"There is no topic called {topic}.", topic_remedy(topic, topics, "fencepost topic ls"), USAGE)
+        remedy = topic_remedy(topic, topics, f"fencepost topic ls{name_flag(cluster)}")
+        raise LabError(f"There is no topic called {topic}.", remedy, USAGE)
 
 
 def _chosen(argument: str | None, flag: str | None) -> str | None:
@@ -137,10 +138,12 @@ def _chosen(argument: str | None, flag: str | None) -> str | None:
     return flag if argument is None else argument
 
 
-def _required(argument: str | None, flag: str | None, command: str) -> str:
+def _required(argument: str | None, flag: str | None, command: str, name: str) -> str:
     topic = _chosen(argument, flag)
     if topic is None:
-        raise LabError("The topic's name is missing.", f"For example: fencepost topic {command} orders", USAGE)
+        raise LabError(
+            "The topic's name is missing.", f"For example: fencepost topic {command} orders{name_flag(name)}", USAGE
+        )
     return topic
 
 

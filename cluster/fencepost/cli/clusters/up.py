@@ -29,7 +29,7 @@ from fencepost.cli.clusters.up_spec import cluster_of, starting_spec
 from fencepost.cli.command_list import with_option_sections
 from fencepost.cli.ignored_configs import warn_of_ignored
 from fencepost.cli.min_isr_note import note_capped_min_isr
-from fencepost.cli.options import DEFAULT, HttpOption, JsonOption, NameOption, read_listeners
+from fencepost.cli.options import DEFAULT, HttpOption, JsonOption, NameOption, name_flag, read_listeners
 from fencepost.cli.show import say, show_json
 from fencepost.lab import USAGE, LabError
 from fencepost.lab.faults.parsing import duration_us
@@ -276,7 +276,7 @@ def up(
         trace_limit_bytes=trace_limit_bytes,
         is_watched=ui,
         make_target=_target_type(image),
-        on_crash=_report_crash,
+        on_crash=partial(_report_crash, name),
         lifetime=lifetime,
         command=shlex.join(["fencepost", *sys.argv[1:]]),
     )
@@ -344,8 +344,9 @@ async def _supervise(
     return was_ready
 
 
-def _report_crash(end: NodeExit) -> None:
-    _log(f"{end.name} exited unexpectedly: {end.description}. Restart it: fencepost break start {end.name}")
+def _report_crash(name: str, end: NodeExit) -> None:
+    command = f"fencepost break start {end.name}{name_flag(name)}"
+    _log(f"{end.name} exited unexpectedly: {end.description}. Restart it: {command}")
 
 
 def _log(text: str) -> None:

@@ -32,7 +32,7 @@ from fencepost.cli.clusters.settings import (
     stored_options,
 )
 from fencepost.cli.clusters.stated_topic import StatedTopic, parse_topic
-from fencepost.cli.options import check_profile, name_flag, node_configs, version_config
+from fencepost.cli.options import DEFAULT, check_profile, name_flag, node_configs, version_config
 from fencepost.cli.show import say
 from fencepost.lab import USAGE, ClusterSpec, LabError, TopicSpec, numbered_cluster
 from fencepost.lab.security.credentials import security_protocol
@@ -282,7 +282,8 @@ def _scenario_plan(file: Path, given: Mapping[str, Any], notify: Callable[[str],
     except ScenarioError as error:
         raise LabError(f"{file}: {'; '.join(error.problems)}", "See `fencepost validate`.", USAGE) from None
     if plan.scenario.cluster.capacity.rule is not None:
-        remedy = "Remove it, and limit the running cluster: fencepost break limit brokers --request-time 5ms."
+        named = name_flag(given.get("name", DEFAULT))
+        remedy = f"Remove it, and limit the running cluster: fencepost break limit brokers --request-time 5ms{named}"
         raise LabError(f"{file}: cluster/capacity applies only to a run of the scenario.", remedy, USAGE)
     scenario = plan.scenario
     if simulated := scenario.cluster.simulator_keys:

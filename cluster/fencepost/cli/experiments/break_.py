@@ -86,13 +86,15 @@ class _LinkCommand(_FaultCommand):
 class _SidesCommand(_FaultCommand):
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
         """Explain an unquoted arrow between the sides."""
-        if "-" in args:
+        has_minus_sign = "-" in args
+        remaining = super().parse_args(ctx, args)
+        if has_minus_sign:
             raise LabError(
                 "A minus sign is not a side. If you typed an arrow, the shell took its > as a redirection.",
-                f"Give each side as one argument: fencepost break {self.name} b1 b2",
+                f"Give each side as one argument: fencepost break {self.name} b1 b2{name_flag(ctx.params['name'])}",
                 USAGE,
             )
-        return super().parse_args(ctx, args)
+        return remaining
 
 
 _COMMAND_CLASSES: dict[str, type[TyperCommand]] = {"link": _LinkCommand, "sides": _SidesCommand}

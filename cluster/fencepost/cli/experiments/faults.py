@@ -11,7 +11,7 @@ from fencepost.analysis.cluster.fault_hits import describe_miss
 from fencepost.base.fault_catalogue import BY_VERB, CATALOGUE, FaultKind
 from fencepost.base.json_objects import JsonFields
 from fencepost.base.trace.faults import FaultHits
-from fencepost.cli.options import DEFAULT, JsonOption, NameOption
+from fencepost.cli.options import DEFAULT, JsonOption, NameOption, name_flag
 from fencepost.cli.show import say, show_json, show_table
 from fencepost.lab.supervisor.client import send_command
 
@@ -65,7 +65,7 @@ def report_no_active_faults(name: str) -> None:
         say(f"Another watcher has active faults: {status['other_watcher']}. List and heal them there.")
     elif crashed:
         say(f"No fault is active, but {', '.join(crashed)} exited unexpectedly.")
-        say(f"Start again: fencepost break start {','.join(crashed)}")
+        say(f"Start again: fencepost break start {','.join(crashed)}{name_flag(name)}")
     elif unreachable:
         say(f"No fault is active, but {', '.join(unreachable)} cannot be reached.")
     else:

@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 from fencepost.analysis.cluster.wording import count
 from fencepost.base.plain_text import shown
 from fencepost.base.units import US_PER_SECOND
+from fencepost.cli.options import name_flag
 from fencepost.cli.top.lines import Line, Span, name_spans, shortened
 from fencepost.cli.top.replica_logs import topic_of
 from fencepost.cli.top.watch import ClusterWatch
@@ -57,7 +58,8 @@ def client_lines(watch: ClusterWatch, width: int, selected: str) -> list[Line]:
     ]
     if state.get("connected") is None:
         return [*lines, [Span("  No broker has reported its clients.", "dim")]]
-    return lines or [[Span("  No client is connected. `fencepost sample start` adds two.", "dim")]]
+    command = f"fencepost sample start{name_flag(watch.name)}"
+    return lines or [[Span(f"  No client is connected. `{command}` adds two.", "dim")]]
 
 
 def _clients(watch: ClusterWatch) -> list[_Client]:

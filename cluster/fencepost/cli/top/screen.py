@@ -11,6 +11,7 @@ from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.views.headline.partition_text import with_subject
 from fencepost.analysis.views.headline.status import Condition
 from fencepost.analysis.views.headline.topic_text import internal_problem
+from fencepost.cli.options import name_flag
 from fencepost.cli.top.clients import client_lines, client_names
 from fencepost.cli.top.lines import Line, Section, Span, Tone, allot, name_spans
 from fencepost.cli.top.replica_logs import (
@@ -75,7 +76,7 @@ def frame(watch: ClusterWatch, choices: Choices, width: int, height: int) -> lis
         return [[Span(f"Reading the state of {watch.name} …", "dim")]]
     partitions = worst_first(state, choices)
     first, others = partitions[:1], partitions[1:]
-    text, detail, tone, earlier = _headline(state, first, choices)
+    text, detail, tone, earlier = _headline(state, first, choices, name_flag(watch.name))
 
     title = Section([title_line(watch, width)])
     headline = Section(wrapped(text, "bad" if tone == "loss" else "bold", width), is_spaced=True)
@@ -126,18 +127,21 @@ def title_line(watch: ClusterWatch, width: int) -> Line:
     return [Span(watch.name, "bold"), Span(f"  {address:<{max(room, 0)}}  "), Span(status, "bad" if faults else "dim")]
 
 
-def _headline(state: State, first: Sequence[str], choices: Choices) -> Sequence[str]:
+def _headline(state: State, first: Sequence[str], choices: Choices, named: str) -> Sequence[str]:
     """Return the headline of the chosen partition, or else that of the worst partition's topic, as in the web UI."""
     if first:
         subject = f"partition/{first[0]}" if first[0] == choices.partition else f"topic/{topic_of(first[0])}"
         return list(state[f"{subject}/headline"])
     if _reaches_none(state, state.get("nodes") or ()):
-        return "No node can be reached, so the topics cannot be seen.", "`fencepost ps` shows why.", "", ""
+        return "No node can be reached, so the topics cannot be seen.", f"`fencepost ps{named}` shows why.", "", ""
     if all(node_trouble(state, node) for node in state.get("nodes") or ()):
-        return "No node is running, so the topics cannot be seen.", "`fencepost heal` undoes the faults.", "loss", ""
+        remedy = f"`fencepost heal{named}` undoes the faults."
+        return "No node is running, so the topics cannot be seen.", remedy, "loss", ""
     if choices.topic:
-        return f"No running node knows the topic {choices.topic}.", "`fencepost topic ls` lists the topics.", "", ""
-    return "The cluster has no topics.", "`fencepost sample start` adds a topic, a producer and a consumer.", "", ""
+        remedy = f"`fencepost topic ls{named}` lists the topics."
+        return f"No running node knows the topic {choices.topic}.", remedy, "", ""
+    remedy = f"`fencepost sample start{named}` adds a topic, a producer and a consumer."
+    return "The cluster has no topics.", remedy, "", ""
 
 
 def _reaches_none(state: State, nodes: Sequence[str]) -> bool:
