@@ -33,6 +33,10 @@ def usage(cause: str, remedy: str) -> LabError:
     return LabError(cause, remedy, USAGE)
 
 
+class UnreadableRecord(LabError):
+    """One record cannot be decoded, although others may be."""
+
+
 def failure(cause: str, remedy: str) -> LabError:
     """Return the error for a valid command that failed."""
     return LabError(cause, remedy, FAILED)

@@ -13,7 +13,7 @@ import typer
 from fencepost.cli.show import say
 from fencepost.cli.tools import kafka_options
 from fencepost.lab.errors import LabError
-from fencepost.tools.errors import failure, usage
+from fencepost.tools.errors import FAILED, UnreadableRecord, failure, usage
 
 if TYPE_CHECKING:
     from fencepost.tools.records.message_formatter import ConsumedRecord, Printer
@@ -104,17 +104,20 @@ def _internal_printer(class_name: str, ignored: Sequence[str]) -> Printer:
     return partial(format_internal, formatter)
 
 
-def _unprintable(error: LabError | ValueError) -> LabError:
-    if isinstance(error, LabError):
-        return error
-    return failure(
-        f"Error processing message: {error}",
-        "Check the deserializer, or skip such records with --skip-message-on-error.",
-    )
+def _unprintable(error: LabError | ValueError, *, can_skip: bool) -> LabError:
+    if not isinstance(error, LabError):
+        error = UnreadableRecord(f"Error processing message: {error}", "Check the deserializer.", FAILED)
+    if can_skip and isinstance(error, UnreadableRecord):
+        remedy = f"{error.remedy.removesuffix('.')}, or skip such records with --skip-message-on-error."
+        return failure(error.cause, remedy)
+    return error
 
 
-def print_records(records: Iterator[ConsumedRecord], prints: Printer, *, skips_errors: bool) -> None:
-    """Print records until they end or Ctrl-C is pressed, then print their count. Raises LabError."""
+def print_records(records: Iterator[ConsumedRecord], prints: Printer, *, skips_errors: bool | None) -> None:
+    """Print records until they end or Ctrl-C is pressed, then print their count. Raises LabError.
+
+    `skips_errors` is None for a tool that has no --skip-message-on-error.
+    """
     count = 0
     try:
         for record in records:
@@ -123,7 +126,7 @@ def print_records(records: Iterator[ConsumedRecord], prints: Printer, *, skips_e
                 text = prints(record)
             except (LabError, ValueError) as error:
                 if not skips_errors:
-                    raise _unprintable(error) from error
+                    raise _unprintable(error, can_skip=skips_errors is not None) from error
                 say(f"Error processing message, skipping this message: {error}")
                 continue
             sys.stdout.buffer.write(text)

@@ -17,7 +17,7 @@ from fencepost.server.groups.classic.record_codec import read_group
 from fencepost.server.groups.requests import NO_TIMESTAMP
 from fencepost.server.transactions import record_codec as transaction_codec
 from fencepost.server.transactions.transaction import NO_PRODUCER_ID
-from fencepost.tools.errors import failure
+from fencepost.tools.errors import FAILED, UnreadableRecord
 from fencepost.tools.records.message_formatter import ConsumedRecord
 
 Fields = dict[str, object]
@@ -28,9 +28,10 @@ def format_internal(formatter: str, record: ConsumedRecord) -> bytes:
     try:
         return b"" if record.key is None else INTERNAL_FORMATTERS[formatter](record.key, record.value).encode()
     except MalformedMessage as error:
-        raise failure(
+        raise UnreadableRecord(
             f"{formatter} could not read offset {record.offset} of {record.topic}-{record.partition}: {error}.",
-            "Check that the formatter is the one for this topic, or add --skip-message-on-error.",
+            "Check that the formatter is the one for this topic.",
+            FAILED,
         ) from error
 
 

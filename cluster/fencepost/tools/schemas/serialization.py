@@ -10,7 +10,7 @@ from fencepost.lab.errors import LabError
 from fencepost.lab.schemas.formats import FRAME, MAGIC, REGISTRY_KINDS, Schema, is_tombstone, load_schema
 from fencepost.lab.schemas.schema_files import load_schema_file
 from fencepost.lab.schemas.schema_tree import SchemaTree
-from fencepost.tools.errors import failure, usage
+from fencepost.tools.errors import FAILED, UnreadableRecord, failure, usage
 from fencepost.tools.schemas.registry_client import SchemaRegistry
 
 Encoder = Callable[[str], bytes | None]
@@ -138,10 +138,8 @@ def _decoded(schema: Schema, payload: bytes, name: str, *, framed: bool) -> byte
     try:
         return schema.decode(payload, framed=framed).encode()
     except (ValueError, RecursionError) as error:
-        raise failure(
-            f"A record of {len(payload)} bytes is not valid {name}: {error}",
-            "Check the schema, or skip such records with --skip-message-on-error.",
-        ) from error
+        cause = f"A record of {len(payload)} bytes is not valid {name}: {error}"
+        raise UnreadableRecord(cause, "Check the schema.", FAILED) from error
 
 
 def _given_schema(chosen: Serialization) -> tuple[SchemaTree, Schema]:
