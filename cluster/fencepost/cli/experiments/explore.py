@@ -7,7 +7,6 @@ Exit codes: 0 all held, 1 something broke, 2 a bad scenario, 3 a run was inconcl
 from __future__ import annotations
 
 import json
-import os
 import shlex
 import sys
 import time
@@ -64,6 +63,7 @@ def explore(
     from fencepost.scenario.explore.budget import schedules_of
     from fencepost.scenario.explore.omissions import omissions
     from fencepost.scenario.explore.pools import open_pool
+    from fencepost.scenario.explore.process_pool import usable_cores
     from fencepost.scenario.explore.search import ProgramTrials, TrialPool
     from fencepost.scenario.language.setting_names import with_setting
 
@@ -101,7 +101,7 @@ def explore(
         if plan.execution is not None:
             pool, shrinking = ProgramTrials(plan.execution), False
         else:
-            pool = stack.push(open_pool(jobs or os.cpu_count() or 1, scheduler))
+            pool = stack.push(open_pool(jobs or usable_cores(), scheduler))
         exploration = Exploration(document, pool, lambda seed: _replay(command, seed), is_hashing=as_json)
         reporter.explore(exploration, range(begin, begin + seeds), keep_going=keep_going, shrinking=shrinking)
     _print_warnings(reporter.trials, reporter.printed)

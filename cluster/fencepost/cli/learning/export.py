@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
@@ -44,12 +43,13 @@ def export(
         bool,
         typer.Option("--playground", help="Add the simulator, which runs in the browser. Needs npm and pip."),
     ] = False,
-    jobs: Annotated[int, typer.Option(help="Number of parallel runs.", min=1)] = os.cpu_count() or 1,
+    jobs: Annotated[int | None, typer.Option(help="Number of parallel runs. Default: one per core.", min=1)] = None,
 ) -> None:
     """Write the lessons and exercises as a site that works from any web host, or from a folder."""
     from fencepost.course.notes import prepare_notes
     from fencepost.lab.text_files import read_text
     from fencepost.scenario import ScenarioError, make_all_plans, read_document
+    from fencepost.scenario.explore.process_pool import usable_cores
     from fencepost.ui.course.site import CourseLesson, write_course
     from fencepost.ui.runs.plans import require_contained
 
@@ -69,7 +69,7 @@ def export(
         size = write_course(
             directory,
             lessons,
-            jobs,
+            jobs or usable_cores(),
             lambda name: say(f"recorded {name}"),
             solutions=solutions,
             notes=notes,

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import os
 import re
 
 import psutil
 
+from fencepost.scenario.explore.process_pool import usable_cores
 from fencepost.scenario.language.programs.program import ANY_PORT, Program
 from fencepost.service.result import Profile
 from fencepost.service.running.config_files import read_templates
@@ -33,7 +33,7 @@ def choose_jobs(service: ServiceUnderTest, profile: Profile) -> tuple[int, str]:
         return 1, "`parallel` is false"
     if not service.parallel and (reason := _shared_state(Program.model_validate(service.client), profile)):
         return 1, reason
-    cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+    cores = usable_cores()
     cluster_bytes = _KAFKA_BYTES if service.kafka else _CLUSTER_BYTES
     by_memory = psutil.virtual_memory().available // (cluster_bytes + 2 * profile.memory_bytes)
     if service.kafka:

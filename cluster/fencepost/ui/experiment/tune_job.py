@@ -6,7 +6,7 @@ import time
 from collections.abc import Mapping
 from typing import Any
 
-from fencepost.scenario.explore.process_pool import ProcessPool
+from fencepost.scenario.explore.process_pool import ProcessPool, usable_cores
 from fencepost.scenario.tune import text
 from fencepost.scenario.tune.problem import Problem
 from fencepost.scenario.tune.result import TuneResult, result_of
@@ -15,7 +15,7 @@ from fencepost.ui.experiment.draft import open_draft
 from fencepost.ui.experiment.edits import without_chosen_variant
 from fencepost.ui.runs.plans import require_contained
 from fencepost.ui.runs.sources import parse_source
-from fencepost.ui.workers.job_table import PROCESSES_MAX, Emit
+from fencepost.ui.workers.job_table import Emit
 
 _REPORT_INTERVAL_S = 0.5
 
@@ -34,7 +34,7 @@ def find_settings(arguments: Mapping[str, Any], emit: Emit) -> dict[str, Any]:
         require_contained(plan)
     has_file = draft.text == opened.text  # no download has the new text until the answer is applied
     command, next_report_s = tune_command_of(draft) if has_file else "", 0.0
-    with ProcessPool(PROCESSES_MAX) as pool:
+    with ProcessPool(usable_cores()) as pool:
         for step, trials in problem.solve(pool):
             if trials and time.monotonic() >= next_report_s:
                 answer = _answer(result_of(problem, step.finding, trials))

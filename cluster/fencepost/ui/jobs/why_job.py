@@ -6,12 +6,13 @@ from collections.abc import Mapping
 from typing import Any
 
 from fencepost.scenario import run_in_simulation
+from fencepost.scenario.explore.process_pool import usable_cores
 from fencepost.scenario.why.experiment import Experiment
 from fencepost.scenario.why.findings import findings_of, suggested_check
 from fencepost.scenario.why.variants import variants_text
 from fencepost.ui.runs.plans import planned, seed_of
 from fencepost.ui.runs.sources import parse_source
-from fencepost.ui.workers.job_table import PROCESSES_MAX, Emit
+from fencepost.ui.workers.job_table import Emit
 
 
 def explain(arguments: Mapping[str, Any], emit: Emit) -> Mapping[str, Any]:
@@ -28,5 +29,5 @@ def explain(arguments: Mapping[str, Any], emit: Emit) -> Mapping[str, Any]:
         variants = variants_text(experiment) if findings.changes else ""
         return {"findings": findings.to_json(), "variants": variants, "check": suggested_check(experiment)}
 
-    experiment.run(PROCESSES_MAX, lambda: emit(state()))
+    experiment.run(usable_cores(), lambda: emit(state()))
     return state()

@@ -9,12 +9,11 @@ like a job. The page calls `openSession`. A web worker receives nothing while Py
 between commands: to keep a cluster running, the page repeats a command that advances it a little.
 Its method `close()` is called if its worker switches to a job or another session.
 
-Neither can use threads, sockets or more than `PROCESSES_MAX` processes.
+Neither can use threads, sockets or more than `usable_cores()` processes.
 """
 
 from __future__ import annotations
 
-import os
 import sys
 from collections.abc import Callable, Mapping
 from typing import Any
@@ -24,7 +23,6 @@ from msgspec import Struct
 Emit = Callable[[Mapping[str, Any]], None]
 
 IS_IN_BROWSER = sys.platform == "emscripten"
-PROCESSES_MAX = 1 if IS_IN_BROWSER else os.cpu_count() or 1
 
 
 class JobDefinition(Struct, frozen=True):
