@@ -252,6 +252,7 @@ class LedgerReads(GroupCursors):
                 cursor.forget(gone)
         by_reader = self.listed, self._streams, self._offset_responses, self._list_offsets_responses
         drop_keys(lambda key: key[1].topic in gone.topics, *by_reader)
+        drop_keys(lambda key: key[1].rpartition("-")[0] in gone.topics, self._out_of_range_us)
         drop_keys(lambda cursor: cursor.group in gone.groups, *self._offset_responses.values())
         drop_keys(lambda key: gone.has_either(key[1].group, key[1].key.topic), self._followed_responses)
         drop_keys(lambda cursor: gone.has_either(cursor.group, cursor.key.topic), self.overtaken, self._unclosed)
