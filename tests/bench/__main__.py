@@ -36,9 +36,9 @@ from tests.bench.measures import (
 from tests.bench.simulator_speed import simulator_packages, simulator_speed
 from tests.bench.tracing import tracing_cost
 from tests.bench.transport import round_trip_ms
+from tests.doubles.apache_kafka import kafka_distribution
 
 from fencepost.lab.errors import LabError
-from fencepost.lab.targets.kafka.distribution import find_distribution
 
 REPEATS = 3
 WARM_UP_S = 300.0
@@ -139,7 +139,7 @@ def main() -> None:
             pass
     if not options.no_kafka:
         try:
-            clusters.append(partial(kafka_cluster, find_distribution(fetch=True)))
+            clusters.append(partial(kafka_cluster, kafka_distribution(fetch=True)))
         except LabError as missing:
             _log(f"Apache Kafka is not measured. {missing}")
     _compare(clusters, rows, options.starts or options.repeats, options.repeats, options.warm_up)

@@ -19,8 +19,8 @@ from pathlib import Path
 import psutil
 from confluent_kafka.admin import AdminClient, NewTopic
 from tests.bench.baseline import FENCEPOST
+from tests.doubles.apache_kafka import StandaloneKafka
 
-from fencepost.lab.targets.kafka.cluster import KafkaCluster, free_ports
 from fencepost.lab.targets.kafka.distribution import KafkaDistribution
 
 KAFKA = "Kafka"
@@ -94,10 +94,10 @@ def fencepost_cluster(*options: str, program: str = FENCEPOST, name: str = "Fenc
 def kafka_cluster(distribution: KafkaDistribution) -> Iterator[Peer]:
     """Start three nodes of Apache Kafka in combined mode; stop and remove everything afterwards."""
     with _unwinding_on_sigterm(), tempfile.TemporaryDirectory(prefix="kafka-bench-") as directory:
-        cluster = KafkaCluster(
+        cluster = StandaloneKafka(
             distribution,
             Path(directory) / "kafka",
-            free_ports(2 * NODES),
+            NODES,
             heap_mb=KAFKA_HEAP_MB,
             is_full_size=True,
             configs={"log.segment.delete.delay.ms": "1000"},  # or the disk fills

@@ -25,10 +25,11 @@ import psutil
 from tests.bench.baseline import FENCEPOST
 from tests.bench.clusters import KAFKA, KAFKA_HEAP_MB, Peer
 from tests.bench.measures import processor_s
+from tests.doubles.apache_kafka import StandaloneKafka
 from tests.lab.targets.docker.compose_project import running_project
 
 from fencepost.lab.targets.docker.engine import IMAGE, open_engine
-from fencepost.lab.targets.kafka.cluster import KafkaCluster, free_ports
+from fencepost.lab.targets.kafka.cluster import free_ports
 from fencepost.lab.targets.kafka.distribution import KafkaDistribution, find_distribution
 from fencepost.tools.admin.topics import create_topic
 from fencepost.tools.client.protocol_client import ProtocolClient
@@ -66,7 +67,7 @@ def _fencepost(directory: Path) -> Iterator[Peer]:
 @contextmanager
 def _kafka(distribution: KafkaDistribution, directory: Path) -> Iterator[Peer]:
     """Format and start a node, as Kafka's images do."""
-    cluster = KafkaCluster(distribution, directory, free_ports(2), heap_mb=KAFKA_HEAP_MB, is_full_size=True)
+    cluster = StandaloneKafka(distribution, directory, 1, heap_mb=KAFKA_HEAP_MB, is_full_size=True)
     try:
         cluster.start()
         yield Peer(KAFKA, cluster.bootstrap, (cluster.nodes[0].pid(),))

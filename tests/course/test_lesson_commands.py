@@ -13,9 +13,8 @@ from pathlib import Path
 
 import pytest
 from tests.clients.java_tools import TOOLS
+from tests.doubles.apache_kafka import StandaloneKafka, kafka_distribution
 
-from fencepost.lab.targets.kafka.cluster import KafkaCluster, free_ports
-from fencepost.lab.targets.kafka.distribution import find_distribution
 from fencepost.scenario import check_schema, read_document
 from fencepost.scenario.library import known_scenario
 
@@ -62,8 +61,8 @@ def test_the_commands_of_a_lesson_work(name: str, tmp_path: Path) -> None:
 
 
 @pytest.fixture(scope="module")
-def kafka(tmp_path_factory: pytest.TempPathFactory) -> Iterator[KafkaCluster]:
-    cluster = KafkaCluster(find_distribution(fetch=True), tmp_path_factory.mktemp("kafka"), free_ports(6))
+def kafka(tmp_path_factory: pytest.TempPathFactory) -> Iterator[StandaloneKafka]:
+    cluster = StandaloneKafka(kafka_distribution(fetch=True), tmp_path_factory.mktemp("kafka"), 3)
     try:
         cluster.start()
         yield cluster
@@ -75,7 +74,7 @@ def kafka(tmp_path_factory: pytest.TempPathFactory) -> Iterator[KafkaCluster]:
 @pytest.mark.skipif(os.environ.get("PARITY") not in ("all", "lessons"), reason="`make lessons-on-kafka` runs it")
 @pytest.mark.parametrize(("name", "expected"), {**EXPECTED_OUTPUT, "sharing-work": "#PARTITIONS"}.items())
 def test_commands_work_with_kafkas_tools_and_brokers(
-    name: str, expected: str, kafka: KafkaCluster, tmp_path: Path
+    name: str, expected: str, kafka: StandaloneKafka, tmp_path: Path
 ) -> None:
     def run(command: str) -> str:
         if command == "fencepost break stop b2 --name lesson":

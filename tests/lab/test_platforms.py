@@ -33,11 +33,12 @@ def hide_proc(event, arguments):
 sys.addaudithook(hide_proc)
 from fencepost.lab.targets.kafka.cluster import KafkaCluster, free_ports
 from fencepost.lab.targets.kafka.distribution import KafkaDistribution
+from fencepost.lab.targets.kafka.node import KafkaNode
 
-cluster = KafkaCluster(KafkaDistribution(Path.cwd(), "./java"), Path.cwd(), free_ports(2))
-(node,) = cluster.nodes
+node = KafkaNode(1, Path.cwd() / "node-1", *free_ports(2))
+cluster = KafkaCluster(KafkaDistribution(Path.cwd(), "./java"), [node])
 node.directory.mkdir()
-cluster.start_node(node, wait=False)
+cluster.start_node(node)
 assert not cluster.has_ended(node)
 cluster.kill_node(node)
 assert cluster.has_ended(node)

@@ -15,9 +15,9 @@ from typing import Any
 
 import pytest
 from hosted_cluster import RPC_PORT, HostedCluster, wait_for
+from tests.doubles.apache_kafka import kafka_distribution
 
 from fencepost.base.ids import TopicPartition
-from fencepost.lab.targets.kafka.distribution import find_distribution
 from fencepost.scenario import Lab, run_story
 from namespace_hosts import Hosts
 
@@ -141,7 +141,7 @@ def simulated_outcome(fault: Fault) -> Outcome:
 def test_kernel_fault_has_outcome_of_built_in_fault(system: str, name: str, tmp_path: Path) -> None:
     fault = FAULTS[name]
     expected = simulated_outcome(fault)
-    kafka = find_distribution(fetch=True) if system == "kafka" else None
+    kafka = kafka_distribution(fetch=True) if system == "kafka" else None
     with Hosts(tmp_path, ["b1", *OTHERS, "near", "far"]) as hosts:
         cluster = HostedCluster(hosts, ["c1"], CONFIG, kafka)
 

@@ -9,17 +9,18 @@ from typing import Any
 
 import pytest
 from conversation import Probe
+from tests.doubles.apache_kafka import kafka_distribution
 from two_clusters import Fencepost, Kafka, RunningCluster
 
 from fencepost.lab.errors import LabError
 from fencepost.lab.security.credentials import ACL_CONFIGS
-from fencepost.lab.targets.kafka.distribution import KafkaDistribution, find_distribution
+from fencepost.lab.targets.kafka.distribution import KafkaDistribution
 
 
 @pytest.fixture(scope="module")
 def distribution() -> KafkaDistribution:
     try:
-        return find_distribution(fetch=os.environ.get("FENCEPOST_JAVA_TESTS", "") not in ("", "0"))
+        return kafka_distribution(fetch=os.environ.get("FENCEPOST_JAVA_TESTS", "") not in ("", "0"))
     except LabError as error:
         pytest.skip(f"{error.cause} {error.remedy} FENCEPOST_JAVA_TESTS=1 lets Maven fetch it.")
 

@@ -15,12 +15,12 @@ from aiokafka import AIOKafkaProducer
 from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 from conversation import Probe
+from tests.doubles.apache_kafka import StandaloneKafka
 
 from fencepost.analysis.cluster.metrics.catalogue import METRICS
 from fencepost.analysis.cluster.metrics.definition import Gauge
 from fencepost.analysis.cluster.metrics.prometheus import samples
 from fencepost.analysis.cluster.state import ClusterState
-from fencepost.lab.targets.kafka.cluster import KafkaCluster, free_ports
 from fencepost.lab.targets.kafka.distribution import KafkaDistribution
 from fencepost.scenario import Lab, run_story
 
@@ -97,7 +97,7 @@ def queries() -> Iterator[str]:
             yield from (f"{metric.group},name={name},*", "Value" if is_gauge else "Count")
 
 
-def read_jmx(reader: Any, cluster: KafkaCluster, names: set[str]) -> Values:
+def read_jmx(reader: Any, cluster: StandaloneKafka, names: set[str]) -> Values:
     values = Values()
     for node in (node for node in cluster.nodes if node.pid() is not None):
         print(node.pid(), file=reader.stdin, flush=True)
@@ -111,7 +111,7 @@ def read_jmx(reader: Any, cluster: KafkaCluster, names: set[str]) -> Values:
     return values
 
 
-def kafka_stages(cluster: KafkaCluster) -> Iterator[str]:
+def kafka_stages(cluster: StandaloneKafka) -> Iterator[str]:
     admin = AdminClient({"bootstrap.servers": cluster.bootstrap, "log_level": 0})
     topics = [NewTopic(name, 1, replica_assignment=[ids], config=CONFIG) for name, ids in PLACEMENT.items()]
     for created in admin.create_topics(topics).values():
@@ -134,7 +134,7 @@ def kafka_stages(cluster: KafkaCluster) -> Iterator[str]:
 @pytest.mark.extended
 def test_metrics_match_jmx(distribution: KafkaDistribution, tmp_path: Path) -> None:
     expected, names = list(simulated_stages()), set[str]()
-    cluster = KafkaCluster(distribution, tmp_path / "kafka", free_ports(6), configs=NO_REBALANCE)
+    cluster = StandaloneKafka(distribution, tmp_path / "kafka", 3, configs=NO_REBALANCE)
     command = distribution.command(str(Path(__file__).with_name("ReadMBeans.java")), *queries())
     try:
         cluster.start()

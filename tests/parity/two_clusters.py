@@ -13,8 +13,10 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
+from tests.doubles.apache_kafka import StandaloneKafka, combined_nodes
+
 from fencepost.base.config.configs import SAFEGUARDS
-from fencepost.lab.targets.kafka.cluster import SMALL_MACHINE, KafkaCluster, free_ports
+from fencepost.lab.targets.kafka.cluster import SMALL_MACHINE
 from fencepost.lab.targets.kafka.distribution import KafkaDistribution
 
 RACKS = ("r1", "r2", "r3")
@@ -58,8 +60,8 @@ class Kafka:
     kind = "kafka"
 
     def __init__(self, distribution: KafkaDistribution, directory: Path, configs: Mapping[str, str]) -> None:
-        self._cluster = KafkaCluster(
-            distribution, directory, free_ports(6), configs={**CONFIGS, **configs}, racks=RACKS
+        self._cluster = StandaloneKafka(
+            distribution, directory, combined_nodes(directory, 3, RACKS), configs={**CONFIGS, **configs}
         )
         if "authorizer.class.name" in configs:
             # Anonymous voters cannot elect a leader: authorizers reject their requests until one supplies the ACLs.

@@ -18,7 +18,9 @@ from pathlib import Path
 from random import Random
 from uuid import UUID
 
-from fencepost.lab.targets.kafka.distribution import SMALL_JVM, find_distribution
+from tests.doubles.apache_kafka import kafka_distribution
+
+from fencepost.lab.targets.kafka.distribution import SMALL_JVM
 from fencepost.server.groups.assignors import ASSIGNORS, SHARE_ASSIGNOR, Subscriber, assign_shared
 from fencepost.server.groups.partitions import TopicIdPartition
 
@@ -60,7 +62,7 @@ def assigned_by_fencepost(group):
 
 
 def assigned_by_kafka(groups):
-    kafka = find_distribution(fetch=True)
+    kafka = kafka_distribution(fetch=True)
     command = [kafka.java, *SMALL_JVM, "-cp", f"{kafka.libraries}/*", Path(__file__).with_name("Assign.java")]
     output = subprocess.check_output(command, input="\n".join(map(json.dumps, groups)), text=True)
     results = [json.loads(line) for line in output.splitlines() if line.startswith("{")]  # Kafka logs there too

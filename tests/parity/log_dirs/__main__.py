@@ -11,10 +11,11 @@ from itertools import groupby
 from pathlib import Path
 
 import yaml
+from tests.doubles.apache_kafka import StandaloneKafka
 from tests.parity.log_dirs.driver import BROKERS, Driver
 from tests.parity.log_dirs.schedules import SCHEDULES
 
-from fencepost.lab.targets.kafka.cluster import KafkaCluster, free_ports
+from fencepost.lab.targets.kafka.cluster import free_ports
 from fencepost.lab.targets.kafka.distribution import VERSION, find_distribution
 from fencepost.lab.targets.kafka.node import KafkaNode
 
@@ -28,9 +29,7 @@ class KafkaDriver(Driver):
             name: KafkaNode(node_id, directory / name, *free_ports(2), ("controller" if name == "c1" else "broker",))
             for name, node_id in {"c1": 101, **BROKERS}.items()
         }
-        self.cluster = KafkaCluster(
-            find_distribution(fetch=False), directory, configs=configs, nodes=[*self._nodes.values()]
-        )
+        self.cluster = StandaloneKafka(find_distribution(), directory, configs=configs, nodes=[*self._nodes.values()])
 
     def address(self, broker):
         return self._nodes[broker].address

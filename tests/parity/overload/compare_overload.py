@@ -1,6 +1,6 @@
 """Runs three overload scenarios in the simulator and on Apache Kafka, and exits with 1 if an outcome differs.
 
-    python tests/parity/overload/compare_overload.py [SCENARIO...]
+    python -m tests.parity.overload.compare_overload [SCENARIO...]
 
 It needs a JDK and a quiet machine, and takes about three minutes. Both brokers have one handler, on which a Produce
 request takes 100 ms. Kafka gets that cost from an authorizer that sleeps. The simulator gets it from a cost per byte,
@@ -15,12 +15,13 @@ from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 
+from tests.doubles.apache_kafka import StandaloneKafka, kafka_distribution
+
 from fencepost.base.trace.events import PhaseBegan, RecordAcknowledged, RecordFailed, RecordSent, RecordUnknown
 from fencepost.base.trace.selection import select
 from fencepost.base.trace.waits import ConnectionFailed
 from fencepost.lab.client.security import ClientSecurity
-from fencepost.lab.targets.kafka.cluster import SMALL_MACHINE, KafkaCluster, free_ports
-from fencepost.lab.targets.kafka.distribution import find_distribution
+from fencepost.lab.targets.kafka.cluster import SMALL_MACHINE
 from fencepost.lab.targets.kafka.external import ExternalTarget, attached_spec
 from fencepost.scenario import make_plan, run_in_simulation
 from fencepost.scenario.run.backends.launch import run_in_real_time
@@ -76,7 +77,7 @@ def outcome(label, run):
 
 @contextmanager
 def slow_kafka(directory):
-    original, libraries, classes = find_distribution(fetch=True), directory / "libs", directory / "classes"
+    original, libraries, classes = kafka_distribution(fetch=True), directory / "libs", directory / "classes"
     libraries.mkdir()
     for jar in original.libraries.glob("*.jar"):
         (libraries / jar.name).symlink_to(jar)
@@ -92,7 +93,7 @@ def slow_kafka(directory):
     }
     # A full-size node leaves no class archive of these temporary jars in the cache.
     distribution = replace(original, libraries=libraries)
-    cluster = KafkaCluster(distribution, directory / "kafka", free_ports(2), configs=configs, is_full_size=True)
+    cluster = StandaloneKafka(distribution, directory / "kafka", 1, configs=configs, is_full_size=True)
     try:
         cluster.start()
         yield {1: cluster.bootstrap}

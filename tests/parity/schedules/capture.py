@@ -9,10 +9,10 @@ import time
 from unittest.mock import patch
 
 import yaml
+from tests.doubles.apache_kafka import kafka_distribution
 
 from fencepost.base.trace.events import PhaseBegan
 from fencepost.lab.targets.kafka import poller
-from fencepost.lab.targets.kafka.distribution import find_distribution
 from fencepost.lab.targets.kafka.target import KafkaTarget
 from fencepost.scenario import read_document
 from fencepost.scenario.language.planning.planner import make_plan
@@ -24,7 +24,7 @@ _POLL_S = 0.5
 
 class _CapturingTarget(KafkaTarget):
     def __init__(self, spec, directory):
-        super().__init__(spec, find_distribution(fetch=True))
+        super().__init__(spec, kafka_distribution(fetch=True))
         self._capture = directory
         self._loads = []
         self.subscribe(self._sample_load)

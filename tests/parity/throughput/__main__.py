@@ -14,12 +14,13 @@ replication would add a multiple of the latency.
 import asyncio
 import json
 
+from tests.doubles.apache_kafka import kafka_distribution
 from tests.parity.throughput import points
 
 from fencepost.analysis.report.csv_rows import write_csv
 from fencepost.analysis.report.figures.steady_state import median_and_p99_ms
 from fencepost.base.units import US_PER_SECOND
-from fencepost.lab.targets.kafka.distribution import SMALL_JVM, find_distribution
+from fencepost.lab.targets.kafka.distribution import SMALL_JVM
 from fencepost.lab.targets.kafka.target import KafkaTarget
 from fencepost.lab.targets.topology import TOPOLOGY, rack_rules
 
@@ -72,7 +73,7 @@ async def record(target, producer):
 
 
 async def main():
-    distribution = find_distribution(fetch=True)
+    distribution = kafka_distribution(fetch=True)
     command = [
         distribution.java,
         *SMALL_JVM,

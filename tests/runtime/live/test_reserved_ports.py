@@ -13,6 +13,7 @@ from fencepost.lab.errors import LabError
 from fencepost.lab.spec import numbered_cluster
 from fencepost.lab.targets.kafka.cluster import KafkaCluster, free_ports
 from fencepost.lab.targets.kafka.distribution import KafkaDistribution
+from fencepost.lab.targets.kafka.node import KafkaNode
 from fencepost.lab.targets.local import ports as addresses
 from fencepost.lab.targets.local.ports import HeldPorts, assign_addresses
 
@@ -74,10 +75,11 @@ def test_restarted_cluster_leaves_its_previous_port_to_a_node_that_is_about_to_l
 
 
 def test_ports_of_apache_kafka_are_reserved_until_its_cluster_stops(tmp_path: Path) -> None:
-    cluster = KafkaCluster(KafkaDistribution(tmp_path, "java"), tmp_path, free_ports(2))
+    ports = free_ports(2)
+    cluster = KafkaCluster(KafkaDistribution(tmp_path, "java"), [KafkaNode(1, tmp_path, *ports)])
     with socket.socket() as server:
-        for port in cluster.ports:
+        for port in ports:
             with pytest.raises(OSError, match="in use"):
                 server.bind((HOST, port))
         cluster.stop()
-        server.bind((HOST, cluster.ports[0]))
+        server.bind((HOST, ports[0]))

@@ -15,10 +15,10 @@ from kio.index import load_response_schema
 from kio.serial import entity_reader
 from lone_broker import LoneBroker, encoded_request, on_broker
 from named_requests import named_body, named_request
+from tests.doubles.apache_kafka import kafka_distribution
 
 from fencepost.base.errors import ErrorCode
 from fencepost.lab.errors import LabError
-from fencepost.lab.targets.kafka.distribution import find_distribution
 from fencepost.server.broker.registry import APIS
 from fencepost.server.broker.requests.error_responses import error_response
 from fencepost.server.broker.requests.request import Request
@@ -194,7 +194,7 @@ INTENTIONAL_DIFFERENCES = {
 @pytest.mark.java
 def test_error_responses_match_those_of_kafka() -> None:
     try:
-        distribution = find_distribution(fetch=os.environ.get("FENCEPOST_JAVA_TESTS", "") not in ("", "0"))
+        distribution = kafka_distribution(fetch=os.environ.get("FENCEPOST_JAVA_TESTS", "") not in ("", "0"))
     except LabError as error:
         pytest.skip(error.cause)
     compared = [

@@ -15,7 +15,7 @@ def test_node_advertises_proxy_ports_and_listens_behind_them(tmp_path):
     spec = ClusterSpec((BrokerSpec("b1", rack="a"), BrokerSpec("b2")), ("c1",))
     nodes = _layout(spec, tmp_path, {"b2": 19093})
     assert nodes["b2"].front_port == 19093
-    cluster = KafkaCluster(KafkaDistribution(tmp_path, "java"), tmp_path, nodes=list(nodes.values()))
+    cluster = KafkaCluster(KafkaDistribution(tmp_path, "java"), list(nodes.values()))
     b1, c1 = (cluster._properties(nodes[name]) for name in ("b1", "c1"))
     cluster.stop()
     assert b1["listeners"] == f"PLAINTEXT://127.0.0.1:{nodes['b1'].port}"
@@ -28,7 +28,7 @@ def test_node_advertises_proxy_ports_and_listens_behind_them(tmp_path):
 
 def test_wiped_disk_keeps_its_formatted_identity(tmp_path):
     node = KafkaNode(1, tmp_path / "b1", 0, 0)
-    cluster = KafkaCluster(KafkaDistribution(tmp_path, "java"), tmp_path, nodes=[node])
+    cluster = KafkaCluster(KafkaDistribution(tmp_path, "java"), [node])
     for folder in (node.data, node.directory / "formatted"):
         folder.mkdir(parents=True)
         (folder / "meta.properties").write_text("node.id=1\n")

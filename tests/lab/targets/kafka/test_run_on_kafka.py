@@ -4,10 +4,13 @@ import os
 import tempfile
 
 import pytest
+from tests.doubles.apache_kafka import kafka_distribution
 
 from fault_scripts import more_acks
+from fencepost.base.own_clients import SET_UP
+from fencepost.base.trace.events import NodeFaulted
+from fencepost.base.trace.groups import OffsetCommitted
 from fencepost.lab.errors import LabError
-from fencepost.lab.targets.kafka.distribution import find_distribution
 from fencepost.lab.targets.kafka.reaper import processes_of
 from fencepost.scenario import make_plan, read_document, run_in, run_story
 
@@ -40,7 +43,7 @@ def distribution():
     """CI lets Maven fetch it for this test alone."""
     wanted = [os.environ.get(name, "") for name in ("FENCEPOST_FETCH_KAFKA", "FENCEPOST_JAVA_TESTS")]
     try:
-        return find_distribution(fetch=any(each not in ("", "0") for each in wanted))
+        return kafka_distribution(fetch=any(each not in ("", "0") for each in wanted))
     except LabError as error:
         pytest.skip(f"{error.cause} {error.remedy} FENCEPOST_JAVA_TESTS=1 lets Maven fetch it.")
 
@@ -83,3 +86,43 @@ def test_clients_authenticate_and_revoked_operations_are_denied():
 
     result = run_story(read_document(SECURED), story, on="kafka", seed=1).result
     assert result.verdict == "as-expected", result
+
+
+OPERATED = """
+lab: v2
+name: operated-on-kafka
+duration: 600s
+cluster:
+  brokers: 2
+  controllers: 2
+  combined: true
+  voters: [b1]
+  profile: fast
+  config: {offsets.topic.replication.factor: 1, offsets.topic.num.partitions: 1}
+  topics: {orders: {partitions: 1, replication-factor: 2}}
+clients:
+  p1: {produce: orders, rate: 10/s, acks: all}
+  w1: {consume: orders, group: g, committed: end}
+expect: [{id: durable, finally: no-lost-acks}]
+"""
+
+
+@pytest.mark.extended
+def test_node_is_paused_stopped_wiped_and_made_a_voter():
+    async def story(lab):
+        async with lab.fault("lose-reply", "leader(orders-0)", apis=["Produce"], count=1):
+            await more_acks(lab, 5)
+        for verb in ("pause", "wipe"):
+            async with lab.fault(verb, "b2"):
+                assert await lab.wait("isr(orders-0) == b1", timeout="120s")
+            assert await lab.wait("isr(orders-0).size == 2", timeout="120s")
+        await lab.heal((await lab.do("stop", "b2")).id)
+        assert await lab.wait("isr(orders-0).size == 2", timeout="120s")
+        await lab.do("add-controller", "b2")
+        assert await lab.wait("voters.size == 2", timeout="120s")
+
+    run = run_story(read_document(OPERATED), story, on="kafka", seed=1)
+    assert run.result.verdict == "as-expected", run.result
+    events = [traced.event for traced in run.trace]
+    assert {"paused", "resumed", "stopped"} <= {event.state for event in events if isinstance(event, NodeFaulted)}
+    assert next(event for event in events if isinstance(event, OffsetCommitted)).client == SET_UP

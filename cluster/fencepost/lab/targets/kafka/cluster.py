@@ -11,7 +11,6 @@ import re
 import shutil
 import signal
 import socket
-import struct
 import subprocess
 import time
 import uuid
@@ -27,7 +26,7 @@ from fencepost.lab.targets.local.ports import HeldPorts
 
 _START_LIMIT_S = 180.0
 _STOP_LIMIT_S = 30.0
-_POLL_INTERVAL_S = 0.1
+_POLL_INTERVAL_S = 0.02
 
 _CLASSES = "classes.jsa"
 _IDENTITY = "meta.properties"
@@ -48,17 +47,13 @@ SMALL_MACHINE = {
 
 @dataclass
 class KafkaCluster:
-    """A cluster of Apache Kafka's KRaft nodes: those given, or nodes in combined mode, numbered from 1."""
+    """A cluster of Apache Kafka's KRaft nodes."""
 
     distribution: KafkaDistribution
-    directory: Path
-    ports: Sequence[int] = ()
-    """The client port of each combined node, followed by the controller port of each."""
+    nodes: Sequence[KafkaNode]
     configs: Mapping[str, str] = field(default_factory=dict)
     """Added to every server.properties."""
-    racks: Sequence[str] = ()
     heap_mb: int = 320
-    nodes: Sequence[KafkaNode] = ()
     features: Mapping[str, int] = field(default_factory=dict)
     """Feature levels that override the release's defaults."""
     is_full_size: bool = False
@@ -67,16 +62,6 @@ class KafkaCluster:
     """If given, the other controllers start as observers, and so does a controller whose disk is wiped."""
 
     def __post_init__(self) -> None:
-        count = len(self.ports) // 2
-        directory = self.directory.resolve()
-        self.nodes = self.nodes or [
-            KafkaNode(
-                index + 1, directory / f"node-{index + 1}", self.ports[index], self.ports[count + index],
-                rack=self.racks[index] if self.racks else "",
-            )
-            for index in range(count)
-        ]  # fmt: skip
-        assert self.nodes, "a node has two ports"
         self._children: dict[int, subprocess.Popen[bytes]] = {}
         self._archiver: KafkaNode | None = None  # writes a class archive when it stops, to speed up later starts
         self._held_ports = HeldPorts()  # a JVM takes seconds to listen, and a fault may keep it down for longer
@@ -84,22 +69,8 @@ class KafkaCluster:
             for port in node.ports:
                 self._held_ports.hold_port(HOST, port)
 
-    @property
-    def bootstrap(self) -> str:
-        """Return the addresses for clients."""
-        return ",".join(node.address for node in self.nodes)
-
-    def start(self) -> None:
-        """Format the disks of a new cluster, start every node that does not run, and wait until all serve."""
-        if not all((node.data / _IDENTITY).exists() for node in self.nodes):
-            self.format()
-        for node in self.nodes:
-            self.start_node(node, wait=False)
-        for node in self.nodes:
-            self._await_serving(node)
-
-    def start_node(self, node: KafkaNode, *, wait: bool = True) -> None:
-        """Start one node on its existing files."""
+    def start_node(self, node: KafkaNode) -> None:
+        """Start one node on its existing files, without waiting until it serves."""
         if self.pid(node) is not None:
             return
         node.write_configs(self._properties(node))
@@ -119,8 +90,6 @@ class KafkaCluster:
             )
         self._children[node.node_id] = child
         (node.directory / "pid").write_text(str(child.pid))
-        if wait:
-            self._await_serving(node)
 
     def _class_options(self, node: KafkaNode) -> list[str]:
         """Return JVM options that use the class archive, or that make one of the first nodes create it."""
@@ -172,11 +141,6 @@ class KafkaCluster:
         for node in self.nodes:
             self.kill_node(node)
         self._held_ports.close()
-
-    def purge(self) -> None:
-        """End all nodes and remove their files."""
-        self.stop()
-        shutil.rmtree(self.directory)
 
     def format(self) -> None:
         """Give every node an empty disk with its identity.
@@ -256,14 +220,6 @@ class KafkaCluster:
             **({} if directories[0] == node.data else {"metadata.log.dir": str(node.data)}),
         }
 
-    def _await_serving(self, node: KafkaNode) -> None:
-        limit_s = time.monotonic() + _START_LIMIT_S
-        while not _responds(node):
-            if self.has_ended(node) or time.monotonic() > limit_s:
-                end = "\n".join(node.log.read_text(errors="replace").splitlines()[-15:])
-                raise LabError(f"Apache Kafka node {node.node_id} did not become ready:\n{end}", f"See {node.log}.")
-            time.sleep(_POLL_INTERVAL_S)
-
     def _signal(self, node: KafkaNode, number: signal.Signals, *, wait: bool, limit_s: float = _STOP_LIMIT_S) -> None:
         pid = self.pid(node)
         if pid is None:
@@ -273,7 +229,7 @@ class KafkaCluster:
         while wait and self.pid(node) is not None:
             if time.monotonic() > deadline_s:
                 raise LabError(f"Apache Kafka node {node.node_id}, process {pid}, did not exit.", f"See {node.log}.")
-            time.sleep(_POLL_INTERVAL_S / 5)
+            time.sleep(_POLL_INTERVAL_S)
 
 
 def free_ports(count: int) -> list[int]:
@@ -283,18 +239,6 @@ def free_ports(count: int) -> list[int]:
     for bound in held:
         bound.close()
     return ports
-
-
-def _responds(node: KafkaNode) -> bool:
-    """Whether the node responds to ApiVersions, which means that it is ready for clients."""
-    request = struct.pack(">hhih", 18, 0, 0, -1)
-    port = node.port if "broker" in node.roles else node.controller_port
-    try:
-        with socket.create_connection((HOST, port), timeout=2.0) as connection:
-            connection.sendall(struct.pack(">i", len(request)) + request)
-            return len(connection.recv(4)) > 0
-    except OSError:
-        return False
 
 
 def _kafka_uuid() -> str:

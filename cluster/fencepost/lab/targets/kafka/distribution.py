@@ -93,11 +93,8 @@ def _cache() -> Path:
     return cache_directory() / "kafka"
 
 
-def find_distribution(home: Path | None = None, *, fetch: bool = False) -> KafkaDistribution:
-    """Find Apache Kafka in `home`, in KAFKA_HOME, or as cached Maven artifacts. Raises LabError.
-
-    With `fetch`, Maven downloads missing artifacts.
-    """
+def find_distribution(home: Path | None = None) -> KafkaDistribution:
+    """Find Apache Kafka in `home`, in KAFKA_HOME, or as cached Maven artifacts. Raises LabError."""
     (java,) = _find_programs("java")
     home = home or (Path(os.environ["KAFKA_HOME"]) if os.environ.get("KAFKA_HOME") else None)
     if home is not None:
@@ -113,13 +110,11 @@ def find_distribution(home: Path | None = None, *, fetch: bool = False) -> Kafka
         return kafka
     libraries = _cache() / VERSION / "libs"
     if not libraries.is_dir():
-        if not fetch:
-            raise LabError(
-                f"Apache Kafka was not found: KAFKA_HOME is not set and {libraries} does not exist.",
-                f"Add --fetch-kafka {VERSION}, which needs Maven. Or unpack a release from "
-                "https://kafka.apache.org/downloads, and set KAFKA_HOME or pass --kafka DIR.",
-            )
-        _fetch(libraries, VERSION)
+        raise LabError(
+            f"Apache Kafka was not found: KAFKA_HOME is not set and {libraries} does not exist.",
+            f"Add --fetch-kafka {VERSION}, which needs Maven. Or unpack a release from "
+            "https://kafka.apache.org/downloads, and set KAFKA_HOME or pass --kafka DIR.",
+        )
     return KafkaDistribution(libraries, java)
 
 

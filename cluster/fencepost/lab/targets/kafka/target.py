@@ -96,9 +96,8 @@ class KafkaTarget(KafkaBackend):
         self._nodes = _layout(spec, self._directory, fixed_ports)
         self._cluster = KafkaCluster(
             distribution,
-            self._directory,
+            list(self._nodes.values()),
             configs=_configs(spec),
-            nodes=list(self._nodes.values()),
             features=features,
             initial_voters=[int(spec.node_ids[name]) for name in spec.initial_voters],
         )
@@ -204,7 +203,7 @@ class KafkaTarget(KafkaBackend):
 
     async def _run(self, name: str) -> None:
         life = Lifetime(time.time())
-        await asyncio.to_thread(self._cluster.start_node, self._nodes[name], wait=False)
+        await asyncio.to_thread(self._cluster.start_node, self._nodes[name])
         self._lifetimes.setdefault(name, []).append(life)
         self._down.pop(name, None)
         for proxy in self._proxies[name]:
