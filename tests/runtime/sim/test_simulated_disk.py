@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import errno
 from collections.abc import Awaitable, Callable
 
 import pytest
@@ -172,25 +171,6 @@ def test_replacing_a_file_is_durable_at_once() -> None:
         return machine.disk.read("vote", 0, 100)
 
     assert simulate(main) == b"term 2"
-
-
-def test_full_disk_writes_what_fits_and_raises() -> None:
-    async def main(simulation: Simulation) -> None:
-        async def write(disk: Disk) -> None:
-            simulation.machine("b1").disk.capacity_bytes = 1500
-            disk.append("a", [bytes(1000)])
-            with pytest.raises(DiskError) as caught:
-                disk.append("a", [bytes(1000)])
-            assert (caught.value.errno, caught.value.filename) == (errno.ENOSPC, "a")
-            assert disk.size("a") == 1500
-            disk.truncate("a", 100)
-            disk.append("a", [bytes(1000)])
-            disk.delete("a")
-            disk.append("b", [bytes(1500)])
-
-        await run_on(simulation, write)
-
-    simulate(main)
 
 
 @pytest.mark.parametrize("rule", [DiskRule("b1", "full"), DiskRule("b1", "error", ("write",))], ids=["full", "error"])

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 
-import pytest
 from msgspec.structs import replace
 from shell_cluster import LAG_MS, Broker, ShellCluster, simulate
 
@@ -12,7 +11,7 @@ from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import FollowerProgressed
 from fencepost.protocol.records import build_batch
-from fencepost.runtime.sim import SimProcessFailed
+from fencepost.runtime.faulty_disk import DiskRule
 from fencepost.server.metadata import MetadataImage, delta_between
 from fencepost.server.node.metadata.checkpoint import MetadataCheckpoint
 from fencepost.server.replication import PartitionRole
@@ -236,15 +235,18 @@ def test_metadata_position_is_saved_when_one_delta_deletes_and_creates_a_topic()
 
 
 def test_broker_exits_when_disk_is_full() -> None:
+    crashes: dict[str, str] = {}
+
     async def test(lab: ShellCluster) -> None:
+        lab.simulation.on_crash = crashes.__setitem__
         await lab.produce(1, "a")
-        lab.simulation.machine("b1").disk.capacity_bytes = 0
+        lab.simulation.machine("b1").faults.replace([DiskRule("b1", "full")])
         await lab.produce(1, "b")
         await asyncio.sleep(1)
 
-    with pytest.raises(SimProcessFailed, match="b1 ended with") as ended:
-        simulate(test, 1)
-    assert "no space left" in str(ended.value)
+    simulate(test, 1)
+    assert list(crashes) == ["b1"]
+    assert "no space left" in crashes["b1"].lower()
 
 
 def test_same_seed_gives_same_trace() -> None:

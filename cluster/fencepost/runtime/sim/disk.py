@@ -22,7 +22,7 @@ from fencepost.base.ports import Buffer, DiskError, DiskSpace
 SYNC_MS_MIN = 0.2
 SYNC_MS_MAX = 2.0
 UNLIMITED_BYTES = 2**40
-"""The capacity that an unlimited disk reports."""
+"""The capacity that a disk reports."""
 
 WRITEBACK_MARKS_MAX = 16
 """The resolution at which the age of dirty bytes is tracked, in marks per writeback period."""
@@ -98,7 +98,7 @@ class _Files(dict[str, SimFile]):
 
 
 class SimDisk:
-    """An in-memory `Disk`. `capacity_bytes` limits its size, and may change."""
+    """An in-memory `Disk`. Only the rules of a `FaultyDisk` limit its size."""
 
     def __init__(
         self,
@@ -108,7 +108,6 @@ class SimDisk:
         writeback_ms: float,
         wall_time_s: Callable[[], float] | None = None,
     ) -> None:
-        self.capacity_bytes: int | None = None
         self.has_rotted = False  # bits were flipped, so reads may return data that was never written
         self._name = name
         self._rng = rng
@@ -120,19 +119,15 @@ class SimDisk:
         self._used_bytes = 0
 
     def append(self, path: str, chunks: Sequence[Buffer]) -> None:
-        """Add bytes. Raises DiskError(ENOSPC) when the disk is full; as much as fits is written."""
+        """Add bytes to a file, which is created if necessary."""
         if path not in self._files:
             self._files[path] = SimFile()
         file = self._files[path]
         for chunk in chunks:
-            room = None if self.capacity_bytes is None else self.capacity_bytes - self._used_bytes
-            data = chunk if room is None else chunk[: max(0, room)]
-            file.content += data
-            self._used_bytes += len(data)
+            file.content += chunk
+            self._used_bytes += len(chunk)
             file.modified_s = self._wall_time_s()
             file.written(self._now(), self._writeback_s)
-            if room is not None and len(chunk) > room:
-                raise DiskError(errno.ENOSPC, "no space left on device", path)
 
     def read(self, path: str, offset: int, size_bytes: int) -> bytes:
         """Return a part of a file."""
@@ -159,8 +154,6 @@ class SimDisk:
     def replace(self, path: str, content: bytes) -> None:
         """Replace a file atomically and durably."""
         old_bytes = self.size(path)
-        if self.capacity_bytes is not None and self._used_bytes + len(content) > self.capacity_bytes:
-            raise DiskError(errno.ENOSPC, "no space left on device", path)
         self._put.pop(path, None)
         file = self._files[path] = SimFile()
         file.content += content
@@ -207,9 +200,8 @@ class SimDisk:
             self._used_bytes -= len(self._files.remove(name).content)
 
     def space(self, folder: str = "") -> DiskSpace:
-        """Return the capacity and free space. An unlimited disk reports UNLIMITED_BYTES."""
-        total_bytes = UNLIMITED_BYTES if self.capacity_bytes is None else self.capacity_bytes
-        return DiskSpace(f"/{self._name}", total_bytes, max(0, total_bytes - self._used_bytes))
+        """Return the capacity and free space."""
+        return DiskSpace(f"/{self._name}", UNLIMITED_BYTES, max(0, UNLIMITED_BYTES - self._used_bytes))
 
     def _settle(self, path: str) -> None:
         """Treat the puts at or below a path as durable, before it is renamed or deleted."""
