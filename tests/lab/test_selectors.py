@@ -19,6 +19,9 @@ from fencepost.lab.selectors import (
     parse_selector,
     resolve,
 )
+from fencepost.lab.spec import numbered_cluster
+from fencepost.lab.targets.local.node_status import Observation
+from fencepost.rpc.inspect_pb2 import DescribeReply, ReplicaState
 
 
 @dataclass
@@ -142,3 +145,11 @@ def test_single_follower_suggests_picking_one():
 def test_client_id_is_a_name_only_if_a_selector_would_read_it_as_one() -> None:
     assert is_name("shop-1.eu")
     assert not any(map(is_name, ("brokers", "$shop", "shop(1)", "my shop", "shop,billing", "")))
+
+
+def test_running_cluster_takes_the_elr_from_the_newest_metadata() -> None:
+    def reply(offset: int, *elr: int) -> DescribeReply:
+        return DescribeReply(metadata_offset=offset, known=[ReplicaState(topic="orders", replicas=[1, 2, 3], elr=elr)])
+
+    observation = Observation(numbered_cluster(3, 1), {"b1": reply(7, 2), "c1": reply(8, 3)})
+    assert resolve(parse_selector("elr(orders-0)"), observation, rng=Random(1)) == ("b3",)

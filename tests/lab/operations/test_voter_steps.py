@@ -150,3 +150,10 @@ def test_view_has_the_term_of_each_entry_on_a_new_disk():
         state.apply(traced)
     new, old = (state.node(name).voter.log.runs() for name in ("c4", "c2"))
     assert new == old and [term for _, _, term in old] == [0, 1, 2]
+
+
+@pytest.mark.thorough
+def test_addition_succeeds_if_another_request_adds_the_same_disk_first():
+    steps = [{"at": "0s", "add-controller": "c2"}] * 2
+    result = result_of({"controllers": 2, "voters": ["c1"]}, steps, "c2 in voters")
+    assert result.verdict == "as-expected", terminal_text(result)

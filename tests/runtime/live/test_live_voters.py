@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
+from typing import Any
 
 import grpc.aio
 import pytest
@@ -64,3 +66,34 @@ def test_message_sent_before_voter_listens_is_delivered(tmp_path: Path) -> None:
         return sorted(set(received))
 
     assert asyncio.run(main()) == terms
+
+
+@pytest.mark.thorough
+def test_messages_follow_a_voter_that_moves_while_its_old_address_still_listens(tmp_path: Path) -> None:
+    async def main() -> None:
+        runtime = LiveRuntime("c1", tmp_path, names={NodeId(2): "c2"})
+        old, new = (Voter(NodeId(2), "127.0.0.1", reserved_port()) for _ in range(2))
+        received: asyncio.Queue[Voter] = asyncio.Queue()
+
+        async def serve(voter: Voter) -> Any:
+            service = RaftService(lambda _message: received.put_nowait(voter), lambda _voter: None)
+            return await runtime.serve_rpc(voter.host, voter.rpc_port, partial(add_RaftServicer_to_server, service))
+
+        async def recipient(term: int) -> Voter:
+            peer.send(Message(NodeId(1), NodeId(2), term, RequestVoteReply(pre_vote=True, granted=True)))
+            return await asyncio.wait_for(received.get(), SOON_S)
+
+        servers = [await serve(old), await serve(new)]
+        peer = RaftPeer(runtime, NodeId(1), old, cluster_id="c", stale_after_ms=STALE_AFTER_MS, request_timeout_ms=2000)
+        running = asyncio.create_task(peer.run())
+        try:
+            assert await recipient(1) == old
+            peer.move(new)
+            assert await recipient(2) == new
+        finally:
+            running.cancel()
+            await asyncio.wait([running])
+            for server in servers:
+                await server.stop(None)
+
+    asyncio.run(main())

@@ -320,6 +320,8 @@ def test_serve_forever_ends_together_with_its_server(way: str) -> None:
         serving = asyncio.create_task(server.serve_forever())
         await asyncio.sleep(1)
         assert server.is_serving()
+        assert server.get_loop() is asyncio.get_running_loop()
+        assert not server.sockets
         if way == "close the server":
             server.close()
         else:

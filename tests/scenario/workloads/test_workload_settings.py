@@ -263,6 +263,22 @@ expect:
     assert not [command for command in children if "librdkafka_process" in " ".join(command)]
 
 
+@pytest.mark.live
+@pytest.mark.extended
+def test_librdkafka_consumer_without_a_group_waits_for_a_topic_that_a_step_creates() -> None:
+    text = """
+clients:
+  p1: {produce: late, rate: 10/s}
+  r1: {consume: late, library: librdkafka}
+steps: [{id: create, at: 1s, create-topic: {topic: late, partitions: 2}}]
+"""
+    document = read_document(CLUSTER + text)
+    document["cluster"]["config"]["auto.create.topics.enable"] = False
+    run = run_in("local", make_plan(document), 1, "")
+    assert run.result.verdict == "as-expected", run.result
+    assert {event.partition for event in events(run, RecordConsumed, "r1")} == {0, 1}
+
+
 @pytest.mark.thorough
 @pytest.mark.parametrize("keys", ["group: g, config: {auto.offset.reset: earliest}", "share-group: g"])
 def test_member_that_is_still_working_on_its_first_batch_at_the_end_has_recovered(keys: str) -> None:

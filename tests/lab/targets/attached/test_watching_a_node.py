@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import os
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import replace
@@ -20,7 +21,8 @@ from grpc_reflection.v1alpha.reflection_pb2 import ServerReflectionRequest
 from grpc_reflection.v1alpha.reflection_pb2_grpc import ServerReflectionStub
 from tests.doubles.waiting import until
 
-from fencepost.base.ids import NodeId
+from fencepost.base.ids import NodeId, TopicPartition
+from fencepost.base.key_hash import key_hash
 from fencepost.base.limits import NODE_LOG_LINES_KEPT, TRACE_FEED_BYTES_MAX
 from fencepost.base.security.rpc_login import NO_LOGIN, RpcLogin
 from fencepost.base.security.tls import NODES_NAME
@@ -258,6 +260,8 @@ async def test_second_watcher_leaves_faults_alone_until_their_owner_is_gone(tmp_
             await faults.take_over()
             with pytest.raises(LabError, match="faults of another watcher"):
                 await faults.break_(ISOLATE)
+            assert (await second.other_watcher()).startswith(f"process {os.getpid()} on ")
+            assert not await first.other_watcher()
             await faults.close()
             assert not faults.active and node.runtime.links.active
         await until(lambda: not node.tracer.enabled)
@@ -431,3 +435,14 @@ async def test_reflection_describes_every_service_that_it_lists(tmp_path):
         for name in names:
             await call.write(ServerReflectionRequest(file_containing_symbol=name))
             assert (await call.read()).HasField("file_descriptor_response")
+
+
+@in_event_loop
+async def test_watcher_has_its_own_transactional_ids_and_cannot_read_disks(tmp_path):
+    async with StubNode(tmp_path) as node, watcher(node) as (first, _), watcher(node) as (second, _):
+        ids = ["job", first.transactional_id("job"), second.transactional_id("job")]
+        assert len(set(ids)) == 3
+        assert first.transactional_id("job") == ids[1], "a restarted producer must fence its predecessor"
+        assert len({key_hash(name) % 50 for name in ids}) == 1, "all have the same coordinator"
+        with pytest.raises(LabError, match="disk of n0 cannot be read"):
+            await first.read_replica("n0", TopicPartition("orders", 0))
