@@ -21,7 +21,8 @@ ACTIONS = (
     "forceTerminateTransaction",
 )
 """The last is Kafka's name for force-terminate."""
-_ACTIONS_ON_ONE_ID = ("describe", "force-terminate", "forceTerminateTransaction")
+_TERMINATING_ACTIONS = ("force-terminate", "forceTerminateTransaction")
+_ACTIONS_ON_ONE_ID = ("describe", *_TERMINATING_ACTIONS)
 
 ActionArgument = Annotated[str, typer.Argument(help=", ".join(ACTIONS), metavar="ACTION")]
 TransactionalIdOption = Annotated[
@@ -93,7 +94,7 @@ def transactions(
             show_lines(table(LIST_COLUMNS, calls.listings(duration_filter, transactional_id_pattern)))
         elif action == "describe" and transactional_id is not None:
             show_lines(table(DESCRIBE_COLUMNS, [calls.describe(transactional_id)]))
-        elif action in _ACTIONS_ON_ONE_ID and transactional_id is not None:
+        elif action in _TERMINATING_ACTIONS and transactional_id is not None:
             calls.force_terminate(transactional_id)
         elif action == "find-hanging":
             partitions = calls.partitions_to_search(broker_id, topic, partition)
