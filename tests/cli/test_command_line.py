@@ -169,7 +169,7 @@ def test_first_brokers_are_voters_in_combined_mode() -> None:
     ("arguments", "exit_code", "expected_text"),
     [
         (["ps"], 4, "No cluster called default is running.\nStart one: fencepost up."),
-        (["down", "--name", "x"], 4, "No cluster called x is running."),
+        (["down", "--name", "x"], 4, "No cluster called x is running.\nStart one: fencepost up --name x\n"),
         (["ps", "--name", "../x"], 2, "is not a valid cluster name"),
         (["up", "--topic", "orders:a"], 2, "name:partitions:replication-factor"),
         (["up", "-n", "1", "--topic", "orders:1:3"], 2, "needs 3 replicas, but there is 1 broker."),

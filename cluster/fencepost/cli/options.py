@@ -26,11 +26,6 @@ DEFAULT = DEFAULT_NAME
 _IN_FILE = re.compile(r"\$\{file:(?P<path>[^:]+):(?P<name>[^}]+)\}")
 
 
-def name_flag(name: str) -> str:
-    """Return what a suggested command needs in order to select a cluster, with a leading space."""
-    return "" if name == DEFAULT else f" --name {name}"
-
-
 def check_profile(text: str) -> None:
     """Raise LabError (usage) for an unknown timeout profile."""
     if text not in ("kafka", "steady", "fast"):

@@ -47,6 +47,11 @@ def cluster_home(name: str) -> Path:
     return directory
 
 
+def name_flag(name: str) -> str:
+    """Return what a suggested command needs in order to select a cluster, with a leading space."""
+    return "" if name == DEFAULT_NAME else f" --name {name}"
+
+
 def make_cluster_home(name: str) -> None:
     """Create the directory of one cluster. Raises LabError on failure."""
     directory = cluster_home(name)

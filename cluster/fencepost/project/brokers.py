@@ -8,14 +8,13 @@ from dataclasses import dataclass, field
 from fencepost.base.config.configs import DEFINITIONS, Configs, canonical_value
 from fencepost.base.config.types import UpdateMode
 from fencepost.lab.errors import USAGE, LabError
+from fencepost.lab.home import name_flag
 from fencepost.lab.spec import ClusterSpec
 from fencepost.project.topics import config_change_text
 from fencepost.server.controller.config_changes import MIN_ISR
 
-_NEW_CLUSTER = "or start a new cluster: choose another --name, or delete this one with `fencepost down --purge`."
 
-
-def brokers_to_add(running: ClusterSpec, wanted: ClusterSpec, states: Mapping[str, str]) -> list[str]:
+def brokers_to_add(running: ClusterSpec, wanted: ClusterSpec, states: Mapping[str, str], cluster: str) -> list[str]:
     """Return the brokers that must join. `states` has `member`, `removed` or `waiting` for each existing one.
 
     A removed broker stays removed. Raises LabError (usage) for a difference that adding brokers cannot resolve.
@@ -24,10 +23,12 @@ def brokers_to_add(running: ClusterSpec, wanted: ClusterSpec, states: Mapping[st
         cause = (
             f"The controllers cannot change from {', '.join(running.controllers)} to {', '.join(wanted.controllers)}."
         )
-        raise LabError(cause, f"State the cluster's controllers, {_NEW_CLUSTER}", USAGE)
+        new = f"choose another --name, or delete this one with `fencepost down --purge{name_flag(cluster)}`"
+        raise LabError(cause, f"State the cluster's controllers, or start a new cluster: {new}.", USAGE)
     names = [broker.name for broker in wanted.brokers]
     if surplus := ",".join(name for name, state in states.items() if state == "member" and name not in names):
-        remedy = f"State them too, or drain and remove them first: fencepost break remove-broker {surplus} --drain"
+        command = f"fencepost break remove-broker {surplus} --drain{name_flag(cluster)}"
+        remedy = f"State them too, or drain and remove them first: {command}"
         raise LabError(f"The cluster has brokers that are not stated, and `up` removes none: {surplus}.", remedy, USAGE)
     joining = [broker.name for broker in wanted.brokers if not broker.joins_later]
     grown = running

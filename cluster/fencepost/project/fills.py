@@ -121,7 +121,7 @@ def _written(
             f"The fill of {files.name} was interrupted, and its records or schemas were edited since. "
             f"The topic has {count(len(stored), 'record')} that the file would not write now."
         )
-        raise LabError(cause, f"Undo the edit, or start the topic over: fencepost topic delete {files.name}", USAGE)
+        raise LabError(cause, "Undo the edit, or start the topic over with `topic delete`.", USAGE)
     return written
 
 
@@ -136,7 +136,7 @@ def _stored(topic: str, logs: Sequence[StoredReplica | None]) -> Iterator[_Finge
                 f"The fill of {topic} was interrupted, and {topic}-{index} has been "
                 f"{'truncated' if was_truncated else 'compacted'} since, so it is unknown which records were written."
             )
-            raise LabError(cause, f"Start the topic over: fencepost topic delete {topic}", USAGE)
+            raise LabError(cause, "Start the topic over with `topic delete`.", USAGE)
         for batch in log:
             for record in batch.records:
                 yield _Fingerprint(hash((record.key, record.value, record.headers)), record.timestamp, index)

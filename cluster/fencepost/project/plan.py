@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from fencepost.lab.errors import USAGE, LabError
-from fencepost.lab.home import SCHEMAS_FILE
+from fencepost.lab.home import SCHEMAS_FILE, name_flag
 from fencepost.lab.spec import TopicSpec
 from fencepost.project.brokers import ConfigPlan, brokers_to_add, node_differences, plan_configs
 from fencepost.project.reset import ResetPlan, plan_reset, require_no_members
@@ -45,9 +45,10 @@ def plan_changes(state: ClusterState, desired: DesiredState) -> Plan:
     plan, problems = Plan(), _Problems()
     with problems.collected():
         if desired.states_nodes:
-            plan.brokers = brokers_to_add(state.spec, desired.spec, state.broker_states)
+            plan.brokers = brokers_to_add(state.spec, desired.spec, state.broker_states, state.name)
         if not state.can_grow and any(name not in state.broker_states for name in plan.brokers):
-            remedy = "Start a new one: choose another --name, or delete this one with `fencepost down --purge`."
+            command = f"fencepost down --purge{name_flag(state.name)}"
+            remedy = f"Start a new one: choose another --name, or delete this one with `{command}`."
             raise LabError("A cluster of containers cannot grow.", remedy, USAGE)
     problems.raise_any()  # the topics' problems would only follow from that
     if desired.resets:
@@ -84,7 +85,8 @@ def _plan_brokers(
         plan.configs.removals = {name: configs for name, configs in own.items() if configs}
     of_nodes = node_differences(state.spec, desired.spec) if desired.is_from_file else []
     if restart := ", ".join([*desired.needs_restart, *of_nodes, *plan.configs.needs_restart]):
-        remedy = "Stop the cluster with `fencepost down`, which keeps its data, and repeat this command."
+        command = f"fencepost down{name_flag(state.name)}"
+        remedy = f"Stop the cluster with `{command}`, which keeps its data, and repeat this command."
         problems.errors.append(LabError(f"These changes need a restart: {restart}.", remedy, USAGE))
     with problems.collected():
         for name, configs in plan.configs.removals.items():

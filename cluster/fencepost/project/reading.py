@@ -45,10 +45,11 @@ async def running_state(supervisor: Supervisor, desired: DesiredState, applied: 
     for partition in _unfilled_partitions(image, desired, applied):
         leader = observation.leader(partition)  # its disk also has the records that are not committed yet
         logs.setdefault(partition.topic, []).append(await target.read_replica(leader, partition) if leader else None)
-    return ClusterState(target.spec, applied, image, data, states, responsive, target.kind == "local", logs, usage)
+    can_grow = target.kind == "local"
+    return ClusterState(target.spec, applied, image, data, states, responsive, can_grow, logs, usage, supervisor.name)
 
 
-def stopped_state(spec: ClusterSpec, desired: DesiredState, applied: Applied, data: Path) -> ClusterState:
+def stopped_state(cluster: str, spec: ClusterSpec, desired: DesiredState, applied: Applied, data: Path) -> ClusterState:
     """Return the state that a new or stopped cluster has after a start with `spec`. Raises LabError."""
     image = _with_leaders(_stored_metadata([data / name for name in spec.controllers]))
     states = {}
@@ -59,7 +60,7 @@ def stopped_state(spec: ClusterSpec, desired: DesiredState, applied: Applied, da
     logs: dict[str, list[StoredReplica | None]] = {}
     for partition in _unfilled_partitions(image, desired, applied):
         logs.setdefault(partition.topic, []).append(_longest_log([data / name for name in members], partition))
-    return ClusterState(spec, applied, image, data, states, members, unfilled_logs=logs)
+    return ClusterState(spec, applied, image, data, states, members, unfilled_logs=logs, name=cluster)
 
 
 def _unfilled_partitions(image: MetadataImage, desired: DesiredState, applied: Applied) -> Iterator[TopicPartition]:

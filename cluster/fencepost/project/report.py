@@ -7,6 +7,7 @@ from typing import Any
 
 from fencepost.analysis.cluster.wording import count
 from fencepost.base.ids import is_internal_topic
+from fencepost.lab.home import name_flag
 from fencepost.project.brokers import broker_config_text
 from fencepost.project.plan import Plan
 from fencepost.project.progress import BROKERS, Change, Step
@@ -85,11 +86,12 @@ def _notes(state: ClusterState, desired: DesiredState, plan: Plan) -> Iterator[s
     for name in plan.unwritten:
         yield (
             f"{name} was created with other records, and `up` writes them only once. "
-            f"To start it over: fencepost topic delete {name}"
+            f"To start it over: fencepost topic delete {name}{name_flag(state.name)}"
         )
     for broker in desired.spec.brokers:
         has_own_version = broker.version not in ("", desired.spec.version)
         if state.broker_states.get(broker.name) == "removed" and not broker.joins_later:
-            yield f"{broker.name} was removed, and stays so. To undo that: fencepost break add-broker {broker.name}"
+            command = f"fencepost break add-broker {broker.name}{name_flag(state.name)}"
+            yield f"{broker.name} was removed, and stays so. To undo that: {command}"
         elif broker.name in {*plan.brokers} - {*state.broker_states} and (broker.disk_bytes or has_own_version):
             yield f"{broker.name} needs a restart of the cluster to get its own capacity and version."

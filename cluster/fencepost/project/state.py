@@ -7,6 +7,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from fencepost.lab.home import DEFAULT_NAME
+
 if TYPE_CHECKING:
     from fencepost.lab.spec import ClusterSpec
     from fencepost.lab.targets.stored_replica import StoredReplica
@@ -79,3 +81,4 @@ class ClusterState:
     """The log of each partition of the topics whose fill was interrupted, or None if it has no leader."""
     usage: Usage = field(default_factory=Usage)
     """It is read only for a reset."""
+    name: str = DEFAULT_NAME

@@ -96,8 +96,7 @@ class TopicPlanner:
             cause = (
                 f"{topic.name} has {count(existing, 'partition')}, and Kafka cannot reduce them to {topic.partitions}."
             )
-            remedy = f"State {existing} or more, or delete it with its records: fencepost topic delete {topic.name}"
-            raise LabError(cause, remedy, USAGE)
+            raise LabError(cause, f"State {existing} or more, or delete it and its records with `topic delete`.", USAGE)
         if topic.partitions > existing:
             self._require_brokers(topic, [name for replicas in topic.placement[existing:] for name in replicas])
         if not existing:

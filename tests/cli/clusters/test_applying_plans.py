@@ -44,6 +44,7 @@ def plan(tmp_path):
         removed=(),
         name="orders",
         usage=None,
+        cluster_name="default",
         **given,
     ):
         running, topic_id = chosen(before or {}), UUID(int=1)
@@ -54,6 +55,7 @@ def plan(tmp_path):
         members = tuple(name for name in states if name not in removed)
         spec = replace(running.spec, topics=())
         state = ClusterState(spec, running.settings.applied, image, tmp_path, states, members, usage=usage or Usage())
+        state = replace(state, name=cluster_name)
         return plan_changes(state, desired_state(chosen(after, running.settings, **given), spec, running.settings))
 
     return run
@@ -109,6 +111,19 @@ def test_fewer_brokers_are_rejected_until_they_are_removed(plan):
     with pytest.raises(LabError, match="remove-broker b4 --drain"):
         plan({}, {"brokers": 4})
     assert plan({}, {"brokers": 4}, removed=["b4"]).brokers == []
+
+
+@pytest.mark.parametrize(
+    ("after", "command"),
+    [
+        ({"brokers": 2}, "fencepost break remove-broker b3 --drain --name shop"),
+        ({"controllers": 5}, "`fencepost down --purge --name shop`"),
+        ({"config": {"num.network.threads": 2, "auto.create.topics.enable": False}}, "`fencepost down --name shop`"),
+    ],
+)
+def test_suggested_command_names_the_cluster(plan, after, command):
+    with pytest.raises(LabError, match=command):
+        plan(after, cluster_name="shop")
 
 
 def test_broker_config_changes_dynamically_and_returns_to_its_default(plan):

@@ -8,8 +8,8 @@ from typing import Any
 
 import typer
 
-from fencepost.cli.options import name_flag
 from fencepost.cli.show import say, say_releases
+from fencepost.lab.home import name_flag
 from fencepost.lab.security.credentials import java_properties_text, properties_text
 
 _KINDS = {"java": "Java clients", "librdkafka": "librdkafka and kcat", "python": "kafka-python and aiokafka"}

@@ -18,8 +18,8 @@ from fencepost.cli.clusters.up_spec import (
     require_started_from_file,
     starting_spec,
 )
-from fencepost.cli.options import name_flag
 from fencepost.lab.errors import USAGE, LabError
+from fencepost.lab.home import name_flag
 from fencepost.lab.spec import ClusterSpec
 from fencepost.lab.targets.local.data_directory import stored_topology
 from fencepost.project.applier import Applier
@@ -82,7 +82,7 @@ def preview_start(name: str, chosen: ChosenCluster, topology: ClusterSpec | None
     if desired.resets:
         cause = f"Cluster {name} is stopped, so the groups and records that --reset would delete cannot be listed."
         raise LabError(cause, "Start it without --dry-run and --reset, and then repeat this command.", USAGE)
-    state = stopped_state(spec, desired, chosen.settings.applied, data)
+    state = stopped_state(name, spec, desired, chosen.settings.applied, data)
     return report(state, desired, plan_changes(state, desired))
 
 

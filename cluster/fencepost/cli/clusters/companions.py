@@ -11,9 +11,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from fencepost.cli.clusters.sample_service import SampleService
-from fencepost.cli.options import name_flag
 from fencepost.cli.show import say
 from fencepost.lab.errors import LabError
+from fencepost.lab.home import name_flag
 from fencepost.lab.output_files import require_replaceable
 from fencepost.runtime.live.processes.health_port import HEALTHY, serving_health, write_ready_file
 

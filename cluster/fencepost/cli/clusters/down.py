@@ -7,10 +7,10 @@ from typing import Annotated
 
 import typer
 
-from fencepost.cli.options import DEFAULT, JsonOption, NameOption, name_flag
+from fencepost.cli.options import DEFAULT, JsonOption, NameOption
 from fencepost.cli.show import say, show_json
 from fencepost.lab.errors import LabError
-from fencepost.lab.home import cluster_home, last_data_directory, last_end_warnings, remove_cluster_home
+from fencepost.lab.home import cluster_home, last_data_directory, last_end_warnings, name_flag, remove_cluster_home
 from fencepost.lab.supervisor.client import is_running, send_command
 from fencepost.lab.supervisor.lifetime import await_process_end
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from fencepost.analysis.cluster.wording import count, listed
 from fencepost.base.ids import is_internal_partition
-from fencepost.cli.options import name_flag
+from fencepost.lab.home import name_flag
 from fencepost.lab.security.credentials import ADMIN, CLIENT
 
 if TYPE_CHECKING:

@@ -6,9 +6,9 @@ import shlex
 
 import typer
 
-from fencepost.cli.options import DEFAULT, JsonOption, NameOption, name_flag
+from fencepost.cli.options import DEFAULT, JsonOption, NameOption
 from fencepost.cli.show import say, say_releases, show_json, show_table
-from fencepost.lab.home import kept_clusters, last_end, last_start
+from fencepost.lab.home import kept_clusters, last_end, last_start, name_flag
 from fencepost.lab.supervisor.client import is_running, send_command
 
 

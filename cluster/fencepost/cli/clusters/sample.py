@@ -7,9 +7,10 @@ from typing import Annotated, Any
 import typer
 
 from fencepost.cli.command_list import FullHelpGroup
-from fencepost.cli.options import DEFAULT, JsonOption, NameOption, name_flag
+from fencepost.cli.options import DEFAULT, JsonOption, NameOption
 from fencepost.cli.show import say, show_json, show_table
 from fencepost.lab.errors import USAGE, LabError
+from fencepost.lab.home import name_flag
 from fencepost.lab.supervisor import samples
 
 AcksOption = Annotated[str | None, typer.Option(metavar="all|1|0", help="The producer's acks. At first: all.")]

@@ -7,8 +7,8 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 from fencepost.base.ids import is_internal_topic
-from fencepost.cli.options import name_flag
 from fencepost.lab.errors import USAGE, LabError
+from fencepost.lab.home import name_flag
 from fencepost.lab.supervisor.samples import sample_topic
 
 if TYPE_CHECKING:

@@ -12,9 +12,10 @@ from fencepost.analysis.cluster.wording import count
 from fencepost.cli.clusters.stated_topic import parse_topic
 from fencepost.cli.command_list import FullHelpGroup
 from fencepost.cli.min_isr_note import note_capped_min_isr
-from fencepost.cli.options import DEFAULT, JsonOption, NameOption, name_flag, properties
+from fencepost.cli.options import DEFAULT, JsonOption, NameOption, properties
 from fencepost.cli.show import say, show_json, show_table
 from fencepost.lab import USAGE, LabError, TopicSpec
+from fencepost.lab.home import name_flag
 from fencepost.lab.supervisor.client import send_command
 from fencepost.lab.topic_names import topic_remedy
 

@@ -29,11 +29,11 @@ from fencepost.cli.clusters.up_spec import cluster_of, starting_spec
 from fencepost.cli.command_list import with_option_sections
 from fencepost.cli.ignored_configs import warn_of_ignored
 from fencepost.cli.min_isr_note import note_capped_min_isr
-from fencepost.cli.options import DEFAULT, HttpOption, JsonOption, NameOption, name_flag, read_listeners
+from fencepost.cli.options import DEFAULT, HttpOption, JsonOption, NameOption, read_listeners
 from fencepost.cli.show import say, show_json
 from fencepost.lab import USAGE, LabError
 from fencepost.lab.faults.parsing import duration_us
-from fencepost.lab.home import SCHEMAS_FILE, SUPERVISOR_LOG, cluster_home, own_data_directory
+from fencepost.lab.home import SCHEMAS_FILE, SUPERVISOR_LOG, cluster_home, name_flag, own_data_directory
 from fencepost.lab.quantities import parse_size_bytes
 from fencepost.lab.supervisor import samples
 from fencepost.lab.supervisor.client import is_running

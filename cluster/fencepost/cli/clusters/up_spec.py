@@ -32,9 +32,10 @@ from fencepost.cli.clusters.settings import (
     stored_options,
 )
 from fencepost.cli.clusters.stated_topic import StatedTopic, parse_topic
-from fencepost.cli.options import DEFAULT, check_profile, name_flag, node_configs, version_config
+from fencepost.cli.options import DEFAULT, check_profile, node_configs, version_config
 from fencepost.cli.show import say
 from fencepost.lab import USAGE, ClusterSpec, LabError, TopicSpec, numbered_cluster
+from fencepost.lab.home import name_flag
 from fencepost.lab.security.credentials import security_protocol
 from fencepost.lab.supervisor.client import is_running, send_command
 from fencepost.lab.targets.local.data_directory import holds_data, stored_topology

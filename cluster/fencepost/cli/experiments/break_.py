@@ -16,10 +16,11 @@ from fencepost.cli.command_list import FullHelpGroup
 from fencepost.cli.experiments.break_examples import example_command, flag_of, is_list, needed_flags
 from fencepost.cli.fault_text import targets_text
 from fencepost.cli.min_isr_note import MIN_ISR, note_capped_min_isr
-from fencepost.cli.options import DEFAULT, JsonOption, NameOption, name_flag
+from fencepost.cli.options import DEFAULT, JsonOption, NameOption
 from fencepost.cli.show import say, show_json
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.faults.parsing import fault_request
+from fencepost.lab.home import name_flag
 from fencepost.lab.supervisor.client import send_command
 
 if TYPE_CHECKING:

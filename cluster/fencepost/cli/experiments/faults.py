@@ -11,8 +11,9 @@ from fencepost.analysis.cluster.fault_hits import describe_miss
 from fencepost.base.fault_catalogue import BY_VERB, CATALOGUE, FaultKind
 from fencepost.base.json_objects import JsonFields
 from fencepost.base.trace.faults import FaultHits
-from fencepost.cli.options import DEFAULT, JsonOption, NameOption, name_flag
+from fencepost.cli.options import DEFAULT, JsonOption, NameOption
 from fencepost.cli.show import say, show_json, show_table
+from fencepost.lab.home import name_flag
 from fencepost.lab.supervisor.client import send_command
 
 _KIND_FIELDS = JsonFields(

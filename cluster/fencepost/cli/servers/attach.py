@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING, Annotated, Any, cast
 import typer
 
 from fencepost.cli.clusters import prestart
-from fencepost.cli.options import DEFAULT, HttpOption, name_flag
+from fencepost.cli.options import DEFAULT, HttpOption
 from fencepost.cli.show import say
 from fencepost.lab.errors import USAGE, LabError
-from fencepost.lab.home import SUPERVISOR_LOG, cluster_home, last_data_directory, own_data_directory
+from fencepost.lab.home import SUPERVISOR_LOG, cluster_home, last_data_directory, name_flag, own_data_directory
 from fencepost.lab.supervisor.client import is_running
 
 if TYPE_CHECKING:

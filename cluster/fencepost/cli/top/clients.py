@@ -9,10 +9,10 @@ from typing import Any, NamedTuple
 from fencepost.analysis.cluster.wording import count
 from fencepost.base.plain_text import shown
 from fencepost.base.units import US_PER_SECOND
-from fencepost.cli.options import name_flag
 from fencepost.cli.top.lines import Line, Span, name_spans, shortened
 from fencepost.cli.top.replica_logs import topic_of
 from fencepost.cli.top.watch import ClusterWatch
+from fencepost.lab.home import name_flag
 
 _NO_ID = "(no client.id)"
 _NAME_WIDTH_MAX = 20

@@ -7,13 +7,13 @@ import shlex
 from collections.abc import Callable
 from functools import partial
 
-from fencepost.cli.options import name_flag
 from fencepost.cli.top.lines import Line, Span
 from fencepost.cli.top.replica_logs import partitions_in_order, topic_of
 from fencepost.cli.top.screen import Choices, selectable, worst_first
 from fencepost.cli.top.watch import ClusterWatch
 from fencepost.lab.errors import LabError
 from fencepost.lab.faults.parsing import fault_request
+from fencepost.lab.home import name_flag
 from fencepost.lab.selectors import is_name
 from fencepost.lab.supervisor import samples
 from fencepost.lab.supervisor.client import send_command

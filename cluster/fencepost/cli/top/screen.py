@@ -11,7 +11,6 @@ from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.views.headline.partition_text import with_subject
 from fencepost.analysis.views.headline.status import Condition
 from fencepost.analysis.views.headline.topic_text import internal_problem
-from fencepost.cli.options import name_flag
 from fencepost.cli.top.clients import client_lines, client_names
 from fencepost.cli.top.lines import Line, Section, Span, Tone, allot, name_spans
 from fencepost.cli.top.replica_logs import (
@@ -23,6 +22,7 @@ from fencepost.cli.top.replica_logs import (
     topic_of,
 )
 from fencepost.cli.top.watch import ClusterWatch
+from fencepost.lab.home import name_flag
 
 _HEALTH = {
     "offline": "offline",

@@ -33,7 +33,7 @@ _CRASHED = "crashed"
 _REMOVED = "remove-broker"
 
 _UP = ("running", "paused")
-_NOT_RUNNING = (_UP, "is not running", "Start it first: fencepost break start {}.")
+_NOT_RUNNING = (_UP, "is not running", "Start it first, with the verb `start`.")
 _ALREADY_RUNNING = ("is running", "Only a node that is down can be started.")
 _ALSO_WHILE_DOWN = ("wipe", "damage", "readdress", "remove-broker")
 PRECONDITIONS = {
@@ -139,7 +139,7 @@ class ProcessControl:
             if self._state(name) == _ABSENT:
                 raise LabError(f"{name} has not been added to the cluster.", "Use add-broker.")
             problem = problem if self._state(name) in _UP or "pause" not in verb else "is not running"
-            raise LabError(f"{name} {problem}.", remedy.format(name))
+            raise LabError(f"{name} {problem}.", remedy)
 
     async def apply(
         self,

@@ -11,7 +11,7 @@ from typing import Any
 
 from fencepost.base.release import __version__
 from fencepost.lab.errors import LabError, UnknownOutcome
-from fencepost.lab.home import SOCKET_FILE, cluster_home, cluster_names, last_end, last_start
+from fencepost.lab.home import SOCKET_FILE, cluster_home, cluster_names, last_end, last_start, name_flag
 from fencepost.lab.platform_support import is_posix, require_posix
 from fencepost.lab.supervisor.installation import restart_needed
 
@@ -31,10 +31,10 @@ def send_command(name: str, command: str, **arguments: Any) -> Any:
     with _explained_errors(name), _connect(name, request) as connection, connection.makefile("rb") as reader:
         line = reader.readline()
     if not line:
-        raise LabError(f"The supervisor of {name} exited before it responded.", "See `fencepost ps`.")
+        raise LabError(f"The supervisor of {name} exited before it responded.", f"See `fencepost ps{name_flag(name)}`.")
     response = json.loads(line)
     if needs_same_release and response.get("release") != __version__:
-        raise restart_needed(name, last_start(name)[0] or "fencepost up")
+        raise restart_needed(name, last_start(name)[0] or f"fencepost up{name_flag(name)}")
     if error := response.get("error"):
         kind = UnknownOutcome if response.get("is_outcome_unknown") else LabError
         raise kind(error["cause"], error["remedy"], error["exit_code"])
@@ -65,7 +65,8 @@ def _explained_errors(name: str) -> Iterator[None]:
         yield
     except (FileNotFoundError, ConnectionRefusedError) as error:
         others = [other for other in cluster_names() if other != name and is_running(other)]
-        remedy = f"Running: {', '.join(others)}; choose with --name." if others else "Start one: fencepost up."
+        start = f"Start one: fencepost up{name_flag(name) or '.'}"  # a copied full stop would change the name
+        remedy = f"Running: {', '.join(others)}; choose with --name." if others else start
         raise LabError(f"No cluster called {name} is running. {last_end(name)}".rstrip(), remedy) from error
     except OSError as error:
         cause = f"The supervisor of {name} is unreachable: {error.strerror or error}."

@@ -30,6 +30,7 @@ from fencepost.lab.home import (
     forget_empty_home,
     last_start,
     make_cluster_home,
+    name_flag,
     note_data_directory,
     note_end,
     note_start,
@@ -187,7 +188,8 @@ class Supervisor:
             self.ready.set()
             await asyncio.wait((stopping, lost), timeout=self._lifetime.for_s, return_when=asyncio.FIRST_COMPLETED)
             if lost.done():
-                raise LabError("The nodes' parent process died, and all nodes with it.", "Start again: fencepost up.")
+                remedy = f"Start again: fencepost up{name_flag(self.name) or '.'}"
+                raise LabError("The nodes' parent process died, and all nodes with it.", remedy)
             self._stop("its time limit expired (--for)")
             await self.companions.aclose()
             if not self.target.is_ours:
@@ -272,7 +274,9 @@ class Supervisor:
     async def execute(self, name: str, /, **arguments: Any) -> Any:
         """Run one of `commands`, for the control socket or the HTTP API. Raises LabError."""
         if name not in self.commands:
-            remedy = "It may have started without --trace: restart it with `fencepost up --trace`."
+            remedy = (
+                f"It may have started without --trace: restart it with `fencepost up --trace{name_flag(self.name)}`."
+            )
             raise LabError(f"This cluster does not know the command {name}.", remedy, USAGE)
         try:
             return await self.commands[name](arguments)
@@ -285,7 +289,8 @@ class Supervisor:
                 raise
             # A node's files may be missing or read-only.
             cause = ": ".join(str(part) for part in (name, error.strerror or repr(error), error.filename) if part)
-            raise LabError(f"{cause}.", "`fencepost faults` lists the active faults.", COULD_NOT_START) from error
+            remedy = f"`fencepost faults{name_flag(self.name)}` lists the active faults."
+            raise LabError(f"{cause}.", remedy, COULD_NOT_START) from error
 
     async def _ps_now(self, request: dict[str, Any]) -> dict[str, Any]:
         observation = await self.target.observe()

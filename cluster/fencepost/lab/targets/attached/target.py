@@ -143,7 +143,7 @@ class AttachedTarget(LocalTarget, ABC):
         """Raise LabError if the nodes have faults of another watcher."""
         if await self._notes.left_by_others():
             cause = "The cluster still has the faults of a watcher that was killed."
-            raise LabError(cause, "`fencepost faults` lists them, and `fencepost heal all` heals them.")
+            raise LabError(cause, "The command `faults` lists them, and `heal all` heals them.")
 
     async def take_over_faults(self, adopt: Callable[[str], Awaitable[None]]) -> bool:
         """Pass a killed watcher's faults to `adopt`, which sets their rules again. Returns whether there were any."""

@@ -18,7 +18,7 @@ from filelock import FileLock, Timeout
 from fencepost.base.ids import IDENTITY_PATH
 from fencepost.base.security.listeners import PLAINTEXT
 from fencepost.lab.errors import LabError
-from fencepost.lab.home import SCHEMAS_FILE, SETTINGS_FILE, last_data_directory, remove_if_empty
+from fencepost.lab.home import SCHEMAS_FILE, SETTINGS_FILE, last_data_directory, name_flag, remove_if_empty
 from fencepost.lab.output_files import require_own
 from fencepost.lab.spec import BrokerSpec, ClusterSpec
 from fencepost.runtime.atomic_files import write_atomically
@@ -104,7 +104,8 @@ class DataDirectory:
         if stored != shape:
             remedy = f"Start it the same way, choose another --data-dir, or remove it: {_removal(self.path, owner)}."
             if len(stored["brokers"]) < len(spec.brokers):
-                remedy += f" Once it runs, it can grow: `fencepost break add-broker b{len(stored['brokers']) + 1}`."
+                command = f"fencepost break add-broker b{len(stored['brokers']) + 1}{name_flag(self._owner or 'NAME')}"
+                remedy += f" Once it runs, it can grow: `{command}`."
             raise LabError(f"{self.path} holds a cluster with a different topology: {_describe_shape(stored)}.", remedy)
         return cluster_id
 

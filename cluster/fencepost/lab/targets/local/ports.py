@@ -179,9 +179,7 @@ def check_port(host: str, port: int, name: str) -> None:
     reason, remedy = error.strerror or str(error), "Choose another --port, 0 for any."
     if error.errno == errno.EADDRINUSE:
         reason = "the address is in use"
-        remedy = (
-            "Stop the process that has it (`fencepost down`, if it is a cluster of yours), or choose --port, 0 for any."
-        )
+        remedy = "Stop the process that has it (with `down`, if it is a cluster of yours), or choose --port, 0 for any."
     elif error.errno == errno.EADDRNOTAVAIL or isinstance(error, socket.gaierror):
         remedy = "Name an address of this machine."
     raise LabError(f"{name} cannot listen on {host_and_port(host, port)}: {reason}.", remedy)

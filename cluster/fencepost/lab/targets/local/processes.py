@@ -59,7 +59,7 @@ class NodeProcesses:
     def require_running(self, name: str) -> None:
         """Raise LabError unless a node has a process."""
         if not self.is_running(name):
-            raise LabError(f"{name} is not running.", f"Start it first: fencepost break start {name}.")
+            raise LabError(f"{name} is not running.", "Start it first, with the verb `start`.")
 
     def log_remedy(self, name: str) -> str:
         """Return the remedy for an error that a node's log may explain."""

@@ -65,6 +65,9 @@ function optionFields(faults, target, redraw) {
   ];
 }
 
+/** Selects a live cluster in a command, with a leading space. @param {Session} session */
+const nameFlag = ({ player }) => (player.isLive && player.head.name !== "default" ? ` --name ${player.head.name}` : "");
+
 /** @param {FaultChoice} choice */
 function commandOf({ verb, target, options = {} }) {
   const flags = Object.entries(options).flatMap(([name, value]) =>
@@ -116,7 +119,7 @@ const faultItem = (session, choice) => ({
   text: choice.text,
   hint: choice.hint,
   style: choice.isRepair ? "" : "fault",
-  command: commandOf(choice),
+  command: commandOf(choice) + nameFlag(session),
   run: () => inject(session, choice),
 });
 
@@ -127,7 +130,7 @@ function healItems(session) {
   const heal = (id, text, hint) => ({
     text,
     hint,
-    command: `fencepost heal ${id}`,
+    command: `fencepost heal ${id}${nameFlag(session)}`,
     run: () => session.command("heal", { id }),
   });
   return [

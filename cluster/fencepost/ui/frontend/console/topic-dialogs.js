@@ -140,7 +140,7 @@ export function openSchemas(brokers, topic, { key, value, registry, running, pro
   };
   const absence = registry
     ? `The registry has no subject ${topic}-value or ${topic}-key. Records are decoded by their schema IDs anyway.`
-    : "This cluster has no schema registry. Start it with `fencepost up --schema-registry`, or choose one here.";
+    : "This cluster has no schema registry. Start it with the option --schema-registry, or choose one here.";
   openDialog(
     `Schemas of ${topic}`,
     h(

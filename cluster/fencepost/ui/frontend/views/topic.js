@@ -314,7 +314,7 @@ export const topicView = {
   title: "Topic",
   subject: "topic",
   subjects: (player, internal) => [...new Set(partitionNames(player.latest, internal).map(topicOf))],
-  empty: { text: "There are no topics yet.", detail: "Create one with: fencepost topic create orders" },
+  empty: { text: "There are no topics yet.", detail: "Create one with the command “topic create”." },
   render(d, scene) {
     const { player, session, get, focus } = scene;
     const producers = clientsOf(player).filter((client) => client.writes.includes(focus) && !client.external);
