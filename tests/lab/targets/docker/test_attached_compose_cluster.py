@@ -143,10 +143,11 @@ def test_attached_nodes_that_require_tls_accept_faults(shell: Shell, tmp_path: P
     assert not folder.exists(), "detaching should delete the copied keys"
 
 
-def test_security_folder_copy_omits_user_files(tmp_path: Path) -> None:
+def test_security_folder_copy_omits_user_files_and_the_keys_of_single_brokers(tmp_path: Path) -> None:
+    files = {"ca.pem": b"a key", "truststore.jks": b"\xfe\xed", "mine.pem": b"a key", "broker-b2.pem": b"a key"}
     packed = io.BytesIO()
     with tarfile.open(fileobj=packed, mode="w") as archive:
-        for name, content in (("ca.pem", b"a key"), ("truststore.jks", b"\xfe\xed\xfe\xed")):
+        for name, content in files.items():
             member = tarfile.TarInfo(f"security/{name}")
             member.size = len(content)
             archive.addfile(member, io.BytesIO(content))

@@ -23,6 +23,7 @@ from fencepost.lab.targets.attached.discovery import check_names
 from fencepost.lab.targets.docker.engine import engine_errors
 from fencepost.lab.targets.docker.launcher import NETWORK_PORT, RPC_PORT, endpoints_of
 from fencepost.lab.targets.docker.volume_files import storage_of
+from fencepost.lab.targets.local.data_directory import SECURITY_FILES
 from fencepost.runtime.live.processes.node_record import RECORD_VARIABLE, NodeRecord
 
 _PROJECT = "com.docker.compose.project"
@@ -238,10 +239,10 @@ def complete_access(container: Any, path: str) -> bytes | None:
 
 
 def unpack_access(packed: bytes, folder: Path) -> None:
-    """Extract Fencepost's own files from an archived security folder, which may also contain a user's."""
+    """Extract from an archived security folder only the files that are deleted on detaching. Clients need no others."""
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     with tarfile.open(fileobj=io.BytesIO(packed)) as archive:
         for member in archive:
             path = Path(member.name)
-            if path.suffix in (".pem", ".properties") and (file := archive.extractfile(member)) is not None:
+            if path.name in SECURITY_FILES and (file := archive.extractfile(member)) is not None:
                 write_privately(folder / path.name, file.read().decode())

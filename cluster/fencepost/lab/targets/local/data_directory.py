@@ -30,6 +30,8 @@ _LOCK = ".lock"
 _SECURITY = "security"
 _PROPERTIES = ("librdkafka", "users", "client", "admin")
 _PEM_FILES = ("ca", "ca-key", "admin", "client", "nodes", "broker", "expired")
+SECURITY_FILES = (*(f"{name}.properties" for name in _PROPERTIES), *(f"{name}.pem" for name in _PEM_FILES))
+"""The files of a security folder that are deleted with a cluster's data."""
 
 
 class DataDirectory:
@@ -221,8 +223,7 @@ def _security_files(path: Path) -> list[Path]:
     folder = path / _SECURITY
     if not _starts_with(folder / "librdkafka.properties", rb"security\.protocol="):
         return []
-    names = [*(f"{name}.properties" for name in _PROPERTIES), *(f"{name}.pem" for name in _PEM_FILES)]
-    return [folder / name for name in names if _is_regular(folder / name)]
+    return [folder / name for name in SECURITY_FILES if _is_regular(folder / name)]
 
 
 def _starts_with(file: Path, pattern: bytes) -> bool:
