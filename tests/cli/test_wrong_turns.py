@@ -211,11 +211,11 @@ def test_cache_prefix_gets_only_missing_and_stale_bytecode(tmp_path):
 
 @pytest.mark.thorough
 @pytest.mark.live
-def test_validate_loads_neither_broker_nor_controller(tmp_path):
+def test_validate_loads_nothing_that_runs_a_cluster(tmp_path):
     code = "import sys, fencepost.cli; assert not fencepost.cli._run(['validate', 'starter']); print(*sys.modules)"
     modules = python(code, tmp_path).stdout.split()
     assert "fencepost.lab.spec" in modules
-    assert not {"fencepost.server.broker", "fencepost.server.controller"} & {*modules}
+    assert not {"fencepost.server.broker", "fencepost.server.controller", "asyncio", "kio"} & {*modules}
 
 
 @pytest.mark.thorough

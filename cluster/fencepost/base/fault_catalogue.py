@@ -10,6 +10,8 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Literal
 
+from fencepost.base.units import US_PER_SECOND
+
 Takes = Literal["nodes", "link", "sides", "operation"]
 """What follows the verb: a selector of nodes, a link (`SOURCE -> TARGET`), the sides of a partition, or a mapping."""
 
@@ -17,6 +19,8 @@ ProcessEnd = Literal["no", "gracefully", "abruptly"]
 
 TARGETS = ("sim", "local", "docker", "kafka")
 """The kinds of clusters that support faults: the simulation, processes of this machine, containers, Apache Kafka."""
+
+GRACE_PERIOD_US = 30 * US_PER_SECOND  # Kubernetes' default between SIGTERM and SIGKILL
 
 OptionKind = Literal[
     "duration",

@@ -7,15 +7,11 @@ from collections.abc import Callable, Coroutine, Sequence
 from contextlib import suppress
 from typing import Any, Literal, Protocol
 
-from fencepost.base.fault_hits import ANY_CLIENT
+from fencepost.base.fault_catalogue import GRACE_PERIOD_US
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.targets.interface import ClientHandle, Target
 
-__all__ = ["ANY_CLIENT", "GRACE_PERIOD_US", "ClientControl", "ClientState", "CoroutineClient"]
-
 ClientState = Literal["running", "paused", "down"]
-
-GRACE_PERIOD_US = 30 * US_PER_SECOND  # Kubernetes' default between SIGTERM and SIGKILL
 
 
 class ClientControl(Protocol):

@@ -14,6 +14,7 @@ from pathlib import Path
 from fencepost.analysis.clients.ledger import Ledger
 from fencepost.analysis.report import CheckResult
 from fencepost.analysis.report.result import Outcome
+from fencepost.base.fault_hits import ANY_CLIENT
 from fencepost.base.own_clients import INPUT_WRITER, OPERATOR, OUTPUT_READER, SET_UP
 from fencepost.base.plain_text import shown
 from fencepost.base.release import __version__
@@ -21,7 +22,6 @@ from fencepost.base.trace.clients import ClientConnected, ClientIdentified, Reco
 from fencepost.base.trace.events import Traced
 from fencepost.lab import LAB, Target
 from fencepost.lab.errors import LabError
-from fencepost.lab.faults.clients import ANY_CLIENT
 from fencepost.lab.faults.injector import FaultInjector
 from fencepost.lab.output_files import writing
 from fencepost.lab.schemas.formats import REGISTRY_KINDS

@@ -8,10 +8,10 @@ from typing import Annotated, Literal
 from pydantic import BeforeValidator, Field, model_validator
 
 from fencepost.base.config.releases import client_defaults
+from fencepost.base.fault_catalogue import GRACE_PERIOD_US
 from fencepost.base.kafka_releases import IN_FLIGHT_LIMIT_IS_AN_ERROR
 from fencepost.client.consumer.config import ConsumerConfig, ShareConsumerConfig
 from fencepost.client.producer.config import IDEMPOTENT_IN_FLIGHT_MAX, ProducerConfig
-from fencepost.lab.faults.clients import GRACE_PERIOD_US
 from fencepost.lab.quantities import parse_rate_per_second
 from fencepost.lab.strict_models import ConfigText, Strict
 from fencepost.scenario.language.keys.cluster import KafkaVersion
