@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections.abc import Iterator
+from functools import cache
 from itertools import dropwhile, groupby, pairwise
 from typing import Any, NamedTuple
 
@@ -173,6 +175,10 @@ class GroupWait:
         self._rejections = [error for error in failed_joins if error.event.error in _JOIN_ERRORS]
         self._coordinator = coordinator_of(run, OFFSETS_TOPIC, group)
         self._requests: dict[str, Requests] = {}
+        # A large group has many moments to examine, and the following are the same for most of them.
+        self._changes_us = sorted(change.time_us for changes in self._ownerships.values() for change in changes)
+        self._assignments = cache(self._assignment)
+        self._removal_events = cache(lambda removal, **options: tuple(self.removal_events(removal, **options)))
         needs = self._coordinator_wait, self._last_silent_member, self._unfinished_batch
         self._overlap = Overlap(self._wait, run.trace[-1].time_us, *needs)
 
@@ -215,8 +221,9 @@ class GroupWait:
             has_expired = removal.event.reason == "session"  # which does not run while the member's join is pending
             began_us = removal.time_us - 1000 * removal.event.timeout_ms if has_expired else 0
             will_expire = removal.event.reason != "left" and now.is_within(began_us, removal.time_us)
-            process = self._process(now, member, client)
-            if will_expire and (gone := self._gone(now, process, self._joined_us(member, removal.time_us))):
+            if not will_expire:
+                continue
+            if gone := self._gone(now, self._process(now, member, client), self._joined_us(member, removal.time_us)):
                 return self._member_wait(now, member, client, gone)
         return None
 
@@ -639,7 +646,7 @@ class GroupWait:
             return
         before, began = states[stable[-1]], states[stable[-1] + 1]
         for removal in between(self._removals, began.time_us, now.time_us):
-            yield from self.removal_events(removal, with_timer=with_timer)
+            yield from self._removal_events(removal, with_timer=with_timer)
         newcomers = {*began.event.members} - {*before.event.members}
         additions = between(self._additions, before.time_us, now.time_us)
         if added := next((one for one in additions if one.event.member in newcomers), None):
@@ -712,12 +719,17 @@ class GroupWait:
             return [stop]
         return faults.absence(run, then, client)
 
-    def _moves(self, now: Now) -> Iterator[Reason]:
-        """Yield the assignment that ends the wait, with every partition that changed hands with this one."""
+    def _moves(self, now: Now) -> list[Reason]:
+        """Return the assignment that ends the wait, with every partition that changed hands with this one."""
         if (taken := self.next_owner(now)) is None:
-            return
+            return []
         previous = now.last(self._owners)
         before_us = previous.time_us if previous and previous.is_over else now.time_us
+        changes = bisect_right(self._changes_us, before_us)
+        return self._assignments(taken, self._changes_us[changes - 1] if changes else -1)
+
+    def _assignment(self, taken: Ownership, before_us: int) -> list[Reason]:
+        """Return an assignment as the moves from the owners at an earlier time, if there are any."""
         moves = []
         for name, changes in sorted(self._ownerships.items()):
             old, new = last_by(changes, before_us), last_by(changes, taken.time_us + _TOGETHER_US)
@@ -728,5 +740,5 @@ class GroupWait:
             if lost_by != new.client or is_back:
                 moves.append(Move(name, lost_by, new.client))
         partitions = tuple(move.partition for move in moves)
-        if moves:
-            yield Reason("assigned", self._group, partitions=partitions, moves=tuple(moves), evidence=(taken.traced,))
+        reason = Reason("assigned", self._group, partitions=partitions, moves=tuple(moves), evidence=(taken.traced,))
+        return [reason] if moves else []

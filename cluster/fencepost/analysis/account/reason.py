@@ -105,7 +105,8 @@ class Now:
 
 def last_by(series: Sequence[_Item], time_us: int) -> _Item | None:
     """Return the latest item up to a time."""
-    return Now(time_us, time_us).last(series)
+    count = _count_by(series, time_us)
+    return series[count - 1] if count else None
 
 
 def between(series: Sequence[_Item], start_us: int, end_us: int) -> Sequence[_Item]:
@@ -129,6 +130,6 @@ def where(events: Events, matches: Callable[[Traced[Any]], object]) -> Events:
 
 
 def _count_by(series: Sequence[_Timed], time_us: int) -> int:
-    if isinstance(series, PackedEvents):
+    if type(series) is PackedEvents:  # isinstance is slow for an abstract base class
         return series.count_by(time_us)
     return bisect_right(series, time_us, key=time_of)

@@ -54,6 +54,7 @@ class Run:
         self._selections: dict[_Kinds, Events] = {}
         self._indexes: dict[tuple[_Kinds, str], dict[object, Events]] = {}
         self._states: dict[TopicPartition, list[Traced[Any]]] = {}
+        self._partitions: dict[str, tuple[TopicPartition, ...]] = {}
         self._client_configs: dict[str, dict[str, Config]] = {}
         starts = self.all(events.NodeStarted)
         self.names: dict[int, str] = {**self.setting.names} | {start.event.node_id: start.node for start in starts}
@@ -122,10 +123,12 @@ class Run:
                     states.append(traced)
         return self._states[partition]
 
-    def partitions(self, topic: str) -> list[TopicPartition]:
+    def partitions(self, topic: str) -> tuple[TopicPartition, ...]:
         """Return the partitions that a topic has ever had."""
-        numbers = {traced.event.partition for traced in self.of(events.PartitionMetadataApplied, topic=topic)}
-        return [TopicPartition(topic, number) for number in sorted(numbers)]
+        if topic not in self._partitions:
+            numbers = {traced.event.partition for traced in self.of(events.PartitionMetadataApplied, topic=topic)}
+            self._partitions[topic] = tuple(TopicPartition(topic, number) for number in sorted(numbers))
+        return self._partitions[topic]
 
     def coordinator_partition(self, topic: str, key: str) -> TopicPartition | None:
         """Return the partition whose leader coordinates a group or a transactional ID."""
