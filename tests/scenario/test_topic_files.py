@@ -1,5 +1,6 @@
 """A topic's `records`, `key-schema` and `value-schema` files."""
 
+import gzip
 import json
 import re
 import time
@@ -225,3 +226,10 @@ def test_cached_file_is_checked_against_each_topic(tmp_path):
     assert cached_records(tmp_path, {"partitions": 3})[0].partition == 2
     with pytest.raises(LabError, match=r"orders.jsonl:2: orders has no partition 2"):
         cached_records(tmp_path, {"partitions": 2})
+
+
+def test_gzipped_file_is_not_cached(tmp_path):
+    (tmp_path / "order.avsc").write_text(AVRO)
+    (tmp_path / "orders.jsonl.gz").write_bytes(gzip.compress(b'{"value": {"id": 1}}'))
+    (first,), (second,) = (cached_records(tmp_path, {"records": "orders.jsonl.gz"}) for _ in range(2))
+    assert first.value == second.value and first.value is not second.value

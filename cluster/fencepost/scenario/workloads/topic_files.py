@@ -148,7 +148,7 @@ class TopicFiles:
         path, unkeyed = self.records_file, 0
         assert path is not None, "only a topic with a records file is read"
         encodings = _encoding_of(self._key_schema, schema_ids), _encoding_of(self._value_schema, schema_ids)
-        if may_cache and path.is_file() and path.stat().st_size <= _CACHED_BYTES_MAX:
+        if may_cache and _is_small(path):
             note_input(path)
             lines: Iterable[_EncodedLine] = _cached_lines(path, self.digest(), *encodings)
         else:
@@ -275,6 +275,11 @@ def _encoded_lines(path: Path, keys: _Encoding | None, values: _Encoding | None)
         except (ValueError, RecursionError) as error:
             raise _line_error(path, number, error) from None
         yield _EncodedLine(number, key, value, headers, line.partition, line.timestamp)
+
+
+def _is_small(path: Path) -> bool:
+    """The size of a gzipped file says little about that of its records."""
+    return path.suffix != ".gz" and path.is_file() and path.stat().st_size <= _CACHED_BYTES_MAX
 
 
 @lru_cache(_CACHED_FILES_MAX)
