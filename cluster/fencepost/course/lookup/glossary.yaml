@@ -524,6 +524,12 @@ Errors:
     text: The controller accepted a leader's change to the ISR, which completed a reassignment and replaced that leader.
 
 Fencepost:
+  Aborted:
+    text: Written in a transaction that was rolled back.
+  Accepted, released, archived, locked, redelivered:
+    text: >-
+      A share group's [outcomes](results.md#outcomes). A member holds a *locked* record, and a *redelivered* one was
+      handed out again.
   Account:
     text: The [lines of a result](results.md#the-account) that explain, event by event, why a record waited or was lost.
   Anomaly:
@@ -536,6 +542,10 @@ Fencepost:
     text: The records that are still waiting for an acknowledgement, or for a reader. CSV and JSON call it `pending`.
   Baseline:
     text: The run without faults with which `fencepost test` starts.
+  Before its first position:
+    text: >-
+      Records before the offset at which a group started, as with `auto.offset.reset=latest`. They do not count as
+      skipped. For a share group, results say *before its first start offset*.
   Check:
     text: A condition or invariant that a scenario or test expects to hold.
   Condition:
@@ -548,10 +558,16 @@ Fencepost:
     text: A built-in client that copies one topic to another in transactions, as an exactly-once application does.
   Delay:
     text: The time from the call that sends a record to its acknowledgement, or to its processing by a group.
+  Delivered, processed, repeated:
+    text: >-
+      A record is *delivered*, or *received*, once a group has fetched it. It is *processed* once the application
+      reports that it finished it, and *repeated* if that happened more than once.
   Dependency:
     text: Another server that a tested service uses, such as its database.
   Explore:
     text: Run a scenario under many random fault schedules.
+  Failed send:
+    text: A send that [certainly did not take effect](figures.md).
   Fault:
     text: An injected failure. To *heal* it is to undo it.
   Figure:
@@ -645,12 +661,16 @@ Fencepost:
     text: Runs Fencepost's broker code with virtual time and a simulated network and disks.
   Sink:
     text: An HTTP API that `fencepost test` serves. Your service's requests to it count as outputs.
+  Skipped:
+    text: A group moved past the record, or the log removed it, before it was processed or delivered.
   Stall:
     text: A long [outage of a tested service](service-tests.md#waits).
   Start-up:
     text: The time in which a client first connects, or joins its group. A result's longest wait omits it.
   Step:
     text: An entry in a scenario that says when to act, and usually names a fault.
+  Stored, blocked, removed, rejected, dropped:
+    text: A record's [outcomes in its topic](results.md#outcomes).
   Supervisor:
     text: The process that `fencepost up` leaves running to manage the nodes.
   Sweep:
