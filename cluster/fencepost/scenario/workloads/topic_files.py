@@ -251,7 +251,7 @@ def plain_bytes(given: Raw) -> bytes | None:
 
 
 def _encoding_of(schema: TopicSchema | None, schema_ids: Mapping[str, int]) -> _Encoding | None:
-    return schema and _Encoding(schema.codec, schema_ids[schema.subject], schema.file.name)
+    return _Encoding(schema.codec, schema_ids[schema.subject], schema.file.name) if schema else None
 
 
 def _encode(part: str, given: Raw, encoding: _Encoding | None) -> bytes | None:
