@@ -46,7 +46,7 @@ def test_os_error_in_a_command_becomes_an_error_response() -> None:
         raise FileNotFoundError(errno.ENOENT, "No such file or directory", "/data/b1")
 
     supervisor = object.__new__(Supervisor)
-    supervisor.commands = {"break": fail}
+    supervisor.name, supervisor.commands = "default", {"break": fail}
     supervisor._installed_at_ns = installed_at_ns()
     response = asyncio.run(supervisor._respond({"command": "break"}))
     assert response["error"]["cause"] == "break: No such file or directory: /data/b1."
