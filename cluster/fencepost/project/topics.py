@@ -97,7 +97,9 @@ class TopicPlanner:
                 f"{topic.name} has {count(existing, 'partition')}, and Kafka cannot reduce them to {topic.partitions}."
             )
             raise LabError(cause, f"State {existing} or more, or delete it and its records with `topic delete`.", USAGE)
-        if topic.partitions > existing:
+        # The controller also places replicas on brokers that are down, as long as they are registered.
+        fits_registered_brokers = not topic.placement and topic.replication_factor <= len(self._image.brokers)
+        if topic.partitions > existing and not fits_registered_brokers:
             self._require_brokers(topic, [name for replicas in topic.placement[existing:] for name in replicas])
         if not existing:
             if other := self._taken.get(collision_key(topic.name)):
