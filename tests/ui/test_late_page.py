@@ -235,7 +235,8 @@ def test_late_page_equals_an_early_one_and_the_admin_api(tmp_path, monkeypatch):
                 assert page.locator(".clients tr", has_text="consumer in").count() == len(MEMBERS) + 1
 
         with running_cluster("--ui") as (config, url):
-            fencepost("consumer-groups", "--list", "--bootstrap-server", config["bootstrap.servers"])
+            listing = ["consumer-groups", "--list", "--bootstrap-server", config["bootstrap.servers"]]
+            subprocess.run([*FENCEPOST, *listing], check=True)  # a tool cannot run inside Playwright's event loop
             page.goto(url)
             restarted = seen(page, LOG_SCREENS)
             lasting = [key for key in early if key.startswith(("log", "segments", "records", "group", "committed"))]
