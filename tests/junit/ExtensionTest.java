@@ -12,8 +12,6 @@ import fencepost.junit.FencepostException;
 import fencepost.junit.FencepostTest;
 import fencepost.junit.Goal;
 import fencepost.junit.Inconclusive;
-import java.io.ByteArrayOutputStream;
-import java.io.PrintStream;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.nio.file.Files;
@@ -176,18 +174,6 @@ class ExtensionTest {
         Goal audited = Goal.of("audit", "watched");
         String message = assertThrows(CheckFailed.class, () -> cluster.verify(audited, Duration.ofMillis(100))).getMessage();
         assertTrue(message.contains("watched-0@1"), message);
-    }
-
-    private static String errorOutputOf(Runnable action) {
-        PrintStream original = System.err;
-        var output = new ByteArrayOutputStream();
-        System.setErr(new PrintStream(output));
-        try {
-            action.run();
-        } finally {
-            System.setErr(original);
-        }
-        return output.toString();
     }
 
     @Nested

@@ -50,12 +50,13 @@ def run_with_maven(tmp_path, *options):
         "PATH": f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}",
         "JAVA_TOOL_OPTIONS": f"{os.environ.get('JAVA_TOOL_OPTIONS', '')} -XX:TieredStopAtLevel=1 -XX:+UseSerialGC",
     }
-    command = ["mvn", "--batch-mode", "--quiet", "-Dmaven.test.redirectTestOutputToFile", *options, "test"]
+    # Surefire's output files are incomplete: a @Nested class that prints overwrites the file of its outer class.
+    command = ["mvn", "--batch-mode", "--quiet", *options, "test"]
     done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
     reports = copy / "examples/target/surefire-reports"
     count = sum(len(ElementTree.parse(report).findall("testcase")) for report in reports.glob("TEST-*.xml"))
-    return count, "".join(output.read_text() for output in reports.glob("*-output.txt"))
+    return count, done.stdout + done.stderr
 
 
 @pytest.mark.live
