@@ -17,9 +17,10 @@ from fencepost.analysis.cluster import deleted_names
 from fencepost.analysis.cluster.metrics.prometheus import prometheus_text
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.invariants.registry import INVARIANTS
+from fencepost.analysis.logs.connections import ObservedConnection
 from fencepost.analysis.logs.timeline import Leadership, PartitionLog
 from fencepost.analysis.views.frames import Frames
-from fencepost.base.trace.clients import ClientDisconnected
+from fencepost.base.trace.clients import ClientConnected, ClientDisconnected, OffsetListed, RecordsFetched
 from fencepost.base.trace.events import NodeStarted, NodeStopped, PartitionMetadataApplied, TopicDeleted, Traced
 from fencepost.base.trace.groups import GroupAssigned, GroupStateChanged, OffsetFetched
 from fencepost.lab import LAB
@@ -182,6 +183,44 @@ def test_live_view_keeps_only_the_newest_names():
     assert {key: value for key, value in page.items() if value} == {
         key: value for key, value in frames.state.items() if value
     }
+
+
+def _visits(count):
+    """Return the trace of a topic, and of a consumer that reads each record on a new connection, a minute apart."""
+    trace = list(churned(reuses_name=True)[1])
+    fetch = next(one for one in reversed(trace) if isinstance(one.event, RecordsFetched))
+    for number in range(1000, 1000 + count):
+        events = [
+            ClientConnected("app", number),
+            replace(fetch.event, connection=number, first_offset=number, last_offset=number),
+            OffsetListed("app", "scratch-0", 0, timestamp=-1, offset=number + 1, connection=number),
+            ClientDisconnected("app", number),
+        ]
+        time_us = trace[-1].time_us + 60_000_000
+        trace += [Traced(time_us, fetch.node, event) for event in events]
+    return trace
+
+
+def test_live_view_does_not_grow_with_closed_connections():
+    def kept_connections(visits):
+        frames = Frames()
+        for traced in _visits(visits):
+            frames.take([traced])
+            frames.forget_deleted(traced.time_us)
+        return sum(isinstance(value, ObservedConnection) for value in reachable(frames))
+
+    assert kept_connections(30) == kept_connections(15)
+
+
+@pytest.mark.parametrize(
+    ("closed_ages", "is_last_fetcher", "is_kept"), [(2, False, False), (2, True, True), (0, False, True)]
+)
+def test_stream_is_kept_if_its_connection_closed_recently_or_fetched_last(closed_ages, is_last_fetcher, is_kept):
+    trace, model = _visits(2), TraceModel(ClusterState(), keeps_details=False)
+    model.apply(*trace)
+    connection = model.ledger.connections.get(trace[-1].node, 1001 if is_last_fetcher else 1000, "app")
+    model.forget_deleted(trace[-1].time_us + closed_ages * deleted_names.DELETED_NAME_AGE_US_MAX)
+    assert ((connection, ("scratch-0", 0)) in model.ledger.reads._streams) == is_kept
 
 
 @pytest.mark.parametrize("is_recreated", [False, True])

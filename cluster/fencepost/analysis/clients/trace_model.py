@@ -22,6 +22,7 @@ from fencepost.analysis.cluster.handlers import Handler, Handlers, LeaderOnly
 from fencepost.analysis.cluster.incarnations import IDENTIFYING_KINDS, Incarnation
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.logs.timeline import LogTimeline
+from fencepost.base.limits import DELETED_NAME_AGE_US_MAX
 from fencepost.base.trace.event import Traced, event_class
 from fencepost.base.trace.events import BatchAppended, HighWatermarkAdvanced
 from fencepost.base.units import US_PER_SECOND
@@ -107,6 +108,9 @@ class TraceModel:
         if now_us < self._forgetting_due_us:
             return
         self._forgetting_due_us = now_us + US_PER_SECOND
+        # A request can complete after its connection has closed, so a connection stays as long as a deleted name.
+        self.ledger.connections.compact(now_us - DELETED_NAME_AGE_US_MAX)
+        self.ledger.reads.release_closed(now_us - DELETED_NAME_AGE_US_MAX)
         state, ages = self.state, self._deletion_ages
         expired = ages["topics"].expired(state.incarnations.all_deleted(), now_us)
         topics, replaced = state.incarnations.forgettable(self._unneeded(expired))

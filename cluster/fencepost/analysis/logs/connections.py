@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable
 from ipaddress import ip_address
+from sys import maxsize
 from typing import Any, NamedTuple
 
 from msgspec import Struct, field
@@ -65,6 +66,10 @@ class ObservedConnection(Struct, eq=False):
         except ValueError:
             return self.host
         return ""
+
+    def was_closed_before(self, time_us: int) -> bool:
+        """Whether its close was traced before a time."""
+        return self.closed_us is not None and self.closed_us < time_us
 
     def is_on_other_host(self, other: ObservedConnection) -> bool:
         """Whether two connections are known to come from different hosts."""
@@ -155,13 +160,13 @@ class Connections:
                     return other
         return None
 
-    def compact(self) -> None:
-        """Release the closed connections."""
-        self._latest = {key: connection for key, connection in self._latest.items() if connection.closed_us is None}
+    def compact(self, before_us: int = maxsize) -> None:
+        """Release the closed connections, or only those that closed before a time."""
+        self._latest = {key: one for key, one in self._latest.items() if not one.was_closed_before(before_us)}
         self._unused_lookups = {
-            key: still_open
+            key: kept
             for key, lookups in self._unused_lookups.items()
-            if (still_open := {one: lookups[one] for one in lookups if one.closed_us is None})
+            if (kept := {one: lookups[one] for one in lookups if not one.was_closed_before(before_us)})
         }
 
     def _on_listed(self, traced: Traced, event: OffsetListed) -> None:

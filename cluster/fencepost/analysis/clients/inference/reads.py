@@ -257,6 +257,21 @@ class LedgerReads(GroupCursors):
         drop_keys(lambda key: gone.has_either(key[1].group, key[1].key.topic), self._followed_responses)
         drop_keys(lambda cursor: gone.has_either(cursor.group, cursor.key.topic), self.overtaken, self._unclosed)
 
+    def release_closed(self, before_us: int) -> None:
+        """Release the fetches and lookups of the connections that closed before a time.
+
+        The stream of a cursor's latest fetch stays, because the next reader is compared with it.
+        """
+        drop_keys(lambda key: key[0].was_closed_before(before_us), self._list_offsets_responses)
+        closed = {key for key in self._streams if key[0].was_closed_before(before_us)}
+        if not closed:
+            return
+        cursors = [cursor for known in (*self.cursors.values(), *self.ungrouped.values()) for cursor in known.values()]
+        # An open connection keeps the cursor of a group that was forgotten.
+        cursors += [stream.cursor for key, stream in self._streams.items() if key not in closed]
+        for key in closed - {(cursor.connection, cursor.key) for cursor in cursors}:
+            del self._streams[key]
+
     # --- fetches -----------------------------------------------------------------------------------
 
     def _on_fetched(self, traced: Traced, event: RecordsFetched) -> None:
