@@ -42,6 +42,18 @@ def test_token_of_one_cluster_is_rejected_for_another(client, path, body):
     assert "No cluster called mine is running" in client.request(method, path.format("mine"), json=body).text
 
 
+@pytest.mark.parametrize(
+    ("query", "cause"),
+    [
+        ("then={at: 1s, kill: b1}", "A link cannot change a running cluster, so it cannot have then=."),
+        ("set=acks=1&seed=0", "A link cannot change a running cluster, so it cannot have seed= and set=."),
+        ("token=secret", "No cluster called mine is running"),
+    ],
+)
+def test_link_to_a_cluster_names_the_parameters_that_it_cannot_apply(client, query, cause):
+    assert cause in client.get(f"/api/watch?cluster=mine&{query}").text
+
+
 @pytest.mark.parametrize(("method", "name"), CLUSTER_ROUTES)
 def test_every_route_of_a_cluster_has_the_same_protection(client, method, name):
     def status(cluster="mine", **headers):

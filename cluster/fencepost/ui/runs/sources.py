@@ -8,7 +8,7 @@ scenario=leader-crash-acks-all&variant=acks-1&seed=1    a simulated run of a sce
     &grade=1                                            the grading of that answer, instead of one run
     &vary=acks=1,all&seeds=5&variants=&variants=fix     a sweep; the empty variant is the scenario as written
 text=eNrLSUyyUigz4gIACbsCHA                             like `scenario`, but the link carries it (`pack_text`)
-cluster=default                                         a running cluster
+cluster=default                                         a running cluster, which a link never changes
 """
 
 from __future__ import annotations
@@ -20,6 +20,7 @@ from urllib.parse import parse_qsl, urlencode
 
 from msgspec import Struct
 
+from fencepost.analysis.cluster.wording import listed
 from fencepost.lab.errors import USAGE, LabError
 
 _SEED_DIGITS_MAX = 100
@@ -99,6 +100,15 @@ def read_source(parameters: Iterable[tuple[str, str]]) -> Source:
     if "\0" in source.run + source.scenario:
         raise LabError("The URL's path contains a NUL character.", "Copy the link again.", USAGE)
     return source
+
+
+def check_unchanged_cluster(source: Source) -> None:
+    """Raise LabError (usage) if a cluster's URL has parameters of a scenario. Opening a link must inject no fault."""
+    names = dict(parse_qsl(source.query, keep_blank_values=True))
+    if others := [f"{name}=" for name in names if name != "cluster"]:
+        cause = f"A link cannot change a running cluster, so it cannot have {listed(others)}."
+        remedy = "Correct the link. To inject a fault, select a broker on the cluster's page, or use `fencepost break`."
+        raise LabError(cause, remedy, USAGE)
 
 
 def pack_text(text: str) -> str:

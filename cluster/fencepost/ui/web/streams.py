@@ -14,7 +14,7 @@ from fencepost.scenario.run.output.run_folder import PLAYED_FILE, SUMMARY_FILE
 from fencepost.ui.live.recordings import Recording
 from fencepost.ui.live.tail import follow_cluster
 from fencepost.ui.runs.plans import scenario_path
-from fencepost.ui.runs.sources import Source
+from fencepost.ui.runs.sources import Source, check_unchanged_cluster
 from fencepost.ui.workers.jobs import Workers
 from fencepost.ui.workers.worker import problem_of
 
@@ -59,6 +59,7 @@ class Streams:
         source, is_reusable = key[0], False
         try:
             if source.cluster:
+                check_unchanged_cluster(source)
                 await follow_cluster(source.cluster, recording)
                 return
             saved = (
