@@ -1,9 +1,12 @@
 """Accounts of harms that no broker's timer decides: size limits, round trips, long transactions and rebalances."""
 
+from unittest.mock import patch
+
 import pytest
 from tests.analysis.account.test_kinds_of_waits import main_parts
 from tests.analysis.account.test_traced_timers import links
 
+from fencepost.analysis.account import of_group
 from fencepost.base.trace.selection import select
 from fencepost.base.trace.waits import WorkloadEnded, WorkloadFailed
 from fencepost.scenario import make_plan, read_document, run_in_simulation
@@ -104,6 +107,19 @@ def test_group_does_not_wait_for_a_member_whose_coordinator_is_isolated():
     run = simulated(clients, PROMPT_READS, steps=steps, cluster="brokers: 3", topic=topic, duration="18s")
     assert run.result.accounts[0].harm.kind == "read-wait"
     assert links(run, "member-away") == []
+
+
+def test_account_of_a_deployment_grows_linearly_with_the_members_of_its_group():
+    def lookups(members):
+        clients = f"shop: {{produce: orders, rate: 12/s}}, w: {{{WORKER}, instances: {members}}}"
+        check = "always: delay(group:g) < 1s, between: [3s, end]"
+        step = "{at: 3s, rolling-restart: w, surge: 100%, up: 0s}"
+        with patch.object(of_group, "last_by", wraps=of_group.last_by) as last_by:
+            run = simulated(clients, check, steps=step, topic=f"{{partitions: {members}}}")
+        assert links(run, "assigned") and links(run, "shut-down")
+        return last_by.call_count
+
+    assert lookups(32) < 5 * lookups(8)
 
 
 @pytest.mark.extended
