@@ -5,8 +5,8 @@ from __future__ import annotations
 import json
 import os
 import re
-from collections.abc import Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from fencepost.lab.errors import USAGE, LabError
@@ -50,6 +50,20 @@ def cluster_home(name: str) -> Path:
 def name_flag(name: str) -> str:
     """Return what a suggested command needs in order to select a cluster, with a leading space."""
     return "" if name == DEFAULT_NAME else f" --name {name}"
+
+
+@contextmanager
+def naming_cluster(name: str) -> Iterator[None]:
+    """Put a cluster's name into the commands that the remedy of an escaping LabError suggests.
+
+    Code that does not know the name ends such a command with a placeholder: `fencepost ps [--name NAME]`. The
+    placeholder stays if no caller knows the name either, as in a Kafka tool that has only an address.
+    """
+    try:
+        yield
+    except LabError as error:
+        error.remedy = error.remedy.replace(" [--name NAME]`", f"{name_flag(name)}`")
+        raise
 
 
 def make_cluster_home(name: str) -> None:

@@ -35,7 +35,10 @@ _STEPS_AT_ONCE = 16
 _WAIT_S = 120.0
 _UNFENCE_TIMEOUT_S = 15.0
 _POLL_S = 0.03
-_REPEAT = "See `fencepost ps` and `fencepost faults`, and then repeat the command. It continues where it stopped."
+_REPEAT = (
+    "See `fencepost ps [--name NAME]` and `fencepost faults [--name NAME]`, and then repeat the command. "
+    "It continues where it stopped."
+)
 
 
 @contextmanager
@@ -67,7 +70,7 @@ class Execution:
                 with _explained(f"Changing the configs of {change.topic.name}"):
                     await self._alter(TOPIC_RESOURCE, change.topic.name, change.validated_configs, validate_only=True)
         except LabError as error:
-            raise LabError(str(error), "Nothing was changed.", error.exit_code) from error
+            raise LabError(error.cause, f"{error.remedy}\nNothing was changed.", error.exit_code) from error
 
     async def remove_clients(self) -> None:
         """Abort a reset's transactions, which could still commit offsets, and then delete its groups."""

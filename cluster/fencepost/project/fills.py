@@ -121,14 +121,18 @@ def _written(
             f"The fill of {files.name} was interrupted, and its records or schemas were edited since. "
             f"The topic has {count(len(stored), 'record')} that the file would not write now."
         )
-        raise LabError(cause, "Undo the edit, or start the topic over with `topic delete`.", USAGE)
+        remedy = f"Undo the edit, or start the topic over: `fencepost topic delete {files.name} [--name NAME]`."
+        raise LabError(cause, remedy, USAGE)
     return written
 
 
 def _stored(topic: str, logs: Sequence[StoredReplica | None]) -> Iterator[_Fingerprint]:
     for index, log in enumerate(logs):
         if log is None:
-            remedy = "`fencepost ps` and `fencepost faults` show why. Heal the cluster, and try again."
+            remedy = (
+                "`fencepost ps [--name NAME]` and `fencepost faults [--name NAME]` show why. "
+                "Heal the cluster, and try again."
+            )
             raise LabError(f"{topic}-{index} has no leader, so its records cannot be written.", remedy)
         was_truncated = max(log.log_start_offset, log.head_offset) > 0
         if was_truncated or log.has_gaps:
@@ -136,7 +140,7 @@ def _stored(topic: str, logs: Sequence[StoredReplica | None]) -> Iterator[_Finge
                 f"The fill of {topic} was interrupted, and {topic}-{index} has been "
                 f"{'truncated' if was_truncated else 'compacted'} since, so it is unknown which records were written."
             )
-            raise LabError(cause, "Start the topic over with `topic delete`.", USAGE)
+            raise LabError(cause, f"Start the topic over: `fencepost topic delete {topic} [--name NAME]`.", USAGE)
         for batch in log:
             for record in batch.records:
                 yield _Fingerprint(hash((record.key, record.value, record.headers)), record.timestamp, index)

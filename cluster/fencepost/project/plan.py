@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from fencepost.lab.errors import USAGE, LabError
-from fencepost.lab.home import SCHEMAS_FILE, name_flag
+from fencepost.lab.home import SCHEMAS_FILE, name_flag, naming_cluster
 from fencepost.lab.spec import TopicSpec
 from fencepost.project.brokers import ConfigPlan, brokers_to_add, node_differences, plan_configs
 from fencepost.project.reset import ResetPlan, plan_reset, require_no_members
@@ -42,7 +42,7 @@ class Plan:
 
 def plan_changes(state: ClusterState, desired: DesiredState) -> Plan:
     """Return the changes. Raises one LabError with every problem."""
-    plan, problems = Plan(), _Problems()
+    plan, problems = Plan(), _Problems(state.name)
     with problems.collected():
         if desired.states_nodes:
             plan.brokers = brokers_to_add(state.spec, desired.spec, state.broker_states, state.name)
@@ -148,13 +148,15 @@ def _has_other_records(files: TopicFiles, created_with: str | None) -> bool:
 
 
 class _Problems:
-    def __init__(self) -> None:
+    def __init__(self, cluster: str) -> None:
+        self._cluster = cluster
         self.errors: list[LabError] = []
 
     @contextmanager
     def collected(self) -> Iterator[None]:
         try:
-            yield
+            with naming_cluster(self._cluster):  # the remedy becomes part of another error's cause
+                yield
         except LabError as error:
             self.errors.append(error)
 

@@ -24,7 +24,7 @@ _DELETING_CONFIGS = frozenset({"retention.ms", "retention.bytes", "cleanup.polic
 _THROTTLES = ("leader.replication.throttled.replicas", "follower.replication.throttled.replicas")
 """These belong to a reassignment in progress, which removes them itself."""
 
-_HEAL = "`fencepost ps` and `fencepost faults` show why. Heal the cluster, and try again."
+_HEAL = "`fencepost ps [--name NAME]` and `fencepost faults [--name NAME]` show why. Heal the cluster, and try again."
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,7 +96,8 @@ class TopicPlanner:
             cause = (
                 f"{topic.name} has {count(existing, 'partition')}, and Kafka cannot reduce them to {topic.partitions}."
             )
-            raise LabError(cause, f"State {existing} or more, or delete it and its records with `topic delete`.", USAGE)
+            command = f"fencepost topic delete {topic.name} [--name NAME]"
+            raise LabError(cause, f"State {existing} or more, or delete it with its records: `{command}`.", USAGE)
         # The controller also places replicas on brokers that are down, as long as they are registered.
         fits_registered_brokers = not topic.placement and topic.replication_factor <= len(self._image.brokers)
         if topic.partitions > existing and not fits_registered_brokers:

@@ -21,7 +21,10 @@ _WAIT_S = 15.0
 _POLL_S = 0.03
 _OPEN_STATES = ("Ongoing", "PrepareCommit", "PrepareAbort", "PrepareEpochFence")
 _DESCRIBE_BY_TYPE = {"consumer": ApiKey.CONSUMER_GROUP_DESCRIBE, "share": ApiKey.SHARE_GROUP_DESCRIBE}
-_HEAL = "Nothing was changed. `fencepost ps` and `fencepost faults` show why. Heal the cluster, and try again."
+_HEAL = (
+    "Nothing was changed. `fencepost ps [--name NAME]` and `fencepost faults [--name NAME]` show why. "
+    "Heal the cluster, and try again."
+)
 
 
 async def read_usage(supervisor: Supervisor) -> Usage:

@@ -11,9 +11,11 @@ from fencepost.lab.errors import USAGE, LabError
 FAILED = 1
 
 _REMEDIES = {
-    "_TIMED_OUT": "Check the address with `fencepost ps`, and whether the broker requires TLS or a login.",
-    "_TRANSPORT": "Check the address with `fencepost ps`, and whether the broker requires TLS or a login.",
-    "_ALL_BROKERS_DOWN": "Check that a broker is listening there. `fencepost ps` shows the addresses.",
+    **dict.fromkeys(
+        ("_TIMED_OUT", "_TRANSPORT"),
+        "Check the address with `fencepost ps [--name NAME]`, and whether the broker requires TLS or a login.",
+    ),
+    "_ALL_BROKERS_DOWN": "Check that a broker is listening there. `fencepost ps [--name NAME]` shows the addresses.",
     "UNKNOWN_TOPIC_OR_PART": "`fencepost topics --list` lists the topics.",
     "UNKNOWN_TOPIC_OR_PARTITION": "`fencepost topics --describe` shows the topics and their partitions.",
     "TOPIC_ALREADY_EXISTS": "Use --if-not-exists to ignore this.",
@@ -65,4 +67,6 @@ def reason_of(error: Any) -> str:
 
 def remedy_for(error_name: str) -> str:
     """Return the remedy for a librdkafka or broker error, by its name."""
-    return _REMEDIES.get(error_name, "Check the cluster with `fencepost ps` and `fencepost logs`.")
+    return _REMEDIES.get(
+        error_name, "Check the cluster with `fencepost ps [--name NAME]` and `fencepost logs [--name NAME]`."
+    )

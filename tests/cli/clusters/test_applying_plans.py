@@ -126,6 +126,12 @@ def test_suggested_command_names_the_cluster(plan, after, command):
         plan(after, cluster_name="shop")
 
 
+@pytest.mark.parametrize(("name", "flag"), [("shop", " --name shop"), ("default", "")])
+def test_remedy_among_several_problems_names_the_cluster(plan, name, flag):
+    with pytest.raises(LabError, match=f"`fencepost topic delete orders{flag}`"):
+        plan(orders(1), cluster_name=name)
+
+
 def test_broker_config_changes_dynamically_and_returns_to_its_default(plan):
     before, after = {"config": {"message.max.bytes": 5000}}, {"config": {"log.retention.ms": 7}}
     assert plan(after, before).configs.changes == {"log.retention.ms": "7", "message.max.bytes": "1048588"}

@@ -34,7 +34,8 @@ def change_running_cluster(name: str, given: Mapping[str, Any]) -> None:
     """Let the supervisor apply the options. It has loaded the code that reads a file already. Raises LabError."""
     if last_start(name)[0].split()[:2] == ["fencepost", "attach"]:
         cause = f"A cluster called {name} is attached, and `up` changes only those that it started."
-        raise LabError(cause, "Use `fencepost topics` and `fencepost configs`, or choose another --name.", USAGE)
+        remedy = "Use `fencepost topics` and `fencepost configs` with its --bootstrap-server, or choose another --name."
+        raise LabError(cause, remedy, USAGE)
     options = portable_options(given)
     if "scenario" in given:
         options["scenario"] = str(_scenario_file(Path(given["scenario"])).absolute())

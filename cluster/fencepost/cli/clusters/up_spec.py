@@ -214,7 +214,10 @@ def _explain_release(settings: ClusterSettings, stored: ClusterSettings | None) 
     if before in RELEASES and not is_at_least(after, before):
         say(f"As in Kafka, the cluster keeps its feature levels. Brokers of {after} start only if they support them.")
     elif before != after:
-        say("As in Kafka, the cluster keeps its feature levels until you run `fencepost features upgrade`.")
+        say(
+            "As in Kafka, the cluster keeps its feature levels until you run `fencepost features upgrade` "
+            "with its address as --bootstrap-server."
+        )
 
 
 def _suggest_changing_it(name: str, given: Mapping[str, Any]) -> None:

@@ -78,5 +78,6 @@ def _check(kind: str, name: str | None) -> None:
         raise usage(f"The entity type {kind} has no default entity.", "Add --entity-name.")
     if name and kind == "brokers" and not name.isdecimal():
         raise usage(
-            f"The entity name for brokers must be a valid integer broker id, found: {name}", "`fencepost ps` shows ids."
+            f"The entity name for brokers must be a valid integer broker id, found: {name}",
+            "`fencepost ps [--name NAME]` shows ids.",
         )

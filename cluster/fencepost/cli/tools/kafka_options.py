@@ -117,7 +117,10 @@ def with_servers(given: Mapping[str, str], server: str | None, broker_list: str 
     if servers := broker_list or server:  # `server` may come from the environment
         return {**given, "bootstrap.servers": _addresses(servers)}
     if "" in (server, broker_list, os.environ.get("BOOTSTRAP_SERVERS")) or "bootstrap.servers" in given:
-        raise usage(NO_ADDRESS, "Pass --bootstrap-server or set BOOTSTRAP_SERVERS. `fencepost ps` shows the addresses.")
+        raise usage(
+            NO_ADDRESS,
+            "Pass --bootstrap-server or set BOOTSTRAP_SERVERS. `fencepost ps [--name NAME]` shows the addresses.",
+        )
     cluster = running_cluster()
     if cluster.name != DEFAULT_NAME:
         say(f"Using the running cluster {cluster.name}.")
@@ -269,7 +272,10 @@ def _check_controllers(controllers: str, server: str | None) -> None:
     if server not in (None, os.environ.get("BOOTSTRAP_SERVERS")):
         raise usage("Only one of --bootstrap-server and --bootstrap-controller can be given.", "Remove one of them.")
     if not controllers:
-        remedy = "Start the cluster with --config fencepost.controller.port=9192. `fencepost ps` shows the addresses."
+        remedy = (
+            "Start the cluster with --config fencepost.controller.port=9192. "
+            "`fencepost ps [--name NAME]` shows the addresses."
+        )
         raise usage("--bootstrap-controller has no address.", remedy)
 
 

@@ -37,7 +37,8 @@ def log_dirs(
     words = [word.strip() for word in (broker_list or "").split(",") if word.strip()]
     if not all(word.isdigit() for word in words):
         raise usage(
-            f"--broker-list {broker_list} is not a list of broker IDs.", "Write 1,2; `fencepost ps` shows the ids."
+            f"--broker-list {broker_list} is not a list of broker IDs.",
+            "Write 1,2; `fencepost ps [--name NAME]` shows the ids.",
         )
     with kafka_options.admin_client(
         bootstrap_server, command_config, command_property, timeout, is_strict=False

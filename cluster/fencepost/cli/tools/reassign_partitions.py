@@ -238,7 +238,10 @@ def _brokers(text: str | None) -> list[int]:
         return []
     words = [word.strip() for word in text.split(",")]
     if not all(word.isdigit() for word in words):
-        raise usage(f"--broker-list {text} is not a list of broker IDs.", "Write 1,2,3; `fencepost ps` shows the ids.")
+        raise usage(
+            f"--broker-list {text} is not a list of broker IDs.",
+            "Write 1,2,3; `fencepost ps [--name NAME]` shows the ids.",
+        )
     if len({*words}) < len(words):
         raise usage(f"Broker list contains duplicate entries: {text}", "Name each broker once.")
     return [int(word) for word in words]

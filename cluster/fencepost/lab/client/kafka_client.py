@@ -26,7 +26,9 @@ Guard = Callable[[ApiKey, Fields], Awaitable[None]]
 
 TIMEOUT_S = 10.0
 
-_CHECK_ADDRESS = "Check that a {role} is listening there. `fencepost ps` shows the addresses of a local cluster."
+_CHECK_ADDRESS = (
+    "Check that a {role} is listening there. `fencepost ps [--name NAME]` shows the addresses of a local cluster."
+)
 _USE_BROKER = "Use a broker's address, or --bootstrap-controller if the command has that option."
 _USE_NEWER_BROKER = "Use a newer broker, or one without an older `version` or --as-version."
 _CHECK_SECURITY = "If the cluster requires TLS or a SASL login, pass the client properties with --command-config FILE."
@@ -36,11 +38,11 @@ _CHECK_GRPC = (
 )
 _CHECK_CONTROLLER = (
     "The broker forwards this request to the controller, and keeps trying for a minute, so it may still take effect. "
-    "`fencepost ps` shows whether a local cluster has an active controller."
+    "`fencepost ps [--name NAME]` shows whether a local cluster has an active controller."
 )
 _CHECK_QUORUM = (
     "The controller waits for a majority of the voters, so this request may still take effect. "
-    "`fencepost ps` shows which controllers of a local cluster are running."
+    "`fencepost ps [--name NAME]` shows which controllers of a local cluster are running."
 )
 
 _FORWARDED = (

@@ -33,13 +33,13 @@ _CRASHED = "crashed"
 _REMOVED = "remove-broker"
 
 _UP = ("running", "paused")
-_NOT_RUNNING = (_UP, "is not running", "Start it first, with the verb `start`.")
+_NOT_RUNNING = (_UP, "is not running", "Start it first: `fencepost break start {} [--name NAME]`.")
 _ALREADY_RUNNING = ("is running", "Only a node that is down can be started.")
 _ALSO_WHILE_DOWN = ("wipe", "damage", "readdress", "remove-broker")
 PRECONDITIONS = {
     **{kind.verb: _NOT_RUNNING for kind in CATALOGUE if kind.takes_down and kind.verb not in _ALSO_WHILE_DOWN},
-    "pause": (("running",), "is already paused", "`fencepost ps` shows the state of every node."),
-    "resume": (("paused",), "is not paused", "`fencepost ps` shows the state of every node."),
+    "pause": (("running",), "is already paused", "`fencepost ps [--name NAME]` shows the state of every node."),
+    "resume": (("paused",), "is not paused", "`fencepost ps [--name NAME]` shows the state of every node."),
     "start": ((*DOWN, _CRASHED), *_ALREADY_RUNNING),
     "add-broker": ((*DOWN, _CRASHED, _ABSENT), *_ALREADY_RUNNING),
 }
@@ -139,7 +139,7 @@ class ProcessControl:
             if self._state(name) == _ABSENT:
                 raise LabError(f"{name} has not been added to the cluster.", "Use add-broker.")
             problem = problem if self._state(name) in _UP or "pause" not in verb else "is not running"
-            raise LabError(f"{name} {problem}.", remedy)
+            raise LabError(f"{name} {problem}.", remedy.format(name))
 
     async def apply(
         self,

@@ -117,7 +117,9 @@ class ExperimentRecorder:
         except TimeoutError:
             log.warning("Not all nodes have reported their state within %g s", timeout_s)
         if self._observer is None:
-            raise LabError("The nodes have not reported their state.", "`fencepost ps` shows which respond.")
+            raise LabError(
+                "The nodes have not reported their state.", "`fencepost ps [--name NAME]` shows which respond."
+            )
         return self._observer
 
     async def _observe(self) -> None:

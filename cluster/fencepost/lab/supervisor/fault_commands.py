@@ -53,7 +53,9 @@ class FaultCommands:
         for fault in self._faults.history:
             if fault.fault_id == fault_id:
                 return fault
-        raise LabError(f"No fault has the ID {fault_id!r}.", "`fencepost faults` lists the active ones.", USAGE)
+        raise LabError(
+            f"No fault has the ID {fault_id!r}.", "`fencepost faults [--name NAME]` lists the active ones.", USAGE
+        )
 
     async def _list_faults(self, _request: dict[str, Any]) -> list[dict[str, Any]]:
         await self._faults.take_over()

@@ -245,7 +245,7 @@ class ManualFaults:
                 manual.warnings += (*quorum_loss(cluster, [order, *(fault.order for fault in self._table.active)]),)
             if request.verb == "expire-timer" and manual.fault.has_missed:  # only the node knows whether it leads
                 cause = f"{request.verb} {manual.fault.report().reason}."
-                raise LabError(cause, "`fencepost top --controllers` shows the roles.", USAGE)
+                raise LabError(cause, "`fencepost top --controllers [--name NAME]` shows the roles.", USAGE)
         if request.variable:
             self.bindings.update(bindings_of(request.variable, action, order))
         if request.verb == "add-broker":
@@ -291,7 +291,10 @@ class ManualFaults:
             if all(name in replies and not replies[name].fenced for name in brokers):
                 return
             await asyncio.sleep(_POLL_S)
-        raise LabError(f"{', '.join(brokers)} has not joined the cluster.", "See `fencepost ps` and `fencepost logs`.")
+        raise LabError(
+            f"{', '.join(brokers)} has not joined the cluster.",
+            "See `fencepost ps [--name NAME]` and `fencepost logs [--name NAME]`.",
+        )
 
     @contextmanager
     def _recorded(self, request: BreakRequest, order: ResolvedFault) -> Iterator[ManualFault]:
@@ -331,7 +334,9 @@ class ManualFaults:
 
         verb, cluster = request.verb, await self._target.observe()
         if not cluster.replies:
-            raise LabError(f"{verb} failed: no node responds.", "`fencepost faults` lists the active faults.")
+            raise LabError(
+                f"{verb} failed: no node responds.", "`fencepost faults [--name NAME]` lists the active faults."
+            )
         try:
             operation = validation.parse_operation(verb, request.written[verb])
             spec, users = self._target.spec, self._target.access.users or None
@@ -408,7 +413,7 @@ class ManualFaults:
         is_target = what in self._target.node_names or what in self._clients
         cause = f"No active fault names {what}." if is_target else f"No fault is called {what}."
         active_ids = ", ".join(fault.fault_id for fault in self.active) or "none"
-        raise LabError(cause, f"Active faults: {active_ids}. `fencepost faults` lists them.", USAGE)
+        raise LabError(cause, f"Active faults: {active_ids}. `fencepost faults [--name NAME]` lists them.", USAGE)
 
     async def close(self) -> None:
         """Undo what would outlast the cluster, which is about to stop."""
@@ -452,7 +457,8 @@ class ManualFaults:
             raise LabError(sentence(str(error)), remedy, USAGE) from None
         except NothingSelected as error:
             raise LabError(
-                f"{error}.", "`fencepost topic describe` and `fencepost ps` show the current roles."
+                f"{error}.",
+                "`fencepost topic describe [--name NAME]` and `fencepost ps [--name NAME]` show the current roles.",
             ) from None
 
     async def _connected_among(self, action: FaultAction, known_names: Collection[str]) -> tuple[str, ...]:
@@ -501,7 +507,7 @@ def _now_ms() -> int:
 
 
 async def _all_acknowledged(producing: Awaitable[list[str]]) -> None:
-    remedy = "Some records may have been written. `fencepost faults` lists the active faults."
+    remedy = "Some records may have been written. `fencepost faults [--name NAME]` lists the active faults."
     try:
         errors = await asyncio.wait_for(producing, _PRODUCE_S)
     except TimeoutError:

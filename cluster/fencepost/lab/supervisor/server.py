@@ -31,6 +31,7 @@ from fencepost.lab.home import (
     last_start,
     make_cluster_home,
     name_flag,
+    naming_cluster,
     note_data_directory,
     note_end,
     note_start,
@@ -158,7 +159,8 @@ class Supervisor:
         """
         note_end(self.name, "Its supervisor was killed, or the machine shut down.")  # overwritten on any other exit
         try:
-            was_ready = await self._serve_until_stopped(on_ready)
+            with naming_cluster(self.name):
+                was_ready = await self._serve_until_stopped(on_ready)
             self._note_end(self._stop_reason)
             return was_ready
         except Exception as error:
@@ -279,7 +281,8 @@ class Supervisor:
             )
             raise LabError(f"This cluster does not know the command {name}.", remedy, USAGE)
         try:
-            return await self.commands[name](arguments)
+            with naming_cluster(self.name):
+                return await self.commands[name](arguments)
         except LabError:
             raise
         except Exception as error:

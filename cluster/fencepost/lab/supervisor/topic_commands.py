@@ -42,9 +42,13 @@ class TopicCommands:
                 await self._create_when_unfenced(topic)
         except TimeoutError:
             if topic.name not in (await self._target.observe()).topics():
-                remedy = "`fencepost ps` shows whether enough brokers have joined, and a controller is active."
+                remedy = (
+                    "`fencepost ps [--name NAME]` shows whether enough brokers have joined, and a controller is active."
+                )
                 raise LabError(f"Creating {topic.name} timed out.", remedy) from None
-            remedy = "`fencepost topic describe` and `fencepost faults` show what is missing."
+            remedy = (
+                "`fencepost topic describe [--name NAME]` and `fencepost faults [--name NAME]` show what is missing."
+            )
             raise LabError(f"{topic.name} is created, but not all its replicas are in sync.", remedy) from None
         warnings = ignored_configs(TOPIC_DEFINITIONS, topic.configs, self._faults.newest_release)
         return asdict(topic) | ({"warnings": warnings} if warnings else {})
@@ -68,14 +72,17 @@ class TopicCommands:
         except LabError as error:
             topics = (await self._target.observe()).topics()
             if topics and name not in topics:
-                raise LabError(error.cause, topic_remedy(name, topics, "fencepost topic ls"), error.exit_code) from None
+                remedy = topic_remedy(name, topics, "fencepost topic ls [--name NAME]")
+                raise LabError(error.cause, remedy, error.exit_code) from None
             raise
         return {"topic": request["topic"]}
 
     async def _topic_describe(self, _request: dict[str, Any]) -> list[dict[str, Any]]:
         observation = await self._target.observe()
         if not observation.replies:
-            raise LabError("No node responds.", "`fencepost ps` and `fencepost faults` show why.")
+            raise LabError(
+                "No node responds.", "`fencepost ps [--name NAME]` and `fencepost faults [--name NAME]` show why."
+            )
         return _partition_rows(observation)
 
 

@@ -52,7 +52,9 @@ async def call_active_controller(
                 attempts.on_failure(error)
             if error not in _RETRIABLE:
                 cause = f"The controller rejected the request: {error.name} {response.status.error_message}".rstrip()
-                raise LabError(f"{cause}.", "See its log; `fencepost ps` shows the active controller.")
+                raise LabError(f"{cause}.", "See its log; `fencepost ps [--name NAME]` shows the active controller.")
         await asyncio.sleep(_BACKOFF_S)
     cause = f"No controller was active within {timeout_s:g} s."
-    raise ClusterStateError(cause, "Heal the faults that break the controller quorum: `fencepost faults`.")
+    raise ClusterStateError(
+        cause, "Heal the faults that break the controller quorum: `fencepost faults [--name NAME]`."
+    )

@@ -24,6 +24,7 @@ from fencepost.base.trace.histories import ClientOpened, RecordsPolled
 from fencepost.base.trace.recorder import Recorder
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.errors import LabError
+from fencepost.lab.home import name_flag
 from fencepost.lab.supervisor.client import open_stream
 from fencepost.testing.watching.clock import real_monotonic_s
 
@@ -132,7 +133,7 @@ class Outbox:
             self._connection = self._connection or open_stream(self._cluster, "histories")
             self._connection.sendall(data)
         except OSError:
-            self._disconnect(LabError(_DISCONNECTED, "See `fencepost ps`."))
+            self._disconnect(LabError(_DISCONNECTED, f"See `fencepost ps{name_flag(self._cluster)}`."))
         except LabError as error:
             self._disconnect(error)
 
@@ -144,7 +145,7 @@ class Outbox:
             with self._connection.makefile("rb") as reader:
                 problem = msgspec.json.decode(reader.readline(), type=str)
         except (OSError, msgspec.DecodeError):
-            self._disconnect(LabError(_DISCONNECTED, "See `fencepost ps`."))
+            self._disconnect(LabError(_DISCONNECTED, f"See `fencepost ps{name_flag(self._cluster)}`."))
             return
         self._is_confirmed = True
         if problem:

@@ -99,7 +99,7 @@ def rejection_remedy(entity: Entity) -> str:
     else:
         shows = f"`fencepost configs --describe --all --{entity.text}` shows its configs"
     if entity.type == "brokers":
-        return f"{shows}. Set read-only configs with `fencepost up --config`."
+        return f"{shows}. Set read-only configs with `fencepost up --config KEY=VALUE [--name NAME]`."
     return f"{shows}."
 
 
@@ -211,7 +211,8 @@ class ConfigCalls:
             remedy = "Only a broker can describe its own configs, so use --bootstrap-server."
             raise failure(f"{self._error_prefix}: there is no controller {entity.name}", remedy)
         raise failure(
-            f"{self._error_prefix}: there is no live broker {entity.name}", "`fencepost ps` shows the brokers."
+            f"{self._error_prefix}: there is no live broker {entity.name}",
+            "`fencepost ps [--name NAME]` shows the brokers.",
         )
 
 

@@ -53,7 +53,7 @@ def dump_file(path: Path, options: DumpOptions) -> Iterator[tuple[bool, str]]:
         content = path.read_bytes()
     except OSError as error:
         raise usage(
-            f"{path} cannot be read: {error.strerror}", "`fencepost ps` shows the nodes' directories."
+            f"{path} cannot be read: {error.strerror}", "`fencepost ps [--name NAME]` shows the nodes' directories."
         ) from error
     if path.suffix == ".log":
         yield from _dump_log(path, content, options)

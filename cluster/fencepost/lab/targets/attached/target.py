@@ -111,11 +111,13 @@ class AttachedTarget(LocalTarget, ABC):
             raise LabError(cause, f"Start every node with --names {all_names}, and attach again.", USAGE)
         is_applied_by_nodes = kind.spares_processes and verb != "disconnect"
         if is_applied_by_nodes and not self._awake_nodes() and any(map(self.tracing.problem, self.node_names)):
-            raise LabError(f"No node can be reached, so {verb} was not applied.", "See `fencepost ps`.")
+            raise LabError(f"No node can be reached, so {verb} was not applied.", "See `fencepost ps [--name NAME]`.")
         needs_rules = kind.spares_processes and kind.group != "network"
         for name in names:
             if needs_rules and self.tracing.problem(name):
-                raise LabError(f"{name} is unreachable, so it cannot apply {verb}.", "See `fencepost ps`.")
+                raise LabError(
+                    f"{name} is unreachable, so it cannot apply {verb}.", "See `fencepost ps [--name NAME]`."
+                )
 
     def set_end(self, fault_id: str, end_s: float | None) -> None:
         """Let the nodes end a fault that outlasts a time, in seconds since 1970."""
@@ -143,7 +145,9 @@ class AttachedTarget(LocalTarget, ABC):
         """Raise LabError if the nodes have faults of another watcher."""
         if await self._notes.left_by_others():
             cause = "The cluster still has the faults of a watcher that was killed."
-            raise LabError(cause, "The command `faults` lists them, and `heal all` heals them.")
+            raise LabError(
+                cause, "`fencepost faults [--name NAME]` lists them, and `fencepost heal all [--name NAME]` heals them."
+            )
 
     async def take_over_faults(self, adopt: Callable[[str], Awaitable[None]]) -> bool:
         """Pass a killed watcher's faults to `adopt`, which sets their rules again. Returns whether there were any."""

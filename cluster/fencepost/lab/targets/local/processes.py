@@ -135,7 +135,7 @@ class NodeProcesses:
     async def resume(self, name: str) -> None:
         """Send SIGCONT. Raises LabError if the node is not paused."""
         if name not in self.paused:
-            raise LabError(f"{name} is not paused.", "`fencepost ps` shows the state of every node.")
+            raise LabError(f"{name} is not paused.", "`fencepost ps [--name NAME]` shows the state of every node.")
         del self.paused[name]
         await self._launcher.signal(name, signal.SIGCONT)
         self._trace.emit(LAB, NodeFaulted(name, "resumed"))

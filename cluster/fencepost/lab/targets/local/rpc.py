@@ -312,8 +312,8 @@ class TooFewBrokers(ClusterStateError):
 
 def _topic_error(topic: str, error: ErrorCode, message: str) -> LabError:
     remedies = {
-        ErrorCode.TOPIC_ALREADY_EXISTS: "Look at it with `fencepost topic describe`.",
-        ErrorCode.UNKNOWN_TOPIC_OR_PARTITION: "`fencepost topic ls` lists the topics.",
+        ErrorCode.TOPIC_ALREADY_EXISTS: "Look at it with `fencepost topic describe [--name NAME]`.",
+        ErrorCode.UNKNOWN_TOPIC_OR_PARTITION: "`fencepost topic ls [--name NAME]` lists the topics.",
     }
     kinds: dict[ErrorCode, type[LabError]] = {
         ErrorCode.INVALID_REPLICATION_FACTOR: TooFewBrokers,

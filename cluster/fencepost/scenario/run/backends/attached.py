@@ -22,6 +22,7 @@ from fencepost.base.trace.events import Traced, TraceEvent
 from fencepost.base.units import to_seconds
 from fencepost.lab.client.security import require_published
 from fencepost.lab.errors import USAGE, LabError
+from fencepost.lab.home import naming_cluster
 from fencepost.lab.supervisor.client import send_command
 from fencepost.lab.targets.admin_client import admin_client, client_security
 from fencepost.lab.targets.attached.target import AttachedTarget
@@ -61,7 +62,8 @@ def run_on_attached(
         finally:
             await target.close()
 
-    return asyncio.run(main())
+    with naming_cluster(cluster):
+        return asyncio.run(main())
 
 
 async def _run(
@@ -149,7 +151,7 @@ async def _prepare(plan: Plan, target: AttachedTarget) -> None:
     await target.require_no_other_faults()
     for name in target.node_names:
         if not target.is_running(name) or target.is_paused(name) or target.is_unreachable(name):
-            raise LabError(f"{name} does not respond, and a run needs every node.", "See `fencepost ps`.")
+            raise LabError(f"{name} does not respond, and a run needs every node.", "See `fencepost ps [--name NAME]`.")
     client = target.before_close.enter_context(admin_client(target, POLLER))
     ownership = Ownership(client, list(target.broker_addresses.values()))
     target.before_close.push_async_callback(ownership.delete_topics)
@@ -164,4 +166,6 @@ async def _prepare(plan: Plan, target: AttachedTarget) -> None:
                     reason = topic.error_message or topic.error_code.name
                     raise LabError(f"The cluster rejected the topic {topic.name}: {reason}", "Change the scenario.")
     except TimeoutError:
-        raise LabError(f"The cluster was not ready within {_PREPARE_S:g} s.", "See `fencepost top`.") from None
+        raise LabError(
+            f"The cluster was not ready within {_PREPARE_S:g} s.", "See `fencepost top [--name NAME]`."
+        ) from None
