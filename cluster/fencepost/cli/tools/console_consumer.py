@@ -138,4 +138,6 @@ def _print_records(
 
     with Interrupts() as interrupts, closing(make_consumer({**properties, **MANUAL_OFFSET_STORE}, say)) as consumer:
         select(consumer, selection, properties, say)
-        print_records(consume(consumer, *until, say, interrupts), prints, skips_errors=skips_errors)
+        print_records(
+            consume(consumer, *until, say, interrupts), prints, has_skip_option=True, skips_errors=skips_errors
+        )

@@ -91,4 +91,4 @@ def _print_shared(
     with Interrupts() as interrupts, closing(make_share_consumer(properties, say)) as consumer:
         consumer.subscribe([topic])
         records = consume_shared(consumer, AcknowledgeType[acknowledge_type], until, say, interrupts)
-        print_records(records, prints, skips_errors=None)
+        print_records(records, prints, has_skip_option=False)

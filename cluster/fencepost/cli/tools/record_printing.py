@@ -104,19 +104,21 @@ def _internal_printer(class_name: str, ignored: Sequence[str]) -> Printer:
     return partial(format_internal, formatter)
 
 
-def _unprintable(error: LabError | ValueError, *, can_skip: bool) -> LabError:
+def _unprintable(error: LabError | ValueError, *, has_skip_option: bool) -> LabError:
     if not isinstance(error, LabError):
         error = UnreadableRecord(f"Error processing message: {error}", "Check the deserializer.", FAILED)
-    if can_skip and isinstance(error, UnreadableRecord):
+    if has_skip_option and isinstance(error, UnreadableRecord):
         remedy = f"{error.remedy.removesuffix('.')}, or skip such records with --skip-message-on-error."
         return failure(error.cause, remedy)
     return error
 
 
-def print_records(records: Iterator[ConsumedRecord], prints: Printer, *, skips_errors: bool | None) -> None:
+def print_records(
+    records: Iterator[ConsumedRecord], prints: Printer, *, has_skip_option: bool, skips_errors: bool = False
+) -> None:
     """Print records until they end or Ctrl-C is pressed, then print their count. Raises LabError.
 
-    `skips_errors` is None for a tool that has no --skip-message-on-error.
+    `has_skip_option` is whether the tool has --skip-message-on-error, and `skips_errors` whether it was given.
     """
     count = 0
     try:
@@ -126,7 +128,7 @@ def print_records(records: Iterator[ConsumedRecord], prints: Printer, *, skips_e
                 text = prints(record)
             except (LabError, ValueError) as error:
                 if not skips_errors:
-                    raise _unprintable(error, can_skip=skips_errors is not None) from error
+                    raise _unprintable(error, has_skip_option=has_skip_option) from error
                 say(f"Error processing message, skipping this message: {error}")
                 continue
             sys.stdout.buffer.write(text)
