@@ -42,6 +42,7 @@ def test_packed_events_read_like_a_list_that_is_sorted_by_time(monkeypatch, page
     assert (packed[5], packed[-1]) == (tied, EVENTS[-1])
     assert list(packed[2:7][1:]) == expected[3:7] and not packed[7:2]
     assert list(packed.subset([0, 5])) == [EVENTS[0], tied]
+    assert list(packed[4:7].nodes()) == ["p1", "p2", "p1"] and not PackedEvents.of([])
     assert [packed.count_by(time_us) for time_us in (-1, 3, 4)] == [0, 4, 6] and packed[2:].count_by(4) == 4
 
 

@@ -19,6 +19,7 @@ from fencepost.base.trace.packed import PackedEvents
 Events = Sequence[Traced[Any]]
 
 time_of = attrgetter("time_us")
+node_of = attrgetter("node")
 
 
 class Reason(Struct, frozen=True):
@@ -117,11 +118,17 @@ def between(series: Sequence[_Item], start_us: int, end_us: int) -> Sequence[_It
 def grouped(events: Events, key_of: Callable[[Traced[Any]], object]) -> dict[object, Events]:
     """Return some events by a key. Packed ones stay packed."""
     indexes: defaultdict[object, array[int]] = defaultdict(lambda: array("q"))
-    for index, traced in enumerate(events):
-        indexes[key_of(traced)].append(index)
+    for index, key in enumerate(_keys(events, key_of)):
+        indexes[key].append(index)
     if isinstance(events, PackedEvents):
         return {key: events.subset(own) for key, own in indexes.items()}
     return {key: [events[index] for index in own] for key, own in indexes.items()}
+
+
+def _keys(events: Events, key_of: Callable[[Traced[Any]], object]) -> Iterable[object]:
+    if key_of is node_of and isinstance(events, PackedEvents):
+        return events.nodes()  # without unpacking any
+    return map(key_of, events)
 
 
 def where(events: Events, matches: Callable[[Traced[Any]], object]) -> Events:

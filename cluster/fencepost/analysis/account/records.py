@@ -63,14 +63,20 @@ def waiting_record(run: Run, harm: Harm) -> Record | None:
     earliest_end_us, latest_end_us = end_us - _ROUNDING_US, end_us + _ROUNDING_US
     ended_before = {end.event.value for end in _ends(run, harm, 0, earliest_end_us - 1)}
     ended_in_time = {end.event.value for end in _ends(run, harm, earliest_end_us, latest_end_us)}
-    waiting = (sent for sent in _sends(run, harm, end_us) if sent.event.value not in ended_before)
 
     def misfit(sent: Traced[RecordSent]) -> tuple[bool, bool, int]:
         distance_us = abs(sent.time_us - start_us)
         has_other_start, has_other_end = distance_us > _ROUNDING_US, sent.event.value not in ended_in_time
         return has_other_start, has_other_end, distance_us
 
-    if (sent := min(waiting, key=misfit, default=None)) is None:
+    def best_sent(since_us: int, until_us: int) -> Traced[RecordSent] | None:
+        waiting = (sent for sent in _sends(run, harm, since_us, until_us) if sent.event.value not in ended_before)
+        return min(waiting, key=misfit, default=None)
+
+    # A send at the start fits better than any other, so the many others are rarely read.
+    last_send_us = latest_end_us if harm.kind == "send-wait" else end_us
+    sent_at_start = best_sent(max(0, start_us - _ROUNDING_US), min(start_us + _ROUNDING_US, last_send_us))
+    if (sent := sent_at_start or best_sent(0, last_send_us)) is None:
         return _observed_record(run, harm, start_us, end_us)
     value = sent.event.value
     outcome = _first_with_value(run.of(*_OUTCOMES, node=sent.node), value)
@@ -79,12 +85,12 @@ def waiting_record(run: Run, harm: Harm) -> Record | None:
     return Record(_partition_of(sent), sent.node, sent.time_us, offset, value, outcome)
 
 
-def _sends(run: Run, harm: Harm, end_us: int) -> Iterator[Traced[RecordSent]]:
-    """Return the sends of the records that may have suffered a wait."""
+def _sends(run: Run, harm: Harm, start_us: int, end_us: int) -> Iterator[Traced[RecordSent]]:
+    """Return the sends in a period whose records may have suffered a wait."""
     if harm.kind == "send-wait":
-        sends: Iterable[Traced[Any]] = between(run.of(RecordSent, node=harm.client), 0, end_us + _ROUNDING_US)
+        sends: Iterable[Traced[Any]] = between(run.of(RecordSent, node=harm.client), start_us, end_us)
     else:
-        sends = (sent for sent in between(run.all(RecordSent), 0, end_us) if sent.event.topic in harm.topics)
+        sends = (sent for sent in between(run.all(RecordSent), start_us, end_us) if sent.event.topic in harm.topics)
     return (sent for sent in sends if harm.value in ("", sent.event.value))
 
 

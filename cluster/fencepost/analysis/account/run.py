@@ -8,7 +8,7 @@ from operator import attrgetter
 from typing import Any
 
 from fencepost.analysis.account.link import Config
-from fencepost.analysis.account.reason import Events, grouped, last_by, time_of
+from fencepost.analysis.account.reason import Events, grouped, last_by, node_of, time_of
 from fencepost.analysis.cluster.handlers import dispatch
 from fencepost.analysis.cluster.processes import Processes
 from fencepost.analysis.cluster.setting import Setting, TopicSetting
@@ -34,7 +34,7 @@ _NUMEROUS = {
 }
 """A run has these for each record or request. They are kept packed, so compare them with `==`, and not with `is`."""
 _KEYS: dict[str, Callable[[Traced[Any]], object]] = {
-    "node": attrgetter("node"),
+    "node": node_of,
     "partition": attrgetter("event.topic", "event.partition"),
 }
 

@@ -8,57 +8,61 @@ from array import array
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache
-from itertools import pairwise
+from itertools import islice, pairwise, starmap
+from operator import le
 from typing import Any, overload
 
 from msgspec.structs import astuple
 
-from fencepost.base.trace.event import Traced, event_class
+from fencepost.base.trace.event import Traced, TraceEvent
 
 _PAGE_SIZE = 256
 _OPEN_PAGES_MAX = 32
 
-_Row = tuple[str, str, tuple[Any, ...]]
-"""An event's node, kind and fields."""
 
-
-def _page_of(rows: list[_Row]) -> bytes:
-    return zlib.compress(pickle.dumps(rows), level=1)
+def _page_of(events: list[TraceEvent]) -> bytes:
+    columns = list(map(type, events)), list(map(astuple, events))
+    return zlib.compress(pickle.dumps(columns), level=1)
 
 
 @lru_cache(_OPEN_PAGES_MAX)
-def _rows_of(page: bytes) -> list[_Row]:
-    return list(pickle.loads(zlib.decompress(page)))
+def _events_of(page: bytes) -> list[TraceEvent]:
+    columns = pickle.loads(zlib.decompress(page))
+    return [kind(*fields) for kind, fields in zip(*columns, strict=True)]
 
 
 class PackedEvents(Sequence[Traced[Any]]):
     """A sequence that keeps its events in compressed pages, in about a tenth of the memory of a list.
 
-    Reading an event returns an equal object, not the same one. Slices and subsets share the pages and the times.
+    Reading an event returns an equal object, not the same one. Slices and subsets share the pages, times and nodes.
     """
 
-    def __init__(self, pages: list[bytes], positions: array[int], times_us: array[int]) -> None:
+    def __init__(self, pages: list[bytes], positions: array[int], times_us: array[int], nodes: list[str]) -> None:
         self._pages, self._positions = pages, positions
-        self._times_us = times_us  # by position, so that a search need not unpack any event
+        self._times_us, self._nodes = times_us, nodes  # by position, so that a search need not unpack any event
 
     @classmethod
     def of(cls, events: Iterable[Traced]) -> PackedEvents:
         """Pack some events, sorted by time. Those with equal times keep their order."""
-        pages, times_us = [], array("q")
-        rows: list[_Row] = []
-        for traced in events:
-            times_us.append(traced.time_us)
-            rows.append((traced.node, traced.event.kind, astuple(traced.event)))
-            if len(rows) == _PAGE_SIZE:
-                pages.append(_page_of(rows))
-                rows = []
-        packed = cls([*pages, _page_of(rows)], array("I", range(len(times_us))), times_us)
-        is_sorted = all(earlier <= later for earlier, later in pairwise(times_us))
+        pages: list[bytes] = []
+        nodes: list[str] = []
+        times_us, remaining = array("q"), iter(events)
+        while page := list(islice(remaining, _PAGE_SIZE)):
+            times_us.extend([traced.time_us for traced in page])
+            nodes += [traced.node for traced in page]
+            pages.append(_page_of([traced.event for traced in page]))
+        packed = cls(pages, array("I", range(len(times_us))), times_us, nodes)
+        is_sorted = all(starmap(le, pairwise(times_us)))
         return packed if is_sorted else packed.subset(sorted(range(len(packed)), key=times_us.__getitem__))
 
     def subset(self, indexes: Sequence[int]) -> PackedEvents:
         """Return the events at some indexes, which must be in the order of time."""
-        return PackedEvents(self._pages, array("I", map(self._positions.__getitem__, indexes)), self._times_us)
+        positions = array("I", map(self._positions.__getitem__, indexes))
+        return PackedEvents(self._pages, positions, self._times_us, self._nodes)
+
+    def nodes(self) -> Iterator[str]:
+        """Return the node of each event."""
+        return map(self._nodes.__getitem__, self._positions)
 
     def count_by(self, time_us: int) -> int:
         """Return the number of events up to a time."""
@@ -78,10 +82,9 @@ class PackedEvents(Sequence[Traced[Any]]):
 
     def __getitem__(self, index: int | slice) -> Traced[Any] | PackedEvents:
         if isinstance(index, slice):
-            return PackedEvents(self._pages, self._positions[index], self._times_us)
+            return PackedEvents(self._pages, self._positions[index], self._times_us, self._nodes)
         return self._unpack(self._positions[index])
 
     def _unpack(self, position: int) -> Traced[Any]:
-        page, row = divmod(position, _PAGE_SIZE)
-        node, kind, fields = _rows_of(self._pages[page])[row]
-        return Traced(self._times_us[position], node, event_class(kind)(*fields))
+        page = _events_of(self._pages[position // _PAGE_SIZE])
+        return Traced(self._times_us[position], self._nodes[position], page[position % _PAGE_SIZE])
