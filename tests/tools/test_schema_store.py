@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from starlette.testclient import TestClient
 
-from fencepost.tools.schemas import registry_file, registry_store
+from fencepost.tools.schemas import registry_store
 from fencepost.tools.schemas.comparison import SchemaSource
 from fencepost.tools.schemas.compatibility import reading_problems
 from fencepost.tools.schemas.registry_server import make_app
@@ -379,23 +379,3 @@ def test_repeated_registration_is_not_saved_again():
     for _ in range(2):
         assert client.post("/subjects/s/versions", json={"schema": named("R")}).json()["id"] == 1
     assert len(saved) == 1
-
-
-def test_saving_encodes_only_new_schemas(monkeypatch, tmp_path):
-    store, path = SchemaStore(), tmp_path / "schemas.json"
-    client = Client(registry_file._RegistryFile(path).save, store)
-    client.register("a", named("Earlier"))
-    encoded, dumps = [], json.dumps
-    monkeypatch.setattr(json, "dumps", lambda value, **options: encoded.append(value) or dumps(value, **options))
-    client.register("b", named("Later"))
-    assert "Later" in str(encoded) and "Earlier" not in str(encoded)
-    assert path.read_text() == dumps(store.to_json())
-
-
-def test_schema_that_could_not_be_saved_stays_out_of_the_file(tmp_path):
-    store, path = SchemaStore(), tmp_path / "missing" / "schemas.json"
-    client = Client(registry_file._RegistryFile(path).save, store)
-    client.register("a", named("Rejected"), 500)
-    path.parent.mkdir()
-    assert client.register("a", named("Accepted"))["id"] == 1
-    assert json.loads(path.read_text()) == store.to_json()

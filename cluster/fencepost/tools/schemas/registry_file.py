@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -21,7 +22,7 @@ def running_registry(host: str, port: int, file: Path | None) -> Iterator[str]:
     Raises OSError if the port cannot be bound, and LabError (usage) if the file is not a registry's.
     """
     store = SchemaStore() if file is None else load_store(file)
-    with serve_registry(store, host, port, _RegistryFile(file).save if file else None) as url:
+    with serve_registry(store, host, port, partial(_save, file) if file else None) as url:
         yield url
 
 
@@ -36,16 +37,5 @@ def load_store(file: Path) -> SchemaStore:
         raise usage(f"{file} is not a registry file: {error}", remedy) from error
 
 
-class _RegistryFile:
-    """Saves the states of one store. Each schema is encoded once, because a saved one never changes or disappears."""
-
-    def __init__(self, path: Path) -> None:
-        self._path = path
-        self._saved_schemas: list[str] = []
-
-    def save(self, content: dict[str, Any]) -> None:
-        added = content["schemas"][len(self._saved_schemas) :]
-        schemas = [*self._saved_schemas, *map(json.dumps, added)]
-        others = [f'"{name}": {json.dumps(value)}' for name, value in content.items() if name != "schemas"]
-        write_atomically(self._path, f'{{"schemas": [{", ".join(schemas)}], {", ".join(others)}}}')
-        self._saved_schemas = schemas  # not after a failure, which frees the new IDs again
+def _save(file: Path, content: dict[str, Any]) -> None:
+    write_atomically(file, json.dumps(content))
