@@ -1,6 +1,7 @@
 """A cluster's web server serves no other cluster, and rejects oversized input on every route."""
 
 import json
+from unittest.mock import Mock
 
 import pytest
 from starlette.testclient import TestClient
@@ -9,6 +10,7 @@ from fencepost.lab.quantities import parse_duration_us, parse_size_bytes
 from fencepost.lab.selectors import SelectorError, parse_selector
 from fencepost.scenario.language.conditions.expressions import Vocabulary, parse_expression
 from fencepost.scenario.library import known_scenarios
+from fencepost.tools.errors import failure, remedy_for
 from fencepost.ui.console.routes import REQUESTS
 from fencepost.ui.web.server import make_app
 from fencepost.ui.workers.worker import execute
@@ -52,6 +54,14 @@ def test_token_of_one_cluster_is_rejected_for_another(client, path, body):
 )
 def test_link_to_a_cluster_names_the_parameters_that_it_cannot_apply(client, query, cause):
     assert cause in client.get(f"/api/watch?cluster=mine&{query}").text
+
+
+@pytest.mark.parametrize(("method", "name"), [("GET", "listing"), ("POST", "messages")])
+def test_remedy_of_a_kafka_tool_names_the_cluster_of_the_page(client, monkeypatch, method, name):
+    error = failure("No broker responds.", remedy_for("_ALL_BROKERS_DOWN"))
+    monkeypatch.setattr("fencepost.ui.console.routes.ClusterConnection", Mock(side_effect=error))
+    response = client.request(method, f"/api/clusters/mine/{name}", json={"topic": "orders"})
+    assert "`fencepost ps --name mine`" in response.text
 
 
 @pytest.mark.parametrize(("method", "name"), CLUSTER_ROUTES)

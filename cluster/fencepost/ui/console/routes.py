@@ -19,6 +19,7 @@ from starlette.routing import Route
 
 from fencepost.analysis.views.encoding import encode_message
 from fencepost.lab.errors import LabError
+from fencepost.lab.home import naming_cluster
 from fencepost.ui.console import groups, outcomes, records, sending, topics
 from fencepost.ui.console.browsing import PageQuery, PageScan
 from fencepost.ui.console.connection import ClusterConnection
@@ -67,14 +68,14 @@ def console_routes(cluster_of: Callable[[Request], str]) -> list[Route]:
 
 
 def _respond(name: str, request: ConsoleRequest) -> str:
-    with ClusterConnection(name) as cluster:
+    with naming_cluster(name), ClusterConnection(name) as cluster:
         return encode_message(request.respond(cluster))
 
 
 def page_reports(name: str, query: PageQuery) -> Generator[dict[str, Any], None, None]:
     """Yield a page as it fills. The last report `is_done`, or has an `error`."""
     try:
-        with ClusterConnection(name) as cluster:
+        with naming_cluster(name), ClusterConnection(name) as cluster:
             scan = PageScan(cluster, query)
             for _ in scan.steps():
                 yield scan.report(is_done=False)
