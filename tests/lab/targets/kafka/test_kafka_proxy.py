@@ -6,6 +6,7 @@ import time
 from random import Random
 
 import pytest
+from tests.doubles.waiting import until
 
 from fencepost.base.ids import NodeId
 from fencepost.lab.targets.kafka.proxy import KafkaProxy, ProxiedListener
@@ -142,6 +143,22 @@ def test_lost_response_closes_connection():
         assert broker.numbers == [1, 2], "the broker should have received the request"
         again = await asyncio.open_connection(HOST, port)
         await send_request(*again, PRODUCE, 3, "p1")
+
+    talk(story)
+
+
+@pytest.mark.parametrize(("inward", "executed"), [(True, []), (False, [1])], ids=["request", "response"])
+def test_held_message_is_delivered_when_its_fault_is_healed(inward, executed):
+    async def story(proxy, broker, port):
+        proxy.requests.replace([RequestRule("b1", "hold", apis=("Produce",), holds=True, inward=inward)])
+        held = await asyncio.open_connection(HOST, port)
+        produce = asyncio.create_task(send_request(*held, PRODUCE, 1, "p1"))
+        await until(lambda: proxy.requests._held, pause_s=0.005)
+        assert broker.numbers == executed
+        assert not produce.done()
+        proxy.requests.replace([])
+        await produce
+        assert broker.numbers == [1]
 
     talk(story)
 

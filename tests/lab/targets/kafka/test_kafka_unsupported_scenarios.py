@@ -23,6 +23,7 @@ def plan(steps="", cluster=""):
     ("steps", "cluster", "reason"),
     [
         ("steps: [{id: dark, at: 1s, power-off: b1}]", "", "does not report what it has synced"),
+        ("steps: [{id: torn, at: 1s, torn-write: b1}]", "", "does not report what it has synced"),
         ("steps: [{id: late, at: 1s, clock: b1, bump: 5m}]", "", "reads this machine's clock"),
         ("steps: [{id: seen, when: view(b1).leader(orders-0) == b2}]", "", "cannot be observed"),
         ("", ", legacy: {truncation: high-watermark}", "no legacy switches"),
