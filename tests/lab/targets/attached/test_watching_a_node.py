@@ -42,6 +42,8 @@ from fencepost.rpc.inspect_pb2_grpc import InspectServicer, add_InspectServicer_
 from fencepost.runtime.live.runtime import LiveRuntime
 from fencepost.runtime.live.tracing import logical_clocks, trace_feeds, trace_sender, watch_service
 from fencepost.runtime.live.tracing.trace_file import monotonic_us
+from fencepost.scenario import make_plan
+from fencepost.scenario.run.backends.attached_plan import adapted_plan, step_problems
 from fencepost.server.metadata import MetadataImage
 from fencepost.server.node.config import NodeConfig, Voter
 from reserved_ports import reserved_port
@@ -322,6 +324,21 @@ async def test_faults_that_cannot_work_are_rejected_with_a_remedy(tmp_path):
             assert verb in target.unsupported_faults
             with pytest.raises(LabError, match="needs access to the node's process"):
                 await ManualFaults(target).break_(BreakRequest(verb, ("n0",)))
+
+
+@pytest.mark.thorough
+@in_event_loop
+async def test_scenario_may_kill_its_own_client_but_no_node(tmp_path):
+    steps = [
+        {"id": "network", "at": "1s", "isolate": "b1"},
+        {"id": "client", "at": "1s", "kill": "p1"},
+        {"id": "node", "at": "1s", "kill": "b1"},
+    ]
+    cluster = {"brokers": 1, "controllers": 1, "topics": {"orders": {}}}
+    document = {"lab": "v2", "name": "t", "cluster": cluster, "clients": {"p1": {"produce": "orders"}}, "steps": steps}
+    async with StubNode(tmp_path) as node, watcher(node) as (target, _):
+        (problem,) = step_problems(adapted_plan(make_plan(document), target.spec), target)
+    assert problem.startswith("steps/node: kill needs access to the node's process")
 
 
 @in_event_loop
