@@ -36,6 +36,12 @@ def test_damaged_note_is_named(tmp_path, note):
         NodeDirectory(tmp_path).sizes()
 
 
+def test_write_overwrites_bytes_and_keeps_the_rest(tmp_path):
+    (tmp_path / "log").write_bytes(b"abcd")
+    NodeDirectory(tmp_path).write("log", 1, b"XY")
+    assert (tmp_path / "log").read_bytes() == b"aXYd"
+
+
 def test_directory_holds_node_data_once_a_node_has_its_identity(tmp_path):
     (tmp_path / "b1").mkdir()
     (tmp_path / "b1/node.log").touch()

@@ -10,6 +10,7 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
+from fencepost.base.errors import KafkaError
 from fencepost.base.security.tls import TlsSettings
 from fencepost.runtime.live.clients.tls import server_context
 
@@ -45,3 +46,19 @@ def test_every_certificate_in_the_truststore_is_trusted_and_no_other(tmp_path):
         assert authenticate(listener, keystore) == ((("commonName", "shop"),),)
     with pytest.raises(ssl.SSLCertVerificationError):
         authenticate(listener, other)
+
+
+@pytest.mark.parametrize(
+    ("keystore", "truststore", "problem"),
+    [
+        ("missing", "valid", "ssl.keystore.location: .*/missing No such file"),
+        ("text", "valid", "ssl.keystore.location: .*/text does not hold a key with its certificates in PEM"),
+        ("valid", "missing", "ssl.truststore.location: .*/missing No such file"),
+        ("valid", "text", "ssl.truststore.location: .*/text does not hold certificates in PEM"),
+    ],
+)
+def test_unusable_store_is_named_with_its_config(tmp_path, keystore, truststore, problem):
+    write_self_signed(tmp_path / "valid")
+    (tmp_path / "text").write_text("no key")
+    with pytest.raises(KafkaError, match=problem):
+        server_context(TlsSettings(str(tmp_path / keystore), str(tmp_path / truststore), "required", ("TLSv1.3",)))

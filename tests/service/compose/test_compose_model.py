@@ -1,6 +1,7 @@
 """A rewritten Compose project has no Kafka services, and is isolated from other projects and from the host."""
 
 import asyncio
+import json
 import re
 import socket
 from pathlib import Path
@@ -403,3 +404,41 @@ def test_variable_reaches_the_container_and_no_error(tmp_path, monkeypatch):
         asyncio.run(project.start())
     for error in (failed_start.value, asyncio.run(project._error("db", "is unhealthy"))):
         assert f"cannot log in with {'*' * len(secret)}" in error.cause
+
+
+def is_ready(tmp_path, name, state):
+    """Return whether a support service is ready, if `docker inspect` reports this state."""
+
+    async def docker(command, *_):
+        return json.dumps(state) if command == "inspect" else "the last line"
+
+    project, _ = project_of(model_of(), tmp_path)
+    project._docker = docker
+    return asyncio.run(project._is_ready(name))
+
+
+@pytest.mark.parametrize(
+    ("name", "state", "expected"),
+    [
+        ("db", {"Status": "created"}, False),
+        ("db", {"Status": "running"}, True),
+        ("db", {"Status": "running", "Health": {"Status": "starting"}}, False),
+        ("db", {"Status": "running", "Health": {"Status": "healthy"}}, True),
+        ("migrate", {"Status": "running"}, False),
+        ("migrate", {"Status": "exited", "ExitCode": 0}, True),
+    ],
+)
+def test_support_service_is_ready_when_healthy_and_a_job_when_finished(tmp_path, name, state, expected):
+    assert is_ready(tmp_path, name, state) is expected
+
+
+@pytest.mark.parametrize(
+    ("state", "problem"),
+    [
+        ({"Status": "exited", "ExitCode": 3}, "exited with status 3"),
+        ({"Status": "running", "Health": {"Status": "unhealthy"}}, "is unhealthy"),
+    ],
+)
+def test_failed_support_service_is_reported_with_its_log(tmp_path, state, problem):
+    with pytest.raises(LabError, match=rf"(?s)service db {problem}.*the last line"):
+        is_ready(tmp_path, "db", state)
