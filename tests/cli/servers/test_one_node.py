@@ -14,7 +14,7 @@ import pytest
 import yaml
 from confluent_kafka import KafkaException
 from confluent_kafka.admin import AdminClient
-from tests.cli.command_line import COMMAND, ROOT
+from tests.cli.command_line import COMMAND, ROOT, QuickShell
 from tests.doubles.waiting import SOON_S, eventually
 
 from fencepost.base.ids import NodeId
@@ -77,12 +77,45 @@ def test_node_advertises_its_host_and_shuts_down_gracefully(tmp_path: Path, numb
     assert (tmp_path / "data" / ".kafka_cleanshutdown").exists()
 
 
+def watch_and_break(shell: QuickShell, address: str, security: Path) -> None:
+    """Attach by one node's address twice. Ctrl-C heals, and neither it nor `down` stops the nodes."""
+    attach = "attach", address, "--security-dir", str(security)
+    log = shell.home.with_name("attach.log")
+    with (
+        log.open("w") as output,
+        subprocess.Popen([*COMMAND, *attach], env=shell.environment, stderr=output) as watcher,
+    ):
+        try:
+            eventually(lambda: "Ctrl-C heals" in log.read_text(), log.read_text)
+            greeting = log.read_text()
+            assert "Attached to default: c1, b1 (1 broker and 1 controller)" in greeting
+            assert "Break it: fencepost break isolate b1" in greeting
+            assert "needs access to the node's process" in shell.run("break", "kill", "b1").stderr
+            shell.run_json("break", "isolate", "b1")
+            assert len(shell.run_json("faults")) == 1
+            watcher.send_signal(signal.SIGINT)
+            assert watcher.wait(SOON_S) == 0
+            assert "Detached from default, which is still running." in log.read_text()
+        finally:
+            watcher.kill()
+
+    detached = shell.run(*attach, "--detach")
+    try:
+        assert "Heal and detach: fencepost down" in detached.stderr
+        assert shell.run_json("faults") == [], "Ctrl-C has left a fault"
+    finally:
+        down = shell.run("down")
+    assert down.returncode == 0, down.stderr
+    assert "It is healed and still running" in down.stderr
+
+
 @pytest.mark.thorough
 @pytest.mark.live
 def test_nodes_that_share_a_security_dir_use_sasl_and_tls(tmp_path: Path) -> None:
     addresses = reserved_addresses(numbered_cluster(1, 1))
     common = ["--cluster-id", "x", "--voters", f"101@127.0.0.1:{addresses['c1'].rpc_port}", "--host", "127.0.0.1"]
     common += ["--security", "both", "--security-dir", str(tmp_path / "shared"), "--profile", "fast"]
+    common += ["--names", "1=b1,101=c1"]
     environment = {**os.environ, "PYTHONPATH": str(ROOT / "cluster")}
 
     def start(number: int, name: str, role: str):
@@ -112,6 +145,7 @@ def test_nodes_that_share_a_security_dir_use_sasl_and_tls(tmp_path: Path) -> Non
         eventually(knows_user)
         assert asyncio.run(responding_nodes(str(tmp_path / "shared" / "nodes.pem"))) == ["b1", "c1"]
         assert asyncio.run(responding_nodes("")) == [], "a caller without the nodes' key gets no response"
+        watch_and_break(QuickShell(tmp_path / "home"), f"127.0.0.1:{addresses['c1'].rpc_port}", tmp_path / "shared")
         broker.terminate()
         assert broker.wait(SOON_S) == 0
         controller.terminate()
