@@ -1,11 +1,12 @@
 """Faults on the process of an Apache Kafka node. A shell script stands in for the JVM."""
 
 import asyncio
+import signal
 import tempfile
 
 import psutil
 import pytest
-from tests.doubles.waiting import until
+from tests.doubles.waiting import SOON_S, until
 
 from fencepost.base.trace.events import NodeFaulted
 from fencepost.base.trace.restarts import GracePeriodExpired
@@ -102,3 +103,37 @@ def test_unexpected_exit_is_reported_with_the_end_of_the_log(with_broker):
             await target.pause("b1")
 
     assert with_broker(story) == []
+
+
+@pytest.mark.parametrize(("verb", "state"), [("stop", "stopped"), ("kill", "killed")])
+def test_requested_exit_is_no_crash_for_a_concurrent_step(with_broker, verb, state):
+    async def story(target, _process):
+        fault = asyncio.create_task(getattr(target, verb)("b1"))
+        await until(lambda: target._cluster.has_ended(target._nodes["b1"]), pause_s=0)
+        await target.settle()
+        await fault
+
+    assert with_broker(story) == [NodeFaulted("b1", state)]
+
+
+@pytest.mark.parametrize("verb", ["stop", "kill"])
+def test_fault_does_not_hide_a_crash_after_a_restart(with_broker, verb):
+    async def story(target, _process):
+        await target.kill("b1")
+        await target.start_node("b1")
+        target._cluster.kill_node(target._nodes["b1"])
+        with pytest.raises(LabError, match="b1 has exited unexpectedly"):
+            await getattr(target, verb)("b1")
+
+    assert with_broker(story) == [NodeFaulted("b1", "killed"), NodeFaulted("b1", "started")]
+
+
+def test_paused_broker_is_resumed_to_write_its_class_archive(with_broker, monkeypatch):
+    async def story(target, process):
+        await target.pause("b1")
+        await until(lambda: process.status() == psutil.STATUS_STOPPED, pause_s=0.005)
+        await asyncio.to_thread(target._cluster.stop)
+        assert target._cluster._children[target._nodes["b1"].node_id].returncode == -signal.SIGTERM
+
+    monkeypatch.setattr("fencepost.lab.targets.kafka.cluster._START_LIMIT_S", SOON_S)
+    with_broker(story)

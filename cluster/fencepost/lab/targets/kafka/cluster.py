@@ -104,6 +104,8 @@ class KafkaCluster:
         """Let the archiving node write the class archive if there is none yet, which takes a few seconds."""
         if self._archiver is None or self.distribution.classes.exists():
             return
+        for node in self.nodes:  # a paused node would block the controlled shutdown
+            self._signal(node, signal.SIGCONT, wait=False)
         self.stop_node(self._archiver, timeout_s=_START_LIMIT_S)
         written = self._archiver.directory / _CLASSES
         if written.exists():

@@ -103,6 +103,7 @@ class KafkaTarget(KafkaBackend):
         )
         self._down = dict.fromkeys(spec.node_names)
         self._paused: dict[str, None] = {}
+        self._exiting: set[str] = set()
         brokers = {broker.name: self._nodes[broker.name] for broker in spec.brokers}
         controllers = {name: f"{_HOST}:{self._nodes[name].controller_port}" for name in spec.controllers}
         super().__init__(spec, {name: node.address for name, node in brokers.items()}, controllers, spec.node_ids)
@@ -179,9 +180,13 @@ class KafkaTarget(KafkaBackend):
     def _raise_if_failed(self) -> None:
         """Raise the poller's error, or LabError if a node has exited unexpectedly."""
         super()._raise_if_failed()
-        for name, node in self._nodes.items():
-            if name not in self._down and self._cluster.has_ended(node):
+        for name in self._nodes:
+            if self._has_crashed(name):
                 raise LabError(f"Apache Kafka node {name} exited.{self._log_tails([name])}", "Its log is shown above.")
+
+    def _has_crashed(self, name: str) -> bool:
+        is_exit_expected = name in self._down or name in self._exiting
+        return not is_exit_expected and self._cluster.has_ended(self._nodes[name])
 
     def _log_tails(self, names: Sequence[str]) -> str:
         logs = [self._nodes[name].log for name in names]
@@ -213,6 +218,7 @@ class KafkaTarget(KafkaBackend):
         life = self._lifetimes[name][-1]
         life.ended_s, life.was_killed = time.time(), state == "killed"
         self._down[name] = None
+        self._exiting.discard(name)
         self._paused.pop(name, None)
         self._poller.forget(name)
         self._trace.emit(LAB, NodeFaulted(name, state))
@@ -222,6 +228,7 @@ class KafkaTarget(KafkaBackend):
     async def kill(self, name: str) -> None:
         """Kill the process. Its writes stay in the page cache."""
         self._require_running(name)
+        self._expect_exit(name)
         await asyncio.to_thread(self._cluster.kill_node, self._nodes[name])
         await self._ended(name, "killed")
 
@@ -232,6 +239,7 @@ class KafkaTarget(KafkaBackend):
     async def stop_within(self, name: str, grace_us: int) -> None:
         """Stop a node with a controlled shutdown, and kill it at the end of its grace period."""
         self._require_awake(name)
+        self._expect_exit(name)
         node, deadline_us = self._nodes[name], self.now_us() + grace_us
         await asyncio.to_thread(self._cluster.stop_node, node, wait=False)
         while not self._cluster.has_ended(node):
@@ -241,6 +249,15 @@ class KafkaTarget(KafkaBackend):
                 return
             await asyncio.sleep(_EXIT_POLL_S)
         await self._ended(name, "stopped")
+
+    def _expect_exit(self, name: str) -> None:
+        """Raise LabError if the node has crashed already, which the fault would otherwise hide."""
+        if self._has_crashed(name):
+            raise self._unexpected_exit(name)
+        self._exiting.add(name)
+
+    def _unexpected_exit(self, name: str) -> LabError:
+        return LabError(f"{name} has exited unexpectedly.{self._log_tails([name])}", "Its log is shown above.")
 
     def _require_awake(self, name: str) -> None:
         self._require_running(name)
@@ -274,7 +291,7 @@ class KafkaTarget(KafkaBackend):
     def _signal(self, name: str, number: signal.Signals) -> None:
         pid = self._cluster.pid(self._nodes[name])
         if pid is None:
-            raise LabError(f"{name} has exited unexpectedly.{self._log_tails([name])}", "Its log is shown above.")
+            raise self._unexpected_exit(name)
         os.kill(pid, number)
 
     def _require_running(self, name: str) -> None:
