@@ -56,7 +56,9 @@ def test_the_guide_shows_the_settings_of_the_example():
 def test_mistake_fails_with_its_cause_and_the_correct_form_passes(tmp_path, postgres):
     """The other mistakes are in test_recorded_runs."""
     path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
-    options = {"shell": True, "env": {**os.environ, "PATH": path, "PGUSER": "shop"}, "text": True}
+    summary = tmp_path / "step-summary.md"
+    environment = {**os.environ, "PATH": path, "PGUSER": "shop", "GITHUB_STEP_SUMMARY": str(summary)}
+    options = {"shell": True, "env": environment, "text": True}
     subprocess.run(COPY, cwd=tmp_path, check=True, **options)
 
     def findings(command, exit_code):
@@ -71,5 +73,6 @@ def test_mistake_fails_with_its_cause_and_the_correct_form_passes(tmp_path, post
         found, correct = pool.map(findings, [OUTBOX, f"cd outbox && {CI} --only db-lost-responses"], [1, 0])
     assert (("lost", "dependency-error") in found, correct) == (True, set())
     assert (tmp_path / "outbox/report/junit.xml").exists()
+    assert "PASS" in summary.read_text()
     databases = ["psql", "-h", "127.0.0.1", "-p", str(postgres), "-U", "shop", "-Atl"]
     assert "fencepost_" not in subprocess.run(databases, capture_output=True, text=True, check=True).stdout
