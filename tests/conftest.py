@@ -40,8 +40,8 @@ settings.register_profile("soak", max_examples=2_000, deadline=None)
 settings.load_profile("soak" if os.environ.get("FENCEPOST_SOAK") else "repeatable")
 
 NEEDS = {
-    "tests/clients/test_internal_topic_formats.py": "confluent-kafka>=2.16",
-    "tests/clients/test_share_groups_tool.py": "confluent-kafka>=2.16",
+    "tests/real_clients/test_internal_topic_formats.py": "confluent-kafka>=2.16",
+    "tests/real_clients/test_share_groups_tool.py": "confluent-kafka>=2.16",
     "tests/server/groups/test_share_clients.py": "confluent-kafka>=2.16",
     "tests/tools/test_confluent_serializers.py": "confluent-kafka>=2.16",
     "tests/testing/test_processed.py": "confluent-kafka>=2.16",

@@ -16,7 +16,7 @@ from pathlib import Path
 
 from confluent_kafka import Consumer, KafkaError, Message, Producer, TopicPartition
 from tests.bench.clusters import PARTITIONS, Peer
-from tests.clients.java_tools import JavaTools
+from tests.real_clients.java_tools import JavaTools
 
 MEASURED_S = 4.0
 RECORDS_AT_ONCE = 1000

@@ -12,8 +12,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from tests.clients.java_tools import TOOLS
 from tests.doubles.apache_kafka import StandaloneKafka, kafka_distribution
+from tests.real_clients.java_tools import TOOLS
 
 from fencepost.scenario import check_schema, read_document
 from fencepost.scenario.library import known_scenario

@@ -14,7 +14,7 @@ import httpx2 as httpx
 import jsonschema
 import pytest
 from confluent_kafka import Consumer, Producer
-from tests.clients.java_tools import java_command
+from tests.real_clients.java_tools import java_command
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 

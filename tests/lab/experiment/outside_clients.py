@@ -13,7 +13,7 @@ from pathlib import Path
 import yaml
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
 from tests.cli.command_line import COMMAND, Shell, bootstrap
-from tests.clients.java_tools import java_command
+from tests.real_clients.java_tools import java_command
 
 TIMEOUT_S = 180
 _HERE = Path(__file__).parent

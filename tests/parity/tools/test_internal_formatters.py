@@ -8,7 +8,7 @@ from struct import pack
 from uuid import UUID
 
 import pytest
-from tests.clients.java_tools import java_command
+from tests.real_clients.java_tools import java_command
 
 from fencepost.cli.tools.record_printing import make_printer
 from fencepost.lab.errors import LabError

@@ -10,10 +10,10 @@ from pathlib import Path
 import pytest
 import typer
 import yaml
-from tests.clients.java_tools import tools_in_one_jvm
 from tests.parity.tools.case import Kind, shows
 from tests.parity.tools.differences import DIFFERENCES, compared
 from tests.parity.tools.session import NAMED_CASES, our_tools, run_cases
+from tests.real_clients.java_tools import tools_in_one_jvm
 
 from fencepost.cli import _module
 from fencepost.cli.command_list import COMMANDS

@@ -3,7 +3,7 @@
 import asyncio
 
 import pytest
-from tests.client.test_producer_recovery import new_producer
+from tests.client_model.test_producer_recovery import new_producer
 
 import fencepost
 

@@ -17,7 +17,7 @@ import tempfile
 from pathlib import Path
 from typing import NamedTuple
 
-from tests.clients.java_tools import java_command
+from tests.real_clients.java_tools import java_command
 
 RECORDINGS = Path(__file__).with_name("recordings")
 SERVICES = Path(__file__).with_name("services")

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 from confluent_kafka import Producer
-from tests.clients.java_tools import java_command
 from tests.lab.targets.docker.engine import engine_with_image
+from tests.real_clients.java_tools import java_command
 
 from fencepost.lab.targets.docker.engine import IMAGE
 

@@ -1,7 +1,7 @@
 """Records the Java client's transcripts on processes: `python record.py [SCHEDULE...]`, by default all.
 
 With `--compare`, runs our client on processes instead, and prints how it differs from the recordings.
-Recording needs a JDK and the jars; see tests/clients/java_tools.py.
+Recording needs a JDK and the jars; see tests/real_clients/java_tools.py.
 """
 
 import difflib
@@ -20,7 +20,7 @@ HERE = Path(__file__).parent
 
 
 def record(names):
-    sys.path.append(str(HERE.parents[1] / "clients"))
+    sys.path.append(str(HERE.parents[1] / "real_clients"))
     from java_tools import java_command  # noqa: PLC0415
 
     *java, pattern = java_command("kafka-clients", ("org.slf4j:slf4j-simple:1.7.36", "kafka-clients"), "4.2.0")

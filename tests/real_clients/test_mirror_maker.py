@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 from tests.cli.command_line import ROOT, Shell
-from tests.clients.java_tools import java_command
+from tests.real_clients.java_tools import java_command
 
 pytestmark = [pytest.mark.live, pytest.mark.java, pytest.mark.extended]
 
