@@ -16,6 +16,7 @@ from tests.doubles.waiting import LOG_ROOTS
 from tests.suite.file_times import seconds_of
 from tests.suite.results import SUITE_VARIABLES
 from tests.suite.shards import files_of_other_shards, parse_shard
+from tests.suite.tiers import core_functions_outside_ci
 
 from fencepost.runtime.collector import ProcessKind, keep_existing_objects, tune_collector
 
@@ -108,7 +109,10 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
                 item.add_marker(suite)
         if item.get_closest_marker("soak") or item.get_closest_marker("extended"):
             item.add_marker("thorough")  # so that "not thorough" selects the quick tests
-    if config.getoption("--shard"):  # a shared cluster uses CPU time from its first test to the end
+    if config.getoption("--shard"):  # which collects whole files, with every case of a function
+        if omitted := core_functions_outside_ci(items):
+            raise pytest.UsageError(f"CI must run a case of {', '.join(omitted)}. Use `extended_except`, or no marker.")
+        # A shared cluster uses CPU time from its first test to the end.
         items.sort(key=lambda item: item.get_closest_marker("live") is not None)
     if config.getoption("--slowest-first"):
         items.sort(key=lambda item: -seconds_of(item.nodeid.partition("::")[0], "live"))

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 from tests.doubles.manual import DOCS, assert_shows, blocks, session
 
-pytestmark = [pytest.mark.live, pytest.mark.extended]
+pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
 VARYING = r"(?: ?…)?(?: ?\d+(?:\.\d+)*│?)+"
 """Figures, and whole rows of offsets."""

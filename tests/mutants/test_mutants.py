@@ -55,7 +55,6 @@ def test_every_check_has_a_main_mutant() -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.extended
 def test_explore_finds_node_that_keeps_a_dead_connection() -> None:
     with pytest.MonkeyPatch.context() as patch:
         keep_a_dead_connection(patch)

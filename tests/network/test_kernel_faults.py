@@ -136,8 +136,8 @@ def simulated_outcome(fault: Fault) -> Outcome:
     return Outcome(*states, lost=result.lost)
 
 
+@pytest.mark.extended_except("fencepost-partition")
 @pytest.mark.parametrize(("system", "name"), CASES)
-@pytest.mark.extended
 def test_kernel_fault_has_outcome_of_built_in_fault(system: str, name: str, tmp_path: Path) -> None:
     fault = FAULTS[name]
     expected = simulated_outcome(fault)
@@ -169,7 +169,6 @@ def test_kernel_fault_has_outcome_of_built_in_fault(system: str, name: str, tmp_
     assert int(fault.leader_serves and "near" not in stored) == expected.lost
 
 
-@pytest.mark.extended
 def test_voters_with_new_addresses_reconnect_and_their_old_streams_are_released(tmp_path: Path) -> None:
     nodes = ["b1", "b2", "b3"]
     with Hosts(tmp_path, [*nodes, "far"]) as hosts:

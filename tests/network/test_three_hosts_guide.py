@@ -72,7 +72,6 @@ class Reader:
         return next(node for node in self.json("ps")["nodes"] if node["name"] == name)
 
 
-@pytest.mark.extended
 def test_secured_cluster_is_watched_and_broken_from_another_host(tmp_path: Path) -> None:
     with Hosts(tmp_path, NAMES) as hosts:
         reader = Reader(hosts)

@@ -88,7 +88,6 @@ def delivery_error(bootstrap: str, to: TopicPartition, records: list[Given], **p
     return code
 
 
-@pytest.mark.extended
 def test_isr_below_min_insync_replicas_rejects_only_acks_all(cluster: ThreeBrokers) -> None:
     topic = cluster.new_topic(min_insync_replicas="3")
     partition = TopicPartition(topic, 0)

@@ -152,7 +152,6 @@ def kill_and_fence(cluster: ThreeBrokers, name: str) -> None:
     cluster.until(f"{name} is fenced", is_fenced_everywhere)
 
 
-@pytest.mark.extended
 def test_reassignment_to_a_dead_broker_can_be_cancelled_or_completes_on_restart(cluster: ThreeBrokers) -> None:
     partition = TopicPartition(cluster.new_topic(), 0)
     key = kafka.TopicPartition(*partition)
@@ -187,7 +186,7 @@ def test_reassignment_to_a_dead_broker_can_be_cancelled_or_completes_on_restart(
     assert len(cluster.stored_batches(partition)) > 0
 
 
-@pytest.mark.extended
+@pytest.mark.extended_except("confluent-kafka")
 @pytest.mark.parametrize("admin", ADMINS)
 def test_preferred_election_restores_a_restarted_leader(cluster: ThreeBrokers, admin: Admin) -> None:
     partition = TopicPartition(cluster.new_topic(), 0)
@@ -201,7 +200,7 @@ def test_preferred_election_restores_a_restarted_leader(cluster: ThreeBrokers, a
     assert [record.value for record in Confluent().read(cluster.bootstrap, partition, BEGINNING, 1)] == [b"without it"]
 
 
-@pytest.mark.extended
+@pytest.mark.extended_except("confluent-kafka")
 @pytest.mark.parametrize("admin", ADMINS)
 def test_config_changes_during_an_outage_apply_after_restart(cluster: ThreeBrokers, admin: Admin) -> None:
     topic = cluster.new_topic()
@@ -217,7 +216,7 @@ def test_config_changes_during_an_outage_apply_after_restart(cluster: ThreeBroke
     admin.set_configs(cluster.bootstrap_of("b1"), "BROKER", "1", {"log.retention.ms": "-1"})
 
 
-@pytest.mark.extended
+@pytest.mark.extended_except("confluent-kafka")
 @pytest.mark.parametrize("admin", ADMINS)
 def test_offsets_are_the_same_before_and_after_a_leader_is_killed(cluster: ThreeBrokers, admin: Admin) -> None:
     partition = TopicPartition(cluster.new_topic(), 0)
@@ -259,7 +258,6 @@ def test_delete_records_applies_to_a_replica_that_was_down(cluster: ThreeBrokers
     assert [record.given for record in read] == records[6:]
 
 
-@pytest.mark.extended
 def test_quorum_features_topics_and_resources_are_described_after_a_broker_crash(cluster: ThreeBrokers) -> None:
     topic = cluster.new_topic(partitions=3)
     others = cluster.bootstrap_without("b1")

@@ -70,7 +70,7 @@ async def committed_offset(cluster: ThreeBrokers, topic: str) -> int | None:
         await consumer.stop()
 
 
-@pytest.mark.extended
+@pytest.mark.thorough
 def test_aiokafka_transactions_are_atomic_across_broker_crashes(cluster: ThreeBrokers) -> None:
     topic = cluster.new_topic(partitions=PARTITIONS)
     committed = asyncio.run(asyncio.wait_for(write_transactions(cluster, topic), TIMEOUT_S))

@@ -120,7 +120,8 @@ def change_coordinator(cluster: ThreeBrokers, group: str) -> str:
     return cluster.bootstrap_without(old)
 
 
-@pytest.mark.extended
+@pytest.mark.thorough
+@pytest.mark.extended_except("confluent-kafka")
 @pytest.mark.parametrize(
     "admin",
     [pytest.param(ConfluentAdmin(), id="confluent-kafka"), pytest.param(KafkaPythonAdmin(), id="kafka-python")],

@@ -13,7 +13,7 @@ from three_brokers import ThreeBrokers
 
 from fencepost.base.ids import TopicPartition
 
-pytestmark = [pytest.mark.live, pytest.mark.java, pytest.mark.extended]
+pytestmark = [pytest.mark.live, pytest.mark.java, pytest.mark.thorough]
 
 PROFILE = "fast"
 

@@ -16,7 +16,7 @@ from three_brokers import ThreeBrokers
 
 from fencepost.base.ids import TopicPartition
 
-pytestmark = [pytest.mark.live, pytest.mark.java, pytest.mark.extended]
+pytestmark = [pytest.mark.live, pytest.mark.java, pytest.mark.thorough]
 
 PROFILE = "fast"
 
@@ -44,7 +44,6 @@ def counts(cluster: ThreeBrokers, topic: str, until: Counter[str]) -> list[dict[
     return seen
 
 
-@pytest.mark.thorough
 def test_words_are_counted_exactly_once_while_brokers_and_an_instance_die(
     cluster: ThreeBrokers, tmp_path: Path
 ) -> None:

@@ -41,7 +41,7 @@ def kafka(tools: SharedJvm, cluster: ThreeBrokers) -> Guide:
     return Guide(tools, cluster)
 
 
-@pytest.mark.extended
+@pytest.mark.extended_except(r"\[4\.2\.0\]")
 def test_topics_are_created_described_expanded_and_deleted(kafka: Guide) -> None:
     topic = ("--topic", kafka.cluster.new_name())
     shape = ("--partitions", "2", "--replication-factor", "3", "--config", "retention.ms=100000")
@@ -58,7 +58,7 @@ def test_topics_are_created_described_expanded_and_deleted(kafka: Guide) -> None
     assert "does not exist as expected" in kafka("topics", "--describe", *topic, exit_code=1)
 
 
-@pytest.mark.extended
+@pytest.mark.extended_except(r"\[4\.2\.0\]")
 def test_topic_broker_and_client_configs_are_altered_and_described(kafka: Guide) -> None:
     topic = ("--entity-type", "topics", "--entity-name", kafka.cluster.new_topic())
     assert "Completed updating" in kafka("configs", *topic, "--alter", "--add-config", "max.message.bytes=2000")
@@ -99,7 +99,7 @@ def test_console_tools_round_trip_records_and_commit_offsets(kafka: Guide) -> No
     assert 0 <= int(kafka("get-offsets", *topic, "--time", "-3").split(":")[2]) < 100
 
 
-@pytest.mark.extended
+@pytest.mark.extended_except(r"\[4\.2\.0\]")
 def test_partitions_are_reassigned_and_preferred_leaders_elected(kafka: Guide, tmp_path: Path) -> None:
     topic = kafka.cluster.new_topic()
     kafka("console-producer", "--topic", topic, lines="kept\n")
@@ -178,7 +178,6 @@ def test_kafka_dump_log_reads_segments_and_indexes(kafka: Guide, tools: SharedJv
     assert "Found" not in dumped, "the tool reported a mismatch between an index and its log"
 
 
-@pytest.mark.extended
 def test_kafka_3_console_tools_work(cluster: ThreeBrokers) -> None:
     """Kafka 4 removed the producer's `--broker-list` flag."""
     tools = JavaTools("3.9.1")
@@ -191,7 +190,7 @@ def test_kafka_3_console_tools_work(cluster: ThreeBrokers) -> None:
     assert "exampleTopic" in kafka("topics", "--describe", "--topic", "exampleTopic")
 
 
-@pytest.mark.extended
+@pytest.mark.extended_except(r"\[4\.2\.0\]")
 def test_transactions_are_listed_described_and_aborted(kafka: Guide) -> None:
     topic, name = kafka.cluster.new_topic(), kafka.cluster.new_name()
     producer = Producer({"bootstrap.servers": kafka.cluster.bootstrap, "transactional.id": name})

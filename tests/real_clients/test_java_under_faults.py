@@ -17,7 +17,7 @@ from three_brokers import COORDINATOR_PARTITIONS, ThreeBrokers, leader_high_wate
 from fencepost.base.ids import TopicPartition
 from fencepost.base.key_hash import key_hash
 
-pytestmark = [pytest.mark.live, pytest.mark.java, pytest.mark.extended]
+pytestmark = [pytest.mark.live, pytest.mark.java, pytest.mark.thorough]
 
 PROFILE = "fast"
 
@@ -50,6 +50,7 @@ def write(cluster: ThreeBrokers, topic: str, first: int) -> None:
     assert producer.flush(SOON_S) == 0
 
 
+@pytest.mark.extended_except("classic")
 @pytest.mark.parametrize("protocol", ["classic", "consumer"])
 def test_consumer_survives_coordinator_and_leader_crashes(kafka: Tools, protocol: str) -> None:
     topic, group = kafka.cluster.new_topic(), kafka.cluster.new_name()

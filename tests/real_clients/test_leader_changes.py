@@ -64,7 +64,7 @@ def kill_the_leader_while_writing(cluster: ThreeBrokers, writer: SteadyWriter, p
     cluster.heal()
 
 
-@pytest.mark.extended
+@pytest.mark.extended_except("confluent-kafka")
 @pytest.mark.parametrize("make_writer", AT_LEAST_ONCE_WRITERS)
 def test_no_acknowledged_record_is_lost_when_the_leader_is_killed(
     cluster: ThreeBrokers, make_writer: Callable[[str, TopicPartition], SteadyWriter]
@@ -157,7 +157,6 @@ def test_isolated_leader_acknowledges_nothing_and_truncates_its_uncommitted_reco
     assert [value for value in found if value.startswith(b"other")] == others
 
 
-@pytest.mark.extended
 def test_idempotent_producer_survives_two_consecutive_leader_crashes(cluster: ThreeBrokers) -> None:
     partition = TopicPartition(cluster.new_topic(), 0)
     with IdempotentConfluentWriter(cluster.bootstrap, partition) as writer:

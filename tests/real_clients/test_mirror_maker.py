@@ -13,7 +13,7 @@ import pytest
 from tests.cli.command_line import ROOT, Shell
 from tests.real_clients.java_tools import java_command
 
-pytestmark = [pytest.mark.live, pytest.mark.java, pytest.mark.extended]
+pytestmark = [pytest.mark.live, pytest.mark.java, pytest.mark.thorough]
 
 RECIPE = (ROOT / "docs/operations.md").read_text().split("## Failing over to a second site")[1].split("\n## ")[0]
 

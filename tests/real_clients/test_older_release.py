@@ -86,7 +86,6 @@ def test_pinned_kafka_python_exchanges_records_with_a_current_client(
     assert [(record.key, record.value, record.timestamp) for record in read] == expected
 
 
-@pytest.mark.extended
 def test_pinned_producer_loses_no_acknowledged_record_when_the_leader_is_killed(cluster: ThreeBrokers) -> None:
     partition = TopicPartition(cluster.new_topic(), 0)
     writer = PinnedKafkaPythonWriter(cluster.bootstrap, partition)

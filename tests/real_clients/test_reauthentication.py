@@ -49,7 +49,6 @@ def test_librdkafka_reauthenticates(secure: SecureCluster) -> None:
     assert errors == []
 
 
-@pytest.mark.extended
 def test_kafka_python_reauthenticates(secure: SecureCluster) -> None:
     producer = KafkaProducer(bootstrap_servers=secure.bootstrap, **secure.properties("python"))
     end_s = time.monotonic() + WORK_S
@@ -98,7 +97,6 @@ def test_java_client_reauthenticates(secure: SecureCluster, trust: str, mechanis
 
 
 @pytest.mark.java
-@pytest.mark.extended
 def test_scram_user_from_kafka_configs_logs_in_only_with_the_current_password(secure: SecureCluster) -> None:
     java = JavaTools("4.2.0")
     admin = str(secure.data / "security" / "admin.properties")

@@ -127,7 +127,8 @@ def test_built_in_client_fails_or_retries(name: str, folder: Path) -> None:
         assert asyncio.run(error_from(port)) == expected
 
 
-@pytest.mark.soak  # it checks PEERS against a fixed release of Kafka, and runs no code of Fencepost
+@pytest.mark.thorough
+@pytest.mark.soak_except("not TLS")
 @pytest.mark.java
 @pytest.mark.parametrize("name", PEERS)
 def test_java_client_fails_or_retries(name: str, folder: Path) -> None:

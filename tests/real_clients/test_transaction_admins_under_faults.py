@@ -17,7 +17,7 @@ from three_brokers import ThreeBrokers
 from fencepost.base.ids import TopicPartition
 from fencepost.base.key_hash import key_hash
 
-pytestmark = [pytest.mark.live, pytest.mark.extended]
+pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
 PROFILE = "fast"
 
@@ -114,7 +114,7 @@ def kill_leader(cluster: ThreeBrokers, partition: TopicPartition) -> str:
     return cluster.bootstrap_without(old)
 
 
-@pytest.mark.thorough
+@pytest.mark.extended_except("kafka-python")
 @pytest.mark.parametrize(
     "admin",
     [

@@ -153,7 +153,6 @@ def read(cluster: ThreeBrokers, topic: str, isolation: str) -> Iterator[bytes]:
     consumer.close()
 
 
-@pytest.mark.extended
 def test_a_topic_is_copied_exactly_once_while_brokers_die(cluster: ThreeBrokers) -> None:
     source, target = cluster.new_topic(), cluster.new_topic()
     write(cluster, source)

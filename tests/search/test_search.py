@@ -95,7 +95,6 @@ def test_transactions_are_checked_on_a_compacted_topic() -> None:
     assert {"transactions-atomic", "aborted-never-read", "no-stuck-lso"} <= {one["id"] for one in document["expect"]}
 
 
-@pytest.mark.extended
 def test_search_continues_after_a_failure_and_saves_it_for_an_exact_replay(tmp_path, monkeypatch, capsys) -> None:
     monkeypatch.chdir(tmp_path)
     commit_what_the_leader_has(monkeypatch)

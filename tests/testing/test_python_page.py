@@ -20,7 +20,7 @@ def test_example_with_real_brokers_runs() -> None:
     exec(REAL, {})
 
 
-@pytest.mark.extended
+@pytest.mark.thorough
 @pytest.mark.parametrize("seeds", [5, pytest.param(40, marks=pytest.mark.soak)])
 def test_goal_example_passes_until_it_requires_exactly_once(tmp_path: Path, monkeypatch, seeds: int) -> None:
     (tmp_path / "billing.py").write_text(WORKER)

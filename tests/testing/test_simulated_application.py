@@ -58,7 +58,7 @@ def run_suite(directory: Path, hash_seed: str, *arguments: str) -> str:
     return run.stdout + run.stderr
 
 
-@pytest.mark.extended
+@pytest.mark.thorough
 def test_seed_is_reproducible_in_pytest_across_hash_seeds_and_with_fixtures(tmp_path: Path) -> None:
     (tmp_path / "test_application.py").write_text(APPLICATION)
     reported = [

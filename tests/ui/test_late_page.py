@@ -23,7 +23,7 @@ from fencepost.ui.web.streams import _LIVE_BYTES_MAX
 pytestmark = [
     pytest.mark.live,
     pytest.mark.skipif(CHROMIUM is None, reason="no Chromium on PATH"),
-    pytest.mark.extended,
+    pytest.mark.thorough,
 ]
 
 SEED = int(os.environ.get("SEED", "1"))
@@ -244,6 +244,7 @@ def test_late_page_equals_an_early_one_and_the_admin_api(tmp_path, monkeypatch):
             assert {key: restarted.get(key) for key in lasting} == {key: early[key] for key in lasting}
 
 
+@pytest.mark.extended
 def test_log_of_a_broker_that_was_down_is_unknown_until_it_returns(tmp_path, monkeypatch):
     monkeypatch.setenv("FENCEPOST_HOME", str(tmp_path))
     with browser_page() as page, running_cluster("-n1", "--profile=fast", "--topic=orders:1:1") as (config, _):
@@ -271,6 +272,7 @@ while True:
 """
 
 
+@pytest.mark.extended
 def test_early_and_late_pages_list_the_clients_that_come_and_go(tmp_path, monkeypatch):
     monkeypatch.setenv("FENCEPOST_HOME", str(tmp_path))
     with (
@@ -331,6 +333,7 @@ SEND_MEBIBYTES = """(count) => {
 }"""
 
 
+@pytest.mark.extended
 def test_live_page_starts_again_whenever_it_has_twice_the_servers_history(tmp_path, monkeypatch):
     monkeypatch.setenv("FENCEPOST_HOME", str(tmp_path))
     history_mib = _LIVE_BYTES_MAX >> 20

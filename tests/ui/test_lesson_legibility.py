@@ -74,7 +74,8 @@ def problems_of(page):
     return illegible(page) + page.evaluate(WRONG_SIZES) + (page.evaluate(CLIPPED) if is_guided else [])
 
 
-@pytest.mark.extended
+@pytest.mark.thorough
+@pytest.mark.extended_except("acks-1-loses")
 @pytest.mark.parametrize(
     "lesson",
     [pytest.param(name, marks=() if name in ONE_FOR_EACH_VIEW.values() else pytest.mark.soak) for name in LESSONS],

@@ -11,7 +11,7 @@ from fencepost.scenario import make_plan, read_document, run_in_simulation
 pytestmark = [
     pytest.mark.live,
     pytest.mark.skipif(CHROMIUM is None, reason="no Chromium on PATH"),
-    pytest.mark.extended,
+    pytest.mark.thorough,
 ]
 expect.set_options(timeout=TIMEOUT_MS)
 
@@ -73,6 +73,7 @@ def test_link_and_saved_scenario_repeat_a_loss(page, site, tmp_path):
     assert (result.verdict, result.lost) == ("as-expected", int(lost))
 
 
+@pytest.mark.extended
 def test_keyboard_breaks_the_cluster_and_replaces_an_action_after_a_damaged_link(page, site):
     headline = page.locator("#headline")
     page.goto(f"{site}?playground=<img src=x>")

@@ -33,7 +33,6 @@ def downloaded_rows(page, tmp_path):
         return list(csv.DictReader(file))
 
 
-@pytest.mark.extended
 def test_sweep_has_its_headline_table_plots_and_selected_run(page, url, tmp_path):
     page.goto(f"{url}&{SWEEP}")
     page.wait_for_selector("#watch")

@@ -6,7 +6,7 @@ import pytest
 from tests.analysis.invariants.generated_runs import outcome_of, scenario
 
 
-@pytest.mark.extended
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "seeds",
     [range(1, 11), *(pytest.param(range(first, first + 25), marks=pytest.mark.soak) for first in (11, 36, 61, 86))],

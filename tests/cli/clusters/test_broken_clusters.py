@@ -106,7 +106,6 @@ def test_offline_partition_is_named_and_the_printed_election_recovers_it(cluster
     assert cluster.records("orders") == WRITTEN[:-1]
 
 
-@pytest.mark.extended
 def test_restart_with_an_unreadable_log_needs_only_one_broker(cluster, tmp_path):
     cluster.up()
     cluster.run("topics", "--create", "--topic=single", "--replica-assignment=1")
@@ -134,7 +133,6 @@ def test_restart_with_an_unreadable_log_needs_only_one_broker(cluster, tmp_path)
     assert cluster.records("single") == WRITTEN
 
 
-@pytest.mark.extended
 def test_restart_with_restored_files_recovers_every_record(cluster):
     cluster.up()
     cluster.write("orders", WRITTEN)
@@ -152,7 +150,7 @@ def test_restart_with_restored_files_recovers_every_record(cluster):
     assert cluster.records("orders") == WRITTEN
 
 
-@pytest.mark.extended
+@pytest.mark.extended_except("power-off-b1")
 @pytest.mark.parametrize("victims", ["b1", "brokers"])
 @pytest.mark.parametrize("fault", FAULTS)
 def test_restart_after_disk_fault_serves_the_remaining_records(cluster, fault, victims):
@@ -179,7 +177,6 @@ def test_restart_after_disk_fault_serves_the_remaining_records(cluster, fault, v
         assert records == WRITTEN[: len(records)]
 
 
-@pytest.mark.extended
 def test_restart_with_a_failed_log_directory_says_to_restart_its_broker(cluster, tmp_path):
     cluster.up("--config=log.dirs=/disk1,/disk2", "--topic=single:6:1")
     cluster.write("orders", WRITTEN)
@@ -198,7 +195,6 @@ def test_restart_with_a_failed_log_directory_says_to_restart_its_broker(cluster,
     assert cluster.records("orders") == WRITTEN
 
 
-@pytest.mark.extended
 def test_restart_without_a_later_broker_says_to_add_it(cluster, tmp_path):
     scenario = tmp_path / "growing.yaml"
     brokers = [{"id": "b1"}, {"id": "b2"}, {"id": "b3"}, {"id": "b4", "joins-later": True}]

@@ -86,7 +86,6 @@ def shell(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shell]:
     assert shell.run("down", "--purge").returncode == 0
 
 
-@pytest.mark.extended
 def test_rejected_write_is_explained_and_one_signal_ends_the_producer(shell):
     created = shell.run("topic", "create", "safe:1:2", "--config", "min.insync.replicas=5")
     assert "1 partition, 2 replicas." in created.stderr and "min.insync.replicas=5 as 2" in created.stderr

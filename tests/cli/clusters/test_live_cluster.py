@@ -84,7 +84,6 @@ def test_fault_with_duration_heals_automatically(shell: Shell) -> None:
     wait_for_recovery(shell)
 
 
-@pytest.mark.extended
 def test_topic_describe_reports_no_response_when_all_nodes_are_down(shell: Shell) -> None:
     shell.run_json("break", "kill", "brokers")
     run = shell.run("topic", "describe", "orders")

@@ -103,7 +103,7 @@ def compare(seed):
     return found, {variant: stopped_clients(document, variant) for variant in variants}
 
 
-@pytest.mark.extended
+@pytest.mark.thorough
 @pytest.mark.parametrize("seed", [0, pytest.param(1, marks=pytest.mark.soak)])
 def test_findings_name_the_clients_that_stop(seed):
     found, observed = compare(seed)

@@ -39,7 +39,6 @@ TIMESTAMPS = [
 ON_ANY_MACHINE = "--trace", "--config", "min.insync.replicas=2"
 
 
-@pytest.mark.extended
 def test_librdkafka_with_a_wrong_clock_through_a_failover(tmp_path):
     with running(tmp_path, [OutsideProducer("till", "librdkafka", 50, shift_s=-3600)], *ON_ANY_MACHINE) as experiment:
         experiment.inject(*LOSE_RESPONSES)

@@ -39,7 +39,7 @@ def partitions_during_fault(trace, kind):
     return {traced.event.partition for traced in select(trace, kind) if traced.time_us < healed_us}
 
 
-@pytest.mark.extended
+@pytest.mark.thorough
 @pytest.mark.parametrize("on", ["sim", pytest.param("local", marks=[pytest.mark.live, pytest.mark.extended])])
 def test_rejected_partition_stores_nothing_while_the_other_is_written(on):
     found = run("apis: [Produce], partitions: [orders-1], error: INVALID_RECORD", on)

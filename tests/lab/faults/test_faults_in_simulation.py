@@ -97,7 +97,7 @@ def test_wiped_broker_replicates_its_log_from_the_others() -> None:
     assert invariant[0].outcome == "holds"
 
 
-@pytest.mark.extended
+@pytest.mark.thorough
 def test_metadata_survives_controllers_wiped_in_turn() -> None:
     async def story(lab: Lab) -> None:
         for name in ("c2", "c3"):

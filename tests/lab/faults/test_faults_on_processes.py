@@ -59,7 +59,6 @@ def test_full_corrupt_torn_and_wiped_disks_recover_after_heal() -> None:
     assert_recovered(run)
 
 
-@pytest.mark.extended
 def test_expired_certificate_rejects_only_new_connections() -> None:
     outcomes: list[str] = []
 
@@ -141,7 +140,6 @@ async def until_spent_and_recovered(lab: Lab, fault_id: str) -> None:
     await more_acks(lab, 1)
 
 
-@pytest.mark.extended
 def test_request_faults_fail_delay_and_drop_responses() -> None:
     moments: list[int] = []
 

@@ -18,7 +18,7 @@ from fencepost.base.trace.events import BatchAppended, RecordAcknowledged, Recor
 from fencepost.scenario import Lab
 
 
-@pytest.mark.extended
+@pytest.mark.thorough
 def test_exponential_latency_has_configured_mean() -> None:
     times = Times()
     link = "followers(orders-0) -> leader(orders-0)"

@@ -93,7 +93,8 @@ def test_check_from_a_snapshot_finds_only_the_losses_since_its_mark(share, is_lo
     assert bool(assert_same_results(SHARED_CLUSTER, None, share, tmp_path).lost) == is_lost
 
 
-@pytest.mark.extended
+@pytest.mark.thorough
+@pytest.mark.extended_except(r"\[0\.4-exactly-once-under-kills\]")
 @pytest.mark.parametrize("name", ["exactly-once-under-kills", "group-survives-its-coordinator"])
 @pytest.mark.parametrize("share", [0.4, 0.8])
 def test_check_from_a_snapshot_equals_a_replay_of_the_whole_trace(name, share, tmp_path):

@@ -49,7 +49,6 @@ def test_stuck_loop_logs_its_stack(statement: str, cpu_s: float) -> None:
         assert any("in culprit" in line for line in process.stderr)
 
 
-@pytest.mark.extended
 def test_paused_process_logs_nothing() -> None:
     with running("os.kill(os.getpid(), signal.SIGSTOP); await asyncio.sleep(0.6)", ping_s=0.5, cpu_s=2) as process:
         os.waitpid(process.pid, os.WUNTRACED)

@@ -98,7 +98,7 @@ def test_merged_client_events_count_the_same_records(tmp_path: Path) -> None:
     assert (app.sent, app.acked, app.consumed, app.size_bytes) == (2000, 2000, 2000, 80_000)
 
 
-@pytest.mark.extended
+@pytest.mark.thorough
 @pytest.mark.live
 def test_watching_running_cluster_starts_from_its_current_state(tmp_path: Path) -> None:
     """Nodes of a cluster that was started without a trace."""

@@ -28,7 +28,7 @@ def run(what: str, seed: int, directory: Path, **environment: str) -> str:
     return done.stdout
 
 
-@pytest.mark.extended
+@pytest.mark.thorough
 @pytest.mark.parametrize("what", ["toy", "cluster", "groups"])
 def test_seed_is_reproducible_across_processes_and_environments(what: str, tmp_path: Path) -> None:
     one = run(what, 1, ROOT, PYTHONHASHSEED="7", LANG="C", COLUMNS="80")
@@ -46,6 +46,6 @@ def test_seed_is_reproducible_across_processes_and_environments(what: str, tmp_p
     assert len(one.split()[0]) == 32
 
 
-@pytest.mark.extended
+@pytest.mark.thorough
 def test_different_seed_gives_different_run() -> None:
     assert run("toy", 1, ROOT).split()[0] != run("toy", 2, ROOT).split()[0]

@@ -165,7 +165,6 @@ expect:
 
 
 @pytest.mark.thorough
-@pytest.mark.extended
 def test_real_loss_shrinks_to_file_that_reproduces_it(tmp_path: Path) -> None:
     document = read_document(LOSING)
     trial = try_document(document, 1, "")

@@ -76,7 +76,6 @@ def test_exit_code_reflects_verdict(short: Path) -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.extended
 def test_the_printed_replay_command_gives_the_same_run(short: Path, tmp_path: Path) -> None:
     first = fencepost("run", short, "--seed", "5", "--report", tmp_path / "report", "--set", "clients/p1/rate=30/s")
     replay = first.stdout.splitlines()[-2].removeprefix("  replay: fencepost ").split()

@@ -293,7 +293,6 @@ def test_consumer_over_quota_gets_empty_throttled_responses(version: int) -> Non
 
 
 @pytest.mark.thorough
-@pytest.mark.extended
 def test_batch_larger_than_the_quota_of_all_windows_is_never_fetched() -> None:
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders")

@@ -191,10 +191,10 @@ def test_mutated_requests_never_crash_the_broker(data: Any) -> None:
 @given(st.binary(max_size=200))
 def test_random_bytes_never_crash_the_broker(data: bytes) -> None:
     async def run(broker: LoneBroker) -> None:
-        client = broker.client()
-        client.send_bytes(data)
-        client.send_bytes(struct.pack(">i", len(data)) + data)
+        broker.client().send_bytes(data)
+        broker.client().send_bytes(struct.pack(">i", len(data)) + data)
         await run_ready()
+        assert len((await broker.client().request(API_VERSIONS, 0, {})).api_keys) == len(APIS)
 
     on_broker(run)
 

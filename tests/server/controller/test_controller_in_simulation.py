@@ -110,7 +110,6 @@ def test_brokers_find_new_controller_after_failover(fault: str) -> None:
 
 @pytest.mark.soak_except(r"\[0")
 @pytest.mark.thorough
-@pytest.mark.extended
 @pytest.mark.parametrize("seed", range(6))
 def test_controller_failover_loses_no_acknowledged_change(seed: int) -> None:
     """Topics are created continuously while active controllers are isolated or killed."""

@@ -49,7 +49,6 @@ def test_members_join_and_leave_across_coordinator_kill(brokers: Brokers, topic:
     members.close()
 
 
-@pytest.mark.extended
 def test_partitions_of_killed_member_are_reassigned(brokers: Brokers, topic: str) -> None:
     group = f"g-{topic}"
     code = (
@@ -108,7 +107,6 @@ def test_classic_group_is_upgraded_and_downgraded_while_consuming(brokers: Broke
     _consume_across_downgrade(brokers, members, topic, group)
 
 
-@pytest.mark.extended
 def test_cooperative_members_join_a_consumer_group_and_downgrade_it(brokers: Brokers, topic: str) -> None:
     group = f"g-{topic}"
     members = Members(brokers, topic, group)
@@ -119,7 +117,6 @@ def test_cooperative_members_join_a_consumer_group_and_downgrade_it(brokers: Bro
     _consume_across_downgrade(brokers, members, topic, group)
 
 
-@pytest.mark.extended
 def test_cooperative_group_is_not_upgraded_after_its_second_rebalance(brokers: Brokers, topic: str) -> None:
     """From then on, librdkafka's sticky assignments have user data. Apache Kafka rejects this upgrade too."""
     group = f"g-{topic}"

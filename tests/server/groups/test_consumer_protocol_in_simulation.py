@@ -176,7 +176,6 @@ def test_killed_member_is_removed_and_can_rejoin() -> None:
 
 @pytest.mark.soak_except(r"\[1")
 @pytest.mark.thorough
-@pytest.mark.extended
 @pytest.mark.parametrize("seed", range(1, 4))
 def test_group_survives_successive_coordinator_failures(seed: int) -> None:
     async def scenario(group: WireGroup) -> None:

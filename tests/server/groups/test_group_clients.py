@@ -28,7 +28,7 @@ from tests.doubles.waiting import SOON_S, eventually
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
 
-@pytest.mark.extended
+@pytest.mark.extended_except("range")
 @pytest.mark.parametrize("strategy", ["range", "cooperative-sticky"])
 def test_librdkafka_members_join_and_leave_across_coordinator_kill(brokers: Brokers, topic: str, strategy: str) -> None:
     group = f"g-{topic}"

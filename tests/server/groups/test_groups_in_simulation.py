@@ -192,7 +192,6 @@ def test_group_rebalances_after_member_is_killed_and_another_joins() -> None:
 
 @pytest.mark.soak_except(r"\[1")
 @pytest.mark.thorough
-@pytest.mark.extended
 @pytest.mark.parametrize("seed", range(1, 5))
 def test_group_survives_successive_coordinator_failures(seed: int) -> None:
     async def scenario(group: ReadingGroup) -> None:
@@ -206,7 +205,6 @@ def test_group_survives_successive_coordinator_failures(seed: int) -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.extended
 def test_invariants_detect_response_before_commit(monkeypatch: pytest.MonkeyPatch) -> None:
     """The injected bug: responses do not wait for the commit, so an isolated coordinator acknowledges lost writes."""
 

@@ -27,7 +27,7 @@ def victim(brokers: Brokers, role: str, group: str, topic: str) -> str:
     return brokers.coordinator(group) if role == "group" else share_coordinator(brokers, group, topic, 0)
 
 
-@pytest.mark.extended
+@pytest.mark.extended_except("leader")
 @pytest.mark.parametrize("role", ["leader", "group", "share"])
 def test_members_share_partitions_while_a_broker_is_killed_and_restarted(
     brokers: Brokers, topic: str, role: str
@@ -73,7 +73,6 @@ def test_released_records_are_redelivered_and_rejected_ones_are_not(brokers: Bro
     members.close()
 
 
-@pytest.mark.extended
 def test_record_is_archived_at_delivery_count_limit(brokers: Brokers, topic: str) -> None:
     members = ShareMembers(brokers, topic, f"g-{topic}", lambda message: (
         AcknowledgeType.RELEASE if message.value() == b"hot-0" else AcknowledgeType.ACCEPT
@@ -87,7 +86,6 @@ def test_record_is_archived_at_delivery_count_limit(brokers: Brokers, topic: str
     members.close()
 
 
-@pytest.mark.extended
 def test_records_of_crashed_member_are_redelivered(brokers: Brokers, topic: str) -> None:
     group = f"g-{topic}"
     set_group_configs(brokers, group, EARLIEST)
@@ -109,7 +107,6 @@ def test_records_of_crashed_member_are_redelivered(brokers: Brokers, topic: str)
     members.close()
 
 
-@pytest.mark.extended
 def test_read_committed_group_gets_only_committed_records(brokers: Brokers, topic: str) -> None:
     members = ShareMembers(brokers, topic, f"g-{topic}", **{"share.isolation.level": "read_committed"})
     members.add("m1")

@@ -22,7 +22,6 @@ expect:
 
 
 @pytest.mark.thorough
-@pytest.mark.extended
 def test_isolating_the_active_controller_leaves_the_other_brokers_in_sync():
     for seed in range(1, 11):
         trial = try_document(read_document(ISOLATED_CONTROLLER), seed, "", is_hashing=False)

@@ -207,7 +207,6 @@ def test_accepted_records_are_not_redelivered_after_failover(fault: str, seed: i
 
 
 @pytest.mark.thorough
-@pytest.mark.extended
 def test_unpersisted_acknowledgements_are_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     """The injected bug: an acknowledgement succeeds without being persisted, so the next leader redelivers it."""
 

@@ -121,7 +121,6 @@ def test_next_transaction_can_start_before_markers_are_written() -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.extended
 def test_markers_are_written_once_despite_frequent_timeout_checks() -> None:
     """A second marker could end the producer's next transaction, or invalidate its verification."""
 
@@ -204,7 +203,6 @@ def test_transaction_results_survive_single_failure(role: str, fault: str) -> No
 
 @pytest.mark.soak_except(r"\[1")
 @pytest.mark.thorough
-@pytest.mark.extended
 @pytest.mark.parametrize("seed", range(1, 5))
 def test_transaction_results_survive_successive_failures(seed: int) -> None:
     assert run_with_faults([("transaction", "kill"), ("leader", "isolate"), ("group", "kill")], seed) == []
@@ -223,7 +221,6 @@ def test_stale_coordinator_may_reject_end_txn_but_results_stay_correct(seed: int
 
 
 @pytest.mark.thorough
-@pytest.mark.extended
 def test_response_before_commit_is_detected(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

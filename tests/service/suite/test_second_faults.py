@@ -9,7 +9,7 @@ from threading import Thread
 
 import pytest
 
-pytestmark = [pytest.mark.live, pytest.mark.extended]
+pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
 PARKER = Path(__file__).with_name("services") / "parker.py"
 
@@ -42,6 +42,7 @@ def store(tmp_path):
         ("write-errors-dead", "invalid-input", "dead", "unchecked", "delivery-error"),
     ],
 )
+@pytest.mark.extended_except("api-and-writes-sink-retry-unchecked-delivery-error-broken")
 def test_only_the_broken_error_path_fails(tmp_path, store, *, schedule, kind, topics, mistake, cause, is_broken):
     settings = {
         "sink": {"sink": "api"},
@@ -55,6 +56,7 @@ def test_only_the_broken_error_path_fails(tmp_path, store, *, schedule, kind, to
 
 
 @pytest.mark.parametrize(("schedule", "topics"), [("api-and-writes", "dead"), ("api-and-writes-dead", "retry,dead")])
+@pytest.mark.extended
 def test_restart_does_not_hide_an_input_that_is_skipped_after_a_pause(tmp_path, schedule, topics):
     result = run_parker(tmp_path, schedule, {"sink": "api"}, topics, "skips")
     assert result["status"] == "fail", result["summary"]
@@ -62,6 +64,7 @@ def test_restart_does_not_hide_an_input_that_is_skipped_after_a_pause(tmp_path, 
 
 
 @pytest.mark.parametrize(("mistakes", "status", "reason"), [([], "skip", "acks=all"), (["acks=0"], "fail", "lost")])
+@pytest.mark.extended
 def test_retries_must_survive_the_loss_of_their_leader(tmp_path, store, mistakes, status, reason):
     settings = {"dependency": {"api": store}, "results": "cat rows"}
     result = run_parker(tmp_path, "api-and-leader-loss-retry", settings, "retry", *mistakes)
@@ -69,6 +72,7 @@ def test_retries_must_survive_the_loss_of_their_leader(tmp_path, store, mistakes
     assert ("acks" in {finding["cause"]["code"] for finding in result["findings"]}) == bool(mistakes)
 
 
+@pytest.mark.extended
 def test_healthy_group_does_not_hide_an_input_that_another_group_skips(tmp_path):
     settings = {"output": ["invoices", "audit"]}
     result = run_service(tmp_path, "write-errors-invoices", settings, PARKER.with_name("two_groups.py"))
@@ -78,6 +82,7 @@ def test_healthy_group_does_not_hide_an_input_that_another_group_skips(tmp_path)
 
 # The second stall timeout outlasts the test's own timeout, so the restart must not wait for it.
 @pytest.mark.parametrize(("hang", "stall_timeout"), [("in-group", "15s"), ("closed", "20m")])
+@pytest.mark.extended
 def test_service_that_stays_stopped_after_a_denied_write_is_restarted_and_passes(tmp_path, hang, stall_timeout):
     settings = {"sink": "api", "stall-timeout": stall_timeout, "env": {"HANG": hang}}
     result = run_parker(tmp_path, "api-and-writes", settings, "dead")
@@ -86,6 +91,7 @@ def test_service_that_stays_stopped_after_a_denied_write_is_restarted_and_passes
     assert ("--outage" in waits, "--stall-timeout" in waits) == (hang == "in-group",) * 2
 
 
+@pytest.mark.extended
 def test_service_that_is_stopped_by_a_write_before_it_calls_its_sink_passes(tmp_path):
     settings = {"sink": "api", "output": "audit", "env": {"AUDIT": "audit"}}
     result = run_parker(tmp_path, "api-and-writes", settings, "dead")

@@ -143,7 +143,6 @@ def test_nodes_find_separate_controllers_by_address_and_restart_without_one(proj
     eventually(lambda: "orders" in admin.list_topics(timeout=SOON_S).topics)
 
 
-@pytest.mark.extended
 def test_each_broker_that_names_zookeeper_can_lose_its_disk(project):
     nodes = range(3)
     variables = {"ZOOKEEPER_CONNECT": project.kafka(3), "NODE_ID": -1, "BROKER_SESSION_TIMEOUT_MS": 4000}
@@ -185,7 +184,6 @@ def test_broker_with_scram_users_becomes_ready_after_its_controller_has_moved(pr
         project.wait_for_brokers(0, 1, login=login("ann", "hush", "SCRAM-SHA-256"))
 
 
-@pytest.mark.extended
 def test_brokers_that_name_zookeeper_restart_each_after_the_previous_is_healthy(project, monkeypatch):
     nodes = range(3)
 
@@ -224,7 +222,6 @@ def test_brokers_that_name_zookeeper_restart_each_after_the_previous_is_healthy(
     assert received == [b"before", b"meanwhile"]
 
 
-@pytest.mark.extended
 def test_last_broker_serves_alone_and_the_others_survive_the_loss_of_its_disk(project, monkeypatch):
     nodes = range(3)
     variables = {"SASL_ENABLED_MECHANISMS": "SCRAM-SHA-256", "CLIENT_USERS": "ann", "CLIENT_PASSWORDS": "hush"}
@@ -266,7 +263,6 @@ def test_last_broker_serves_alone_and_the_others_survive_the_loss_of_its_disk(pr
     assert received == [b"before", b"meanwhile"]
 
 
-@pytest.mark.extended
 def test_empty_broker_starts_no_cluster_beside_a_survivor_while_zookeeper_is_down(project):
     with zookeeper(project.addresses[3].kafka_port):
         for node in (0, 1):

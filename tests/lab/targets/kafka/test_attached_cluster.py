@@ -31,7 +31,6 @@ expect:
 """
 
 
-@pytest.mark.extended
 def test_run_leaves_external_cluster_unchanged():
     async def with_cluster():
         target = LocalTarget(numbered_cluster(2, 1, combined=True))
