@@ -44,6 +44,8 @@ class Workloads:
         self._keeps_details = keeps_details
         self.clients: dict[str, Client] = {}
         """By name: the workloads, which are the producers and consumers that are built into Fencepost."""
+        self.running: dict[str, WorkloadStarted] = {}
+        """By name: the settings of the workloads that have a process now."""
         self.probe_counts: Counter[str] = Counter()
         """By workload: how many probes it has sent."""
         self.stored_probes: Counter[str] = Counter()
@@ -105,6 +107,7 @@ class Workloads:
         client = self.client(traced.node, traced.time_us)
         client.group, client.transactional_id = event.group, event.transactional_id
         self._topics[traced.node] = event.writes
+        self.running[traced.node] = event
 
     def _on_blocked(self, traced: Traced, event: WorkloadBlocked) -> None:
         """Add a pending send for a producer's call that blocks, as it does while it waits for metadata.
@@ -125,6 +128,7 @@ class Workloads:
 
         A workload reports an outcome for each record before it exits, so any record that lacks one stays pending.
         """
+        self.running.pop(traced.node, None)
         client = self.client(traced.node, traced.time_us)
         blocked = [_BLOCKED_CALL] if _BLOCKED_CALL in client.pending else []
         self._subscribers.interrupt(client, traced.time_us, "exited" if event.problem else "finished", blocked)

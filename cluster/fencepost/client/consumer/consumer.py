@@ -114,6 +114,14 @@ class Consumer:
             if self._is_subscribed:  # only a member can be late
                 background.end_poll()
 
+    def suspend_work(self) -> None:
+        """Take part in the group, but fetch and commit nothing. This sets up a run, and is not a call of Java's."""
+        self._positions.is_suspended = True
+
+    def resume_work(self) -> None:
+        """Fetch and commit from the next `poll` on."""
+        self._positions.is_suspended = False
+
     def seek(self, partition: TopicPartition, offset: int) -> None:
         """Seek to an offset."""
         self._positions.seek(partition, FetchPosition(offset))
@@ -136,7 +144,7 @@ class Consumer:
 
     def uncommitted(self) -> Offsets:
         """Return the positions that have moved since their last commit. Idle partitions are not among them."""
-        return dict(self._positions.uncommitted)
+        return {} if self._positions.is_suspended else dict(self._positions.uncommitted)
 
     async def commit(self, offsets: Offsets | None = None, timeout_ms: int | None = None) -> None:
         """Commit offsets, by default all positions, and wait for the result (Java: `commitSync`)."""

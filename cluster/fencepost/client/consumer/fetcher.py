@@ -82,6 +82,8 @@ class Fetcher:
             if session.backoff.until_ms > now:
                 retry_ms = min(retry_ms, session.backoff.until_ms)
             elif self._network.ready(session.node, now):
+                if self._positions.is_suspended:  # `ready` has opened the connection, which a running consumer has
+                    continue
                 response = self._network.send(session.node, ApiKey.FETCH, session.build_request)
                 response.add_done_callback(partial(self._on_fetched, session))
             elif self._network.is_unavailable(session.node):

@@ -96,6 +96,8 @@ class Positions:
         """The partitions whose next fetch may differ from their last. The fetcher empties it."""
         self.uncommitted: dict[TopicPartition, FetchPosition] = {}
         """The valid positions that have moved since their last commit."""
+        self.is_suspended = False
+        """Whether the positions are only looked up, and neither fetched from nor committed."""
         self._metadata = metadata
         self._metadata_version = -1
         self._reset_strategy = reset_strategy
@@ -126,7 +128,9 @@ class Positions:
             self.changed[partition] = None
 
     def consumed(self) -> dict[TopicPartition, FetchPosition]:
-        """Return all valid positions."""
+        """Return all valid positions, for a commit."""
+        if self.is_suspended:
+            return {}
         return {partition: state.position for partition, state in self.states.items() if state.has_valid_position}
 
     def on_committed(self, offsets: Mapping[TopicPartition, FetchPosition]) -> None:

@@ -99,7 +99,8 @@ def _client_paths(scenario: Scenario) -> Iterator[str]:
         keys += ["restart-backoff"] if client.restarts_after_crash else []
         keys += ["acks", "rate", "size"] if client.produce else []
         keys += ["compression-ratio"] if client.size else []
-        keys += ["work", "commit", "committed"] if client.consume and client.group else []
+        keys += ["work", "commit"] if client.consume and client.group else []
+        keys += ["committed"] if client.group else []
         yield from (f"clients/{name}/{key}" for key in keys)
 
 

@@ -26,6 +26,7 @@ from fencepost.client.timing import TIMER_PHASES
 from fencepost.lab import Target
 from fencepost.lab.faults.clients import CoroutineClient
 from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.workloads.early_join import EarlyJoin
 from fencepost.scenario.workloads.libraries import RETRY_S, error_name, library_of
 from fencepost.scenario.workloads.waits import BLOCKED_US, BlockedCalls, started
 
@@ -66,6 +67,7 @@ class Workload(CoroutineClient, ABC):
         self.is_run_ending = False
         self._is_stop_requested = False
         self._delay_us = client.starts
+        self._early_join: EarlyJoin | None = None  # exists until time 0
         self._backoff_us = 0
         self._recovery_deadline_us: int | None = None
         self._children: list[Any] = []  # librdkafka clients, which have processes of their own
@@ -98,8 +100,44 @@ class Workload(CoroutineClient, ABC):
 
     def fail(self, problem: str) -> None:
         """Record and trace why the client is not working."""
-        self.problem = problem
-        self.emit(WorkloadFailed(problem))
+        if not self.abandon_early_join():
+            self.problem = problem
+            self.emit(WorkloadFailed(problem))
+
+    def join_early(self) -> EarlyJoin:
+        """Launch a group's member during set-up. It works once `begin_run` is called."""
+        self._early_join = EarlyJoin()
+        self.launch()
+        return self._early_join
+
+    def abandon_early_join(self) -> bool:
+        """After an error during set-up, exit until time 0, and meet the error again then. Return False in the run."""
+        if self._early_join is None:
+            return False
+        self._early_join.state, self._is_stop_requested = "failed", True
+        return True
+
+    async def leave_early_join(self) -> None:
+        """At the end of set-up, stop a member that is not ready."""
+        if self._early_join is not None and self._early_join.state != "ready":
+            self.abandon_early_join()
+            await self.stop()
+
+    async def wait_for_time_zero(self, consumer: Any) -> None:
+        """During set-up, join the group that a consumer has just subscribed to, and wait for the run to begin."""
+        if self._early_join is not None and self.should_run:
+            try:
+                await self._early_join.wait_for_time_zero(consumer)
+            except self.library.error:
+                self.abandon_early_join()
+
+    def begin_run(self) -> None:
+        """Begin to work at time 0, in the process that joined early or else in a new one."""
+        early_join, self._early_join = self._early_join, None
+        if early_join is not None and early_join.state == "ready":
+            early_join.begin_run()
+        else:
+            self.launch()
 
     def trace_leave(self, problem: str) -> None:
         """Trace why a member is about to close its consumer. `problem` is empty unless its application has failed."""

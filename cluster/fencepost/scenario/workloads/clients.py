@@ -8,7 +8,7 @@ from functools import partial
 
 from fencepost.lab import Target
 from fencepost.runtime.sim.phases import seeded_phases
-from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.language.keys.clients import Client, running_members
 from fencepost.scenario.language.keys.reconfiguration import ClientSettings
 from fencepost.scenario.workloads.base import Workload
 from fencepost.scenario.workloads.group_consumers import longest_hold_up_s
@@ -32,14 +32,19 @@ class Workloads:
     def vary_phases(self) -> None:
         """Let the seed draw the timers' phases of the clients that are there from the beginning."""
         for name, workload in self.controls.items():
-            if not (workload.client.joins_later or workload.client.starts):
+            if workload.client.starts_with_run:
                 workload.phases = seeded_phases(workload.seed, name)
 
+    def running_members(self) -> list[Workload]:
+        """Return the members that are in their group already when the run begins."""
+        names = running_members(self._initial)
+        return [workload for name, workload in self.controls.items() if name in names]
+
     def start(self) -> None:
-        """Launch every client that does not wait for a `start` step."""
+        """Let every client work that does not wait for a `start` step."""
         for workload in self.controls.values():
             if not workload.client.joins_later:
-                workload.launch()
+                workload.begin_run()
 
     def reconfigure(self, name: str, change: ClientSettings) -> Callable[[], None]:
         """Change the settings of a client. Return a function that undoes this change and keeps all others."""

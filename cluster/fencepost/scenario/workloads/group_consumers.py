@@ -63,6 +63,7 @@ class GroupConsumer(ConsumerWorkload):
             consumer.subscribe(list(client.read_topics), listener=membership, on_revoke=on_revoke)
         else:
             consumer.subscribe(list(client.read_topics), listener=membership)
+        await self.wait_for_time_zero(consumer)
         exit_s = math.inf if client.lifetime is None else loop.time() + client.lifetime / US_PER_SECOND
         poll_interval_s = _poll_interval_s(client)
         while self.should_run and loop.time() < exit_s:

@@ -88,8 +88,10 @@ class TransactionalCopy(Workload):
                     await producer.start()
                     await consumer.start()
                     await self._open_input(consumer)
+                await self.wait_for_time_zero(consumer)
                 await self._copy_all(producer, consumer)
             except (self.library.error, TimeoutError) as error:
+                self.abandon_early_join()
                 self._log.resolve("unknown", error)
                 problem = f"cannot copy: {error_name(error)}"
                 await asyncio.sleep(RETRY_S)

@@ -15,9 +15,11 @@ from fencepost.analysis.invariants.invariant import Invariant, Violation
 from fencepost.analysis.invariants.subjects import Observations, Subject
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.base.ids import TopicPartition
-from fencepost.base.own_clients import is_probe
+from fencepost.base.own_clients import SET_UP, is_probe
 from fencepost.base.trace.events import RecordAcknowledged, RecordConsumed, RecordSent, Traced
+from fencepost.base.trace.groups import OffsetCommitted
 from fencepost.base.trace.selection import select
+from fencepost.base.trace.waits import WorkloadStarted
 
 _COPY = re.compile(r"(.*?)(?:@\d+)?@[^@/]+")
 """A transactional producer's record also has a suffix, but with a slash."""
@@ -35,6 +37,25 @@ def _copies(evidence: Evidence) -> Observations:
     originals = {event.value for event in events if type(event) is RecordAcknowledged and not is_probe(event.value)}
     final = (event.value for event in events if type(event) is RecordConsumed and event.final)
     return [(evidence.time_us, sum(original_name(value) in originals for value in final))]
+
+
+def _copied_before_run(evidence: Evidence) -> set[tuple[str, str]]:
+    """Return each record and output topic whose copiers all start beyond that record, with `committed: end`."""
+    groups: defaultdict[tuple[str, str], set[str]] = defaultdict(set)  # by input and output topic
+    for start in select(evidence.trace, WorkloadStarted):
+        if start.event.reads and start.event.writes:
+            groups[start.event.reads, start.event.writes].add(start.event.group)
+    commits = [commit for commit in select(evidence.trace, OffsetCommitted) if commit.event.client == SET_UP]
+    first_offsets = {(one.event.group, one.event.topic, one.event.partition): one.event.offset for one in commits}
+    set_up_us = max((commit.time_us for commit in commits), default=-1)
+    stored = [traced.event for traced in select(evidence.trace, RecordAcknowledged) if traced.time_us <= set_up_us]
+    return {
+        (record.value, output)
+        for (topic, output), names in groups.items()
+        for record in stored
+        if record.topic == topic
+        if all(record.offset < first_offsets.get((name, topic, record.partition), 0) for name in names)
+    }
 
 
 class CopiedExactlyOnce(Invariant):
@@ -99,9 +120,11 @@ class CopiedExactlyOnce(Invariant):
             if name in self._acknowledged:
                 _, original = self._acknowledged[name]
                 outputs_by_topic[original.topic][output] = None
+        copied_before_run = _copied_before_run(evidence)
         for time_us, event in self._acknowledged.values():
             for output in outputs_by_topic[event.topic]:
-                self._check(time_us, event, output)
+                if (event.value, output) not in copied_before_run:
+                    self._check(time_us, event, output)
 
     def _check(self, time_us: int, original: RecordAcknowledged, output: str) -> None:
         """Report an acknowledged record that has no copy in an output topic, and each copy too many."""

@@ -95,7 +95,7 @@ def _lag(explanation: Explanation, reader: Reader) -> ClientService:
     # A record is old if it has waited as long as an outage, beyond the delay that the client's own settings cause.
     old_after_us = OUTAGE_US + max(reader.read_delays_us)
     had_old_records = any(reader.lag(key, peak.time_us, age_us=old_after_us) for key in reader.positions)
-    may_be_startup = fault_us is None and peak.time_us <= reader.began_us + STARTUP_US
+    may_be_startup = not reader.was_running and fault_us is None and peak.time_us <= reader.began_us + STARTUP_US
     has_multiplied = peak.records >= DEGRADED_FACTOR * (peak_before or samples[0].records)
     if not had_old_records or may_be_startup or not has_multiplied:
         return service
@@ -112,6 +112,8 @@ def _lag_samples(tracker: OutageTracker, reader: Reader, end_us: int, now_us: in
     all_moving_us = max(first_moves_us, default=end_us)
     # Sampling begins a second after it has moved in every partition, or when the time for its start is over.
     began_us = min(all_moving_us + OUTAGE_US, reader.began_us + STARTUP_US, end_us)
+    if reader.was_running:
+        began_us = reader.began_us
     times_us = {began_us + (end_us - began_us) * index // _SAMPLES for index in range(_SAMPLES + 1)}
     for key, position in reader.positions.items():
         for stall in reader.stalls(key, now_us):

@@ -152,6 +152,8 @@ class _Measurement:
         Each late record that was sent before that time extends it to the end of its own wait, but not beyond both the
         first fault and the planned join. If that reaches the final healing, only the time to join counts.
         """
+        if reader.was_running:
+            return self._origin_us
         joined_us, expected_us = self._joined_us(reader), self._tracker.expected_delay_us(reader)
         started_us = max(reader.began_us + self._tracker.startup_us(reader), joined_us - OUTAGE_US)
         caught_up_us = started_us
@@ -177,7 +179,8 @@ class _Measurement:
         A coordinator delays a classic group's first assignment on purpose, and once more if a second member arrives.
         For any other reader, and if the join took longer than that, return the start of the run.
         """
-        if reader.kind != "group" or reader.name not in self._tracker.reads.classic_groups or not reader.assigned_us:
+        is_classic_group = reader.kind == "group" and reader.name in self._tracker.reads.classic_groups
+        if not is_classic_group or reader.was_running or not reader.assigned_us:
             return self._origin_us
         first_delay_end_us = reader.began_us + self._join_delay_us
         early_members = sum(seen_us <= first_delay_end_us for seen_us in reader.members.values())

@@ -125,6 +125,8 @@ class ConsumerOutages:
         self._clients.on.located.append(self._on_located)
         self._clients.on.delivered.append(self._on_delivered)
         self._clients.on.interrupted.append(self._on_interrupted)
+        for name, settings in self._clients.workloads.running.items():
+            self._add_running_member(name, settings)
         # These members got their partitions before measuring began, so no assignment event will announce them.
         for group in self._state.groups.values():
             for member, partitions in group.owned.items():
@@ -276,11 +278,18 @@ class ConsumerOutages:
 
     # --- built-in workloads -------------------------------------------------------------------------
 
+    def _add_running_member(self, name: str, settings: waits.WorkloadStarted) -> None:
+        """Add a built-in consumer that joined its group during set-up."""
+        self._add_workload(name, settings, self._state.now_us)
+        self._workloads[name].was_running = True
+        self._place(name, self._state.client(name).owned or (), self._state.now_us)
+
     def _on_workload_started(self, traced: Traced, event: waits.WorkloadStarted) -> None:
+        if event.reads:
+            self._add_workload(traced.node, event, traced.time_us)
+
+    def _add_workload(self, name: str, event: waits.WorkloadStarted, now_us: int) -> None:
         """Add a built-in consumer to its reader, with its settings and the partitions that it is going to read."""
-        name, now_us = traced.node, traced.time_us
-        if not event.reads:
-            return
         setting = self._state.setting.client(name)
         reader = self._workloads[name] = self._readers_of_consumer(self._clients.workloads.clients[name])["processed"]
         self._workload_settings[name] = event
@@ -331,11 +340,14 @@ class ConsumerOutages:
             reader.ended_us = traced.time_us
 
     def _on_placed(self, traced: Traced, event: events.ConsumerPlaced) -> None:
+        self._place(traced.node, parse_partitions(event.partitions), traced.time_us)
+
+    def _place(self, name: str, keys: Sequence[TopicPartition], now_us: int) -> None:
         """Make a built-in consumer the owner of the partitions that it was assigned."""
-        if (reader := self._workloads.get(traced.node)) is not None:
-            for key in parse_partitions(event.partitions):
-                reader.expect(key, 0, traced.time_us)
-                reader.assign(key, traced.node, traced.time_us)
+        if (reader := self._workloads.get(name)) is not None:
+            for key in keys:
+                reader.expect(key, 0, now_us)
+                reader.assign(key, name, now_us)
 
     def _on_transactional_commit(self, traced: Traced, event: groups.TxnOffsetResolved) -> None:
         """Count the offsets that a `transact` workload commits as its progress."""

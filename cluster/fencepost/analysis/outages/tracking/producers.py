@@ -492,6 +492,8 @@ class ProducerOutages:
         self._clients.on.ended.append(self._on_ended)
         self._clients.on.withdrawn.append(lambda send: self._waits_of(send.producer).withdrawn(send))
         self._clients.on.interrupted.append(self._on_interrupted)
+        for name, settings in self._clients.workloads.running.items():  # copiers that joined during set-up
+            self._add_workload(name, settings, self._state.now_us)
 
     def end_load(self, now_us: int) -> None:
         """Record that the run's duration is over, so that no more records are due."""
@@ -525,13 +527,16 @@ class ProducerOutages:
         return self._by_client[client]
 
     def _on_started(self, traced: Traced, event: WorkloadStarted) -> None:
+        self._add_workload(traced.node, event, traced.time_us)
+
+    def _add_workload(self, name: str, event: WorkloadStarted, now_us: int) -> None:
         """Take from a built-in producer's settings how long its sends may wait without that being an outage."""
         if event.writes:
-            producer = self._waits_of(self._clients.workloads.clients[traced.node])
+            producer = self._waits_of(self._clients.workloads.clients[name])
             producer.shortest_outage_us, producer.topic = shortest_outage_us(event), event.writes
             producer.transaction_us = min(event.transaction_us, TRANSACTION_US_MAX)
-            producer.may_use_acks_0 |= self._state.setting.client(traced.node).acks == "0"
-            producer.unsent.set_load(event.rate, event.count, traced.time_us)
+            producer.may_use_acks_0 |= self._state.setting.client(name).acks == "0"
+            producer.unsent.set_load(event.rate, event.count, now_us)
 
     def _on_called(self, send: Send) -> None:
         """Begin to measure a producer at its first send, unless it is one of the lab's own clients."""

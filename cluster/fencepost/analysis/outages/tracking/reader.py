@@ -109,6 +109,8 @@ class Reader:
         """`stage` says when a record counts as finished: once it is fetched, polled or processed."""
         self.kind: Literal["group", "consumer"] = "group" if is_group else "consumer"
         self.began_us = now_us
+        self.was_running = False
+        """Whether built-in members had joined before measuring began, so that it has no start-up."""
         self.members: dict[str, int] = {}
         """By member: when it was first seen."""
         self.assigned_us: dict[str, int] = {}

@@ -341,6 +341,8 @@ class OutageTracker:
         The first members are those that started no later than a second (OUTAGE_US) after the first progress. A later
         member interrupts a working group, so all of the wait counts. A wait at the start counts from the first fault.
         """
+        if reader.was_running:
+            return False
         first_progress_us = reader.first_progress_us or period.ended_us
         for name, started_us in reader.members.items():
             is_first_member = started_us <= first_progress_us + OUTAGE_US
@@ -453,7 +455,7 @@ class OutageTracker:
         That wait is normal. It lasts until all members that appeared in the group's first second have a partition or,
         if no such assignment is known, until the group's first progress.
         """
-        if reader.kind != "group":
+        if reader.kind != "group" or reader.was_running:
             return 0
         first_members = [name for name, seen_us in reader.members.items() if seen_us <= reader.began_us + OUTAGE_US]
         assigned_us = [reader.assigned_us[name] for name in first_members if name in reader.assigned_us]

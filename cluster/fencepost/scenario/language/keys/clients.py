@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from collections.abc import Mapping
 from typing import Annotated, Literal
 
 from pydantic import BeforeValidator, Field, model_validator
@@ -191,8 +192,8 @@ class Client(Strict):
     def _deployment_keys_agree(self) -> Client:
         if len(self.racks) > 1 and self.instances is None:
             raise ValueError(f"a list of racks is for a client with instances: add instances: {len(self.racks)}")
-        if self.consume is None or self.group is None:
-            self._reject("a consumer in a consumer group: consume: TOPIC, group: NAME", "committed")
+        if self.group is None:
+            self._reject("a consumer in a consumer group, or a copier in one: add group: NAME", "committed")
         if not self.restarts_after_crash:
             self._reject("a consumer in a group, or a copier: no other client crashes by itself", "restart_backoff")
         if self.restart_backoff is None:
@@ -377,6 +378,11 @@ class Client(Strict):
         return self.transact is not None or self.group is not None
 
     @property
+    def starts_with_run(self) -> bool:
+        """Whether it waits neither for a time nor for a step."""
+        return not (self.joins_later or self.starts)
+
+    @property
     def isolation(self) -> str:
         """The effective `isolation.level`."""
         return self.config.get("isolation.level", "read_committed" if self.transact else "read_uncommitted")
@@ -384,3 +390,9 @@ class Client(Strict):
     def is_enabled(self, config: str) -> bool:
         """Return whether a boolean config is set to true."""
         return self.config.get(config, "").lower() == "true"
+
+
+def running_members(clients: Mapping[str, Client]) -> set[str]:
+    """Return the clients that join during set-up. One member's `committed` states that its group has been running."""
+    groups = {client.group for client in clients.values() if client.committed is not None}
+    return {name for name, client in clients.items() if client.group in groups and client.starts_with_run}

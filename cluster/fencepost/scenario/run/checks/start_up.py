@@ -142,6 +142,8 @@ def _last_start_up(tracker: OutageTracker, subjects: set[str]) -> _StartUp | Non
             activity = f"while {shown(producer.name)} made its first write"
             start_ups.append(_StartUp(_caught_up_us(producer.delays, acked_us), began_us, activity, {*producer.names}))
     for reader in tracker.reads.readers():
+        if reader.was_running:
+            continue
         name = shown(reader.name)
         activity = (
             f"while group {name} joined for the first time" if reader.kind == "group" else f"while {name} connected"
@@ -149,6 +151,11 @@ def _last_start_up(tracker: OutageTracker, subjects: set[str]) -> _StartUp | Non
         ended_us = _caught_up_us(WaitTimes.merged(reader.tables), reader.began_us + tracker.startup_us(reader))
         start_ups.append(_StartUp(ended_us, reader.began_us, f"{activity} and caught up", {reader.name, *reader.names}))
     named = [start_up for start_up in start_ups if start_up.names & subjects]
+    is_running_group = any(
+        reader.was_running and subjects & {reader.name, *reader.names} for reader in tracker.reads.readers()
+    )
+    if is_running_group:
+        return max(named, default=None)
     initial = [start_up for start_up in start_ups if start_up.began_us < tracker.phases["faults"] + OUTAGE_US]
     return max(named or initial, default=None)
 

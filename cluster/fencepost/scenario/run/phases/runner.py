@@ -60,6 +60,7 @@ from fencepost.scenario.run.phases.lab import Lab
 from fencepost.scenario.run.phases.overtime import FAULTS_S_MAX, OvertimePhase, awaits_faults, may_have_overtime
 from fencepost.scenario.run.phases.read_back import RECOVERY_US_MAX, ReadBack
 from fencepost.scenario.run.phases.rolling_restarts import rejoin_warnings
+from fencepost.scenario.run.phases.running_groups import form_running_groups
 from fencepost.scenario.run.phases.schedule import Schedule
 from fencepost.scenario.run.phases.stalls import Stall, intended_cause
 from fencepost.scenario.run.survival.observation import Observation, observe
@@ -227,6 +228,7 @@ class _Runner:
         topics = self._plan.scenario.cluster.topics
         await prefill(self._target, topics, self._programs.register_schemas, may_compress=self._may_compress)
         await commit_initial_offsets(self._target, self._faults, self._plan.clients.values())
+        await form_running_groups(self._target, self._observer.view, self._workloads.running_members())
         await self._faults.set_capacity(self._plan.scenario.cluster.capacity.rule)
         try:
             await self._run_faults()

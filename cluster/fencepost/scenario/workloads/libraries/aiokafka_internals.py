@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import time
+from collections.abc import Callable
 from typing import Any
 
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, ConsumerRebalanceListener, TopicPartition
@@ -123,6 +124,17 @@ class WorkloadConsumer(AIOKafkaConsumer):  # type: ignore[misc]  # aiokafka is u
         self._rebalances = _RebalanceAdapter(listener)
         super().subscribe(topics, listener=self._rebalances)
 
+    def suspend_work(self) -> None:
+        """Take part in the group, but fetch and commit nothing. Call it right after `subscribe`."""
+        self._rebalances.pause = self.pause
+        self._coordinator._do_commit_offsets = _commit_nothing
+
+    def resume_work(self) -> None:
+        """Fetch and commit from now on."""
+        self._rebalances.pause = None
+        del self._coordinator._do_commit_offsets
+        self.resume(*self.assignment())
+
     async def partitions_for(self, topic: str) -> set[int]:
         """Return the partitions of a topic. aiokafka's public calls would make the broker create it."""
         return (await self._client.fetch_all_metadata()).partitions_for_topic(topic) or set()
@@ -140,9 +152,15 @@ class WorkloadConsumer(AIOKafkaConsumer):  # type: ignore[misc]  # aiokafka is u
         committed.update(moved)
 
 
+async def _commit_nothing(*_: Any) -> None:
+    """Stand in for a commit. Turning off automatic commits would stop their timer."""
+
+
 class _RebalanceAdapter(ConsumerRebalanceListener):  # type: ignore[misc]  # aiokafka is untyped
     def __init__(self, listener: Any) -> None:
         self.committed: dict[TopicPartition, int] = {}
+        self.pause: Callable[..., None] | None = None
+        """If set, it is called with each new assignment."""
         self._listener = listener
 
     async def on_partitions_revoked(self, revoked: list[TopicPartition]) -> None:
@@ -150,4 +168,6 @@ class _RebalanceAdapter(ConsumerRebalanceListener):  # type: ignore[misc]  # aio
 
     async def on_partitions_assigned(self, assigned: list[TopicPartition]) -> None:
         self.committed = {}
+        if self.pause is not None:
+            self.pause(*assigned)
         self._listener.on_assigned(assigned)

@@ -43,6 +43,7 @@ class JavaConsumer:
         self.assign, self.assignment, self.seek = self._consumer.assign, self._consumer.assignment, self._consumer.seek
         self.position, self.end_offsets = self._consumer.position, self._consumer.end_offsets
         self.stop, self.group_metadata = self._consumer.close, self._consumer.group_metadata
+        self.suspend_work, self.resume_work = self._consumer.suspend_work, self._consumer.resume_work
         self._listener: Any = None
         self._is_polling = self._has_new_assignment = False
 

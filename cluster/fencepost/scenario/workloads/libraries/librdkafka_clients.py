@@ -263,6 +263,14 @@ class RemoteConsumer(RemoteClient):
         offset = _RESET_OFFSETS["error" if self._has_group else self._config["auto.offset.reset"]]
         self._deferred.append(("assign", {tuple(partition): offset for partition in self._assignment}))
 
+    def suspend_work(self) -> None:
+        """Take part in the group, but fetch nothing. librdkafka commits only what it has delivered."""
+        self._deferred.append(("suspend_work",))
+
+    def resume_work(self) -> None:
+        """Fetch from the next poll on."""
+        self._deferred.append(("resume_work",))
+
     def assignment(self) -> set[TopicPartition]:
         """Return the partitions that the consumer owned at its last poll."""
         return self._assignment

@@ -37,6 +37,8 @@ class _Host:
         self._held: Any = None
         self._groups: dict[str, object] = {}
         self._has_rebalanced = False
+        self._is_incremental = False
+        self._paused: list[Any] | None = None  # exists while work is suspended; a pause outlasts a revocation
 
     def execute(self, call: int, method: str, arguments: tuple[Any, ...]) -> None:
         try:
@@ -59,6 +61,8 @@ class _Host:
 
     def create(self, role: str, config: dict[str, Any]) -> None:
         self._client = (Producer if role == "producer" else Consumer)(config)
+        is_cooperative = "cooperative" in config.get("partition.assignment.strategy", "")
+        self._is_incremental = is_cooperative or config.get("group.protocol", "").lower() == "consumer"
         if role == "producer":
             threading.Thread(target=self._report_deliveries, daemon=True).start()
 
@@ -89,7 +93,21 @@ class _Host:
         def rebalanced(*_: object) -> None:
             self._has_rebalanced = True
 
-        self._client.subscribe(topics, on_assign=rebalanced, on_revoke=rebalanced)
+        def assigned(client: Any, partitions: list[Any]) -> None:
+            rebalanced()
+            if self._paused is not None:  # only an assigned partition can be paused
+                (client.incremental_assign if self._is_incremental else client.assign)(partitions)
+                client.pause(partitions)
+                self._paused += partitions
+
+        self._client.subscribe(topics, on_assign=assigned, on_revoke=rebalanced)
+
+    def suspend_work(self) -> None:
+        self._paused = []
+
+    def resume_work(self) -> None:
+        paused, self._paused = self._paused, None
+        self._client.resume(paused)
 
     def assign(self, offsets: Offsets) -> None:
         self._client.assign(_partitions(offsets))
