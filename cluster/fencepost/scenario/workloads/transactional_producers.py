@@ -37,6 +37,7 @@ class TransactionalProducer(Workload):
         timeout_ms = client.config.get(DELIVERY_TIMEOUT)
         self._delivery_timeout_s = int(timeout_ms) / 1000 if timeout_ms and self._is_aiokafka else None
         self._has_given_up = False
+        self._next_record_s = 0.0  # in loop time
         self._written: set[int] = set()  # the partitions of the open transaction
         self._unserved: set[int] = set()  # those whose last transaction failed
 
@@ -84,6 +85,12 @@ class TransactionalProducer(Workload):
                 await asyncio.sleep(RETRY_S)  # stay connected, like an application that waits for an operator
             else:
                 is_usable = await self._transaction(producer)
+                await self._wait_for_next_record()
+
+    async def _wait_for_next_record(self) -> None:
+        """Keep the rate between transactions, because the next one begins with a record."""
+        if (left_s := self._next_record_s - asyncio.get_running_loop().time()) > 0:
+            await self.idle(left_s)
 
     async def _transaction(self, producer: Any) -> bool:
         """Run one transaction. Return whether the producer can begin another."""
@@ -121,7 +128,13 @@ class TransactionalProducer(Workload):
                     record = self._records.next(partitions, self._log.suffix, partition, sticky, is_probe=is_probe)
                     self._written.add(record.event.partition)
                     await self._log.send(producer, record)
-            await self.idle(1.0 / self.client.rate)
+            client, interval_s, left_s = self.client, 1.0 / self.client.rate, max(0.0, end_s - loop.time())
+            self._next_record_s = loop.time() + interval_s
+            await self.idle(min(interval_s, left_s))
+            if self.client is not client:  # new settings end the wait early, and the old rate no longer applies
+                self._next_record_s = loop.time()
+            elif left_s <= interval_s:
+                return
             if loop.time() >= end_s or self.is_run_ending or not self.should_run:
                 return
 

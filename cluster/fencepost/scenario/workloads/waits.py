@@ -45,7 +45,7 @@ def started(name: str, client: Client) -> WorkloadStarted:
         transactional_id=client.transactional_id or copier,
         send_delay_us=linger_us,
         read_delay_us=client.work + fetch_wait_ms * 1000 + copy_us,
-        transaction_us=client.transaction + round(US_PER_SECOND / client.rate) if client.transaction else 0,
+        transaction_us=client.transaction or 0,
         rate=float(client.rate) if client.produce and not client.has_max_rate else 0.0,
         count=client.count or 0,
         work_us=client.work,
