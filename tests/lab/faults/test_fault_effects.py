@@ -51,10 +51,10 @@ def test_process_faults_need_a_running_target():
 @pytest.mark.parametrize(
     ("step", "expected"),
     [
-        ({"rolling-restart": "brokers"}, {"it did not reach b2"}),
+        ({"rolling-restart": "brokers", "for": "500ms"}, {"it did not reach b2"}),
         ({"rolling-restart": "brokers", "down": "10ms", "up": "10ms"}, set()),
         ({"restart": "brokers", "at": "1999999us"}, {"it did not reach b2"}),
-        ({"rolling-restart": "b2"}, set()),
+        ({"rolling-restart": "b2", "down": "10ms"}, set()),
     ],
 )
 def test_a_restart_must_reach_every_target(step, expected):

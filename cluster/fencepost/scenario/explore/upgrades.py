@@ -24,6 +24,8 @@ from fencepost.server.restart_times import RECOVERY_RATE, SHUTDOWN_TIME, STARTUP
 _UPGRADES = (METADATA_FEATURE, TRANSACTION_FEATURE, ELR_FEATURE, GROUP_FEATURE, SHARE_FEATURE)
 _DOWNGRADES = (TRANSACTION_FEATURE, ELR_FEATURE)
 """Disabling a group protocol would only stop its clients."""
+_ROLL_MARGIN_MS = 100
+"""A roll that other faults delay is ended this long before the duration, or the run would be inconclusive."""
 
 
 def add_restarts_and_upgrades(
@@ -61,7 +63,9 @@ def _rolling_upgrade(plan: Plan, rng: Random, steps: StepList, start_ms: int, *,
     features = supported_features(version)
     roll = {"rolling-restart": "brokers", "version": version, "down": "100ms", "up": f"{turn_ms:.0f}ms"}
     rolled_ms = brokers * turn_ms + start_ms
-    first = steps.at(rng.uniform(100, 1000), roll)
+    at_ms = rng.uniform(100, 1000)
+    lasts_ms = steps.duration_ms - at_ms - _ROLL_MARGIN_MS
+    first = steps.at(at_ms, roll, lasts_ms)
     left_ms = max(1000, steps.duration_ms - 1000 - rolled_ms)
     times_ms = sorted(rolled_ms + rng.uniform(-0.1, 0.8) * left_ms for _ in _UPGRADES)
     for name, time_ms in zip(_UPGRADES, times_ms, strict=True):
@@ -71,4 +75,4 @@ def _rolling_upgrade(plan: Plan, rng: Random, steps: StepList, start_ms: int, *,
             steps.after(first, max(0, time_ms) + rng.uniform(0, 0.5) * left_ms, {"feature": lower})
     if not plan.cluster.combined:
         controller_turn_ms = brokers * turn_ms / len(plan.cluster.controllers)
-        steps.after(first, 0, {**roll, "rolling-restart": "controllers", "up": f"{controller_turn_ms:.0f}ms"})
+        steps.after(first, 0, {**roll, "rolling-restart": "controllers", "up": f"{controller_turn_ms:.0f}ms"}, lasts_ms)

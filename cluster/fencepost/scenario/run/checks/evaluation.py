@@ -62,6 +62,7 @@ from fencepost.scenario.run.checks.margins import margin_of_condition, margin_of
 from fencepost.scenario.run.checks.observer import Observer
 from fencepost.scenario.run.checks.recovery_watch import watch_for
 from fencepost.scenario.run.checks.releases import release_warnings, traced_versions
+from fencepost.scenario.run.checks.rollouts import unfinished_rollouts
 from fencepost.scenario.run.checks.run_end import RunEnd
 from fencepost.scenario.run.checks.run_figures import group_changes, overtime_of, slowest_start_s, topic_results
 from fencepost.scenario.run.checks.start_up import with_start_up_advice
@@ -293,7 +294,7 @@ class Evaluation:
         checks = (
             *map(with_subjects, require_one_observable(settled[: len(stated)]), stated),
             *settled[len(stated) :],
-            *checks_of_steps(*self._missed_steps(evidence.since_us)),
+            *checks_of_steps(*self._missed_steps(evidence)),
             *run.limits.stalls.checks(end_us),
             *certain,
         )
@@ -375,8 +376,8 @@ class Evaluation:
             counts_at_healing={} if healing is None else healing.values,
             has_duration=self.has_duration,
         )
-        missed, idle = self._missed_steps(evidence.since_us)
-        missed_steps = f"without {', '.join(missed)}" if missed else "; ".join(idle)
+        missed, idle, unfinished = self._missed_steps(evidence)
+        missed_steps = f"without {', '.join(missed)}" if missed else "; ".join((*unfinished, *idle))
         overloads = self.overloads(self._unfinished, now_us)
         return RunFacts(
             longer,
@@ -389,18 +390,26 @@ class Evaluation:
             self.invariants.skips,
         )
 
-    def _missed_steps(self, since_us: int) -> tuple[list[str], list[str]]:
-        """Return the required steps that did not fire, and a description of each fault that hit nothing."""
+    def _missed_steps(self, evidence: Evidence) -> tuple[list[str], list[str], list[str]]:
+        """Return the required steps that did not fire. Describe idle faults and unfinished rollouts."""
         moments, optional = self.observer.moments, self.optional_steps
-        idle = [describe_miss(miss) for step, miss in moments.misses(since_us).items() if step not in optional]
-        return [step for step in missed_steps(self._steps, moments) if step not in optional], idle
+        missed = [step for step in missed_steps(self._steps, moments) if step not in optional]
+        unfinished = self._unfinished_rollouts(evidence)
+        misses = moments.misses(evidence.since_us)
+        idle = [describe_miss(miss) for step, miss in misses.items() if step not in optional and step not in unfinished]
+        return missed, idle, list(unfinished.values())
+
+    def _unfinished_rollouts(self, evidence: Evidence) -> dict[str, str]:
+        end_us = self.outages.duration_end_us(evidence.time_us)
+        return unfinished_rollouts(self._steps, self.observer.moments, self.observer.trace, end_us)
 
     def _remarks(self, evidence: Evidence, overloads: Sequence[UnfinishedWait]) -> Iterator[Remark]:
         """Yield the steps that fell short, what was not shown to recover, and where Kafka may differ."""
         moments, trace = self.observer.moments, self.observer.trace
         yield from remarks_of("unfired", unfired_steps(self._steps, moments))
+        unfinished = self._unfinished_rollouts(evidence)
         for step, miss in moments.misses(evidence.since_us).items():
-            if step in self.optional_steps:
+            if step in self.optional_steps and step not in unfinished:
                 yield Remark("missed", f"optional step {describe_miss(miss)}", step)
         yield from self._short_repeats()
         if overloads:

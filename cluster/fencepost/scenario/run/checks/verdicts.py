@@ -28,6 +28,7 @@ NOT_READ_BACK = "not everything could be read back"
 NEEDS_READ_BACK = f"{NOT_READ_BACK}. To decide it, remove the cause that the check `recovered` reports"
 _CUT_SHORT = "the run ended before the deadline. Raise `duration`"
 _CORRECT_STEP = "Correct the step, or mark it `optional`"
+_RAISE_DURATION = "Raise `duration`"
 
 _TOLERANCE_US = 500_000
 """Steps fire a little late on real processes, so a window that should end with the run may outlast it."""
@@ -352,14 +353,21 @@ def require_one_observable(checks: Iterable[CheckResult]) -> tuple[CheckResult, 
     return tuple(replace(check, unseen=False) if is_blind else check for check in results)
 
 
-def checks_of_steps(missed: Sequence[str], idle: Sequence[str]) -> list[CheckResult]:
-    """Return the checks `steps` and `faults`, if the `missed` steps did not fire or the `idle` faults hit nothing."""
+def checks_of_steps(missed: Sequence[str], idle: Sequence[str], unfinished: Sequence[str]) -> list[CheckResult]:
+    """Return the checks `steps` and `faults`, if they have something to report.
+
+    The `missed` steps did not fire, the `idle` faults hit nothing, and the `unfinished` rollouts ran out of time.
+    """
     checks = []
     if missed:
-        detail = f"without {', '.join(missed)}. {_CORRECT_STEP}"
+        detail = f"without {', '.join(missed)}. {_RAISE_DURATION if unfinished else _CORRECT_STEP}"
         checks.append(CheckResult("steps", "finally", "every required step ran", "unknown", "holds", detail))
+    problems = []
+    if unfinished:
+        problems.append(f"the duration is too short: at its end, {'; '.join(unfinished)}. {_RAISE_DURATION}")
     if idle:
-        detail = f"{'; '.join(idle)}. {_CORRECT_STEP}"
+        problems.append(f"{'; '.join(idle)}. {_CORRECT_STEP}")
+    if detail := ". Also, ".join(problems):
         checks.append(CheckResult("faults", "finally", "every fault took effect", "unknown", "holds", detail))
     return checks
 
