@@ -46,6 +46,15 @@ def test_earlier_data_survives_every_kind_of_temporary_cluster(shell: Shell, mon
     assert list(shell.home.glob("mine/data/b1/**/orders-0"))
 
 
+def test_failed_start_keeps_the_data_directory_that_it_found(shell: Shell) -> None:
+    other = ("--data-dir", str(shell.home / "other"))
+    shell.run_json(*UP, "-d", *other, "--topic", "orders:2:1")
+    shell.run_json("down", "--name", "mine")
+    (shell.home / "other/schemas.json").write_text("damaged")
+    assert "not a registry file" in shell.run(*UP, "-d", *other, "--rm", "--schema-registry").stderr
+    assert list(shell.home.glob("other/b1/**/orders-0"))
+
+
 def test_new_data_is_removed(shell: Shell) -> None:
     (shell.home / "mine/data").mkdir(parents=True)
     started = shell.run(*UP, "-d", "--rm")

@@ -51,7 +51,7 @@ from fencepost.lab.supervisor.manual_faults import ManualFaults
 from fencepost.lab.supervisor.topic_commands import TopicCommands
 from fencepost.lab.supervisor.trace_subscriptions import TRACE_LIMIT_BYTES, TraceSubscriptions
 from fencepost.lab.targets.interface import Attached, RoutesClients
-from fencepost.lab.targets.local.data_directory import remove_data
+from fencepost.lab.targets.local.data_directory import holds_node_data, remove_data
 from fencepost.lab.targets.local.node_status import Observation
 from fencepost.lab.targets.local.target import LocalTarget
 from fencepost.runtime.live.processes.launcher import NodeExit
@@ -97,6 +97,7 @@ class Supervisor:
         make_cluster_home(name)
         directory = data_directory or own_data_directory(name)
         self._data_path = directory
+        self._has_earlier_data = holds_node_data(directory)
         try:
             self.target = make_target(
                 spec,
@@ -244,7 +245,8 @@ class Supervisor:
             await self.companions.aclose()
         finally:
             await self.target.close()
-        if self._lifetime.is_temporary:
+        # A start that was rejected or interrupted must not cost data that it found.
+        if self._lifetime.is_temporary and (self.ready.is_set() or not self._has_earlier_data):
             remove_data(self._data_path, self.name)
             remove_cluster_home(self.name)
 
