@@ -16,6 +16,7 @@ from fencepost.project.progress import Progress
 from fencepost.project.reading import running_state
 from fencepost.project.report import changes_of, report
 from fencepost.project.state import Applied, DesiredState
+from fencepost.project.usage import with_faults
 
 
 @dataclass(slots=True)
@@ -43,13 +44,13 @@ class Applier:
             try:
                 await self._execute(execution, plan, desired)
             except LabError as error:
-                raise progress.explained(error) from error
+                raise progress.explained(with_faults(error, state.usage.faults)) from error
         return report(state, desired, plan)
 
     async def _execute(self, execution: Execution, plan: Plan, desired: DesiredState) -> None:
         """The intent is stored before each change, so that a later `up` can finish whatever is interrupted."""
         earlier, overridden = self.applied, tuple(sorted(plan.configs.overridden))
-        self._store(dynamic_configs=tuple(sorted({*overridden, *plan.configs.changes})))
+        self._store(files=plan.files, dynamic_configs=tuple(sorted({*overridden, *plan.configs.changes})))
         await execution.remove_clients()
         await execution.add_brokers(desired.spec)
         await execution.change_broker_configs()

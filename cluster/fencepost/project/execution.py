@@ -10,6 +10,7 @@ from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING, TypeVar
 
+from fencepost.base.config.configs import Configs
 from fencepost.base.ids import TopicPartition
 from fencepost.lab.client.existing_topic import is_as_requested
 from fencepost.lab.client.router import Rejected
@@ -77,10 +78,11 @@ class Execution:
         reset = self._plan.reset
         if not reset.transactions and not reset.groups:
             return
+        configs = Configs.of(self._target.spec.properties, self._target.spec.profile)
         with self._faults.operator.router() as router:
             for name in reset.transactions:
                 with self._applying(Step.ABORT_TRANSACTION, name, f"Aborting the transaction of {name}"):
-                    await abort_transaction(router, name)
+                    await abort_transaction(router, name, configs)
             for name in reset.groups:
                 with self._applying(Step.DELETE_GROUP, name, f"Deleting the group {name}"):
                     await delete_group(router, name)

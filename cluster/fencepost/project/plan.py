@@ -11,8 +11,9 @@ from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.home import SCHEMAS_FILE, name_flag, naming_cluster
 from fencepost.lab.spec import TopicSpec
 from fencepost.project.brokers import ConfigPlan, brokers_to_add, node_differences, plan_configs
+from fencepost.project.ownership import recorded_files, require_ownership
 from fencepost.project.reset import ResetPlan, plan_reset, require_no_members
-from fencepost.project.state import ClusterState, DesiredState
+from fencepost.project.state import AppliedFile, ClusterState, DesiredState
 from fencepost.project.topics import TopicChange, TopicPlanner
 from fencepost.project.validation import TrialMetadata
 
@@ -38,11 +39,14 @@ class Plan:
     record_digests: dict[str, str] = field(default_factory=dict)
     unwritten: list[str] = field(default_factory=list)
     """The existing topics whose `records` are not those that they were created with."""
+    files: dict[str, AppliedFile] | None = None
+    """The next value of `Applied.files`."""
 
 
 def plan_changes(state: ClusterState, desired: DesiredState) -> Plan:
     """Return the changes. Raises one LabError with every problem."""
-    plan, problems = Plan(), _Problems(state.name)
+    require_ownership(state, desired)
+    plan, problems = Plan(files=recorded_files(state, desired)), _Problems(state.name)
     with problems.collected():
         if desired.states_nodes:
             plan.brokers = brokers_to_add(state.spec, desired.spec, state.broker_states, state.name)
@@ -83,7 +87,7 @@ def _plan_brokers(
     if desired.resets:
         own = {name: dict(state.image.broker_configs(node_ids[name])) for name in state.responsive}
         plan.configs.removals = {name: configs for name, configs in own.items() if configs}
-    of_nodes = node_differences(state.spec, desired.spec) if desired.is_from_file else []
+    of_nodes = node_differences(state.spec, desired.spec) if desired.file else []
     if restart := ", ".join([*desired.needs_restart, *of_nodes, *plan.configs.needs_restart]):
         command = f"fencepost down{name_flag(state.name)}"
         remedy = f"Stop the cluster with `{command}`, which keeps its data, and repeat this command."

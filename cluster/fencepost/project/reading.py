@@ -29,6 +29,10 @@ if TYPE_CHECKING:
     from fencepost.lab.targets.stored_replica import StoredReplica
 
 
+class UnreadableMetadata(LabError):
+    """A stopped controller's files cannot be read. The cluster may still start, with the other controllers."""
+
+
 async def running_state(supervisor: Supervisor, desired: DesiredState, applied: Applied, data: Path) -> ClusterState:
     """Return as much as a plan for `desired` needs. Raises LabError."""
     target, faults = supervisor.target, supervisor.faults
@@ -110,5 +114,5 @@ def _replayed(controller: Path) -> MetadataImage:
                 image, _ = replay_batch(image, records, entry.index, entry.term)
     except (OSError, DamageDetected) as error:
         cause = sentence(f"The metadata in {controller} cannot be read: {error}")
-        raise LabError(cause, "Start the cluster without --from, and try again while it runs.") from error
+        raise UnreadableMetadata(cause, "Start the cluster without --from, and try again while it runs.") from error
     return image

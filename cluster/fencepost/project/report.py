@@ -61,11 +61,15 @@ def report(state: ClusterState, desired: DesiredState, plan: Plan) -> dict[str, 
         elif change.step not in _NOT_IN_ROWS and not is_in_restoring:
             topics.setdefault(change.subject, []).append(change.text)
     unstated = [name for name in state.image.topics if name not in topics and not is_internal_topic(name)]
-    of_reset = {"deleted_groups": list(plan.reset.groups), "aborted_transactions": list(plan.reset.transactions)}
+    of_reset = {
+        "deleted_groups": list(plan.reset.groups),
+        "aborted_transactions": list(plan.reset.transactions),
+        "active_faults": list(state.usage.faults),
+    }
     return {
         "brokers": brokers,
         "topics": {name: descriptions for name, descriptions in topics.items() if descriptions},
-        "unstated_topics": sorted(unstated) if desired.is_from_file else [],
+        "unstated_topics": sorted(unstated) if desired.file else [],
         "notes": list(_notes(state, desired, plan)),
         **(of_reset if desired.resets else {}),
     }
@@ -86,8 +90,10 @@ def _notes(state: ClusterState, desired: DesiredState, plan: Plan) -> Iterator[s
     for name in plan.unwritten:
         yield (
             f"{name} was created with other records, and `up` writes them only once. "
-            f"To start it over: fencepost topic delete {name}{name_flag(state.name)}"
+            "To start over, add --reset, which returns the whole cluster to the file."
         )
+    for fault in state.usage.faults:
+        yield f"Fault {fault} is still active. A reset does not heal it: fencepost heal all{name_flag(state.name)}"
     for broker in desired.spec.brokers:
         has_own_version = broker.version not in ("", desired.spec.version)
         if state.broker_states.get(broker.name) == "removed" and not broker.joins_later:

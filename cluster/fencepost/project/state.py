@@ -17,6 +17,14 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True, slots=True)
+class AppliedFile:
+    """The topics that a file has declared, and the others that the cluster had when it was first applied."""
+
+    topics: tuple[str, ...] = ()
+    earlier_topics: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
 class Applied:
     """What one `up` must remember for the next. It is stored with the cluster's settings."""
 
@@ -30,8 +38,8 @@ class Applied:
     """Identifies the `records` that each topic was created with, so that a later edit can be pointed out."""
     fill_digests: dict[str, str] = field(default_factory=dict)
     """For each unfilled topic, identifies everything that decided the bytes of its records."""
-    started_from_file: bool = False
-    """Whether the cluster was ever started with a file. Only such a cluster can be reset."""
+    files: dict[str, AppliedFile] | None = None
+    """Each file that was applied, by its real path. None if that is unknown, as in a cluster of 0.13.0."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,7 +48,8 @@ class DesiredState:
 
     spec: ClusterSpec
     contents: Mapping[str, TopicFiles] = field(default_factory=dict)
-    is_from_file: bool = False
+    file: str = ""
+    """The real path of the file that states it, if any."""
     states_nodes: bool = False
     config_names: Collection[str] = ()
     """The broker configs that must have the values of `spec`. Only a reset changes the others."""
@@ -52,17 +61,23 @@ class DesiredState:
     """The caller's own settings that differ from the running cluster's, and that only a start can apply."""
     resets: bool = False
     """Whether to delete all records, topics and groups that are not stated."""
+    adopts: bool = False
+    """Whether `file` becomes the owner of all the cluster's data, in place of any other."""
+    deleting_configs: Sequence[str] = ()
+    """The broker configs whose new values may delete records."""
 
 
 @dataclass(frozen=True, slots=True)
 class Usage:
-    """What clients have left in a cluster. A reset deletes it."""
+    """What clients have left in a cluster. A reset deletes it, except for the faults."""
 
     offsets: Mapping[str, Sequence[range]] = field(default_factory=dict)
     """By topic, the offsets that each partition holds."""
     groups: Mapping[str, Sequence[str]] = field(default_factory=dict)
     """By group, the client IDs of its members."""
     open_transactions: Sequence[str] = ()
+    faults: Sequence[str] = ()
+    """Describes each active fault."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from datetime import timedelta
 
 from fencepost.analysis.cluster.wording import listed
+from fencepost.base.config.configs import Configs
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TRANSACTION_TOPIC, is_internal_topic
 from fencepost.lab.client.kafka_client import UnsupportedApi
@@ -40,8 +41,20 @@ async def read_usage(supervisor: Supervisor) -> Usage:
                 if TRANSACTION_TOPIC in observation.topics():
                     transactions += await _open_transactions_on(router, router.to_broker(name))
             except Rejected as rejected:
-                raise LabError(rejected.as_error(f"Listing the groups of {name}").cause, _HEAL) from None
-    return Usage(_offsets(observation), dict(sorted(groups.items())), sorted(transactions))
+                error = LabError(rejected.as_error(f"Listing the groups of {name}").cause, _HEAL)
+                raise with_faults(error, _active_faults(supervisor)) from None
+    return Usage(_offsets(observation), dict(sorted(groups.items())), sorted(transactions), _active_faults(supervisor))
+
+
+def _active_faults(supervisor: Supervisor) -> list[str]:
+    return [f"{fault.fault_id} ({fault.request.verb} {', '.join(fault.targets)})" for fault in supervisor.faults.active]
+
+
+def with_faults(error: LabError, faults: Sequence[str]) -> LabError:
+    """Return an error that also names the active faults, which may have caused it."""
+    if not faults:
+        return error
+    return LabError(f"{error.cause}\nStill active: {listed(faults)}.", error.remedy, error.exit_code)
 
 
 async def _when_serving(supervisor: Supervisor, brokers: Sequence[str]) -> Observation:
@@ -57,7 +70,8 @@ async def _when_serving(supervisor: Supervisor, brokers: Sequence[str]) -> Obser
             return observation
         if supervisor.faults.active or loop.time() > deadline_s:
             unavailable = listed(absent) if absent else leaderless[0]
-            raise LabError(f"A reset needs every broker and coordinator. Not available: {unavailable}.", _HEAL)
+            error = LabError(f"A reset needs every broker and coordinator. Not available: {unavailable}.", _HEAL)
+            raise with_faults(error, _active_faults(supervisor))
         await asyncio.sleep(_POLL_S)
 
 
@@ -101,11 +115,13 @@ async def _open_transactions_on(router: Router, broker: Route) -> list[str]:
     return [state.transactional_id for state in response.transaction_states]
 
 
-async def abort_transaction(router: Router, transactional_id: str) -> None:
+async def abort_transaction(router: Router, transactional_id: str, configs: Configs) -> None:
     """Fence a producer as a new instance would, and wait until its transaction has ended. Raises Rejected."""
+    # The coordinator also waits this long for its log to be replicated.
+    timeout = min(timedelta(seconds=_WAIT_S), timedelta(milliseconds=configs.integer("transaction.max.timeout.ms")))
     request = {
         "transactional_id": transactional_id,
-        "transaction_timeout": timedelta(milliseconds=1),  # below any transaction.max.timeout.ms
+        "transaction_timeout": timeout,
         "producer_id": -1,
         "producer_epoch": -1,
     }

@@ -458,7 +458,8 @@ class Cluster(FaultVerbs[Fault]):
         if not self._has_file:
             cause = f"Cluster {self.name} was not started from a file, so it has no state to return to."
             raise LabError(cause, 'Create it with Cluster(file="dev.yaml").', USAGE)
-        self._send("reset")
+        for fault in self._send("reset")["changes"]["active_faults"]:
+            self._warn(f"Fault {fault} is still active. A reset does not heal it.")
         self.mark()
 
     def report(self, path: str | Path, failure: str = "") -> Path:

@@ -77,7 +77,8 @@ def test_cluster_follows_its_file(project):
     again = shell.run(*project.up_command)
     assert again.returncode == 0 and "other records" not in again.stdout
     project.write_records(1, 1, 2)
-    assert "orders was created with other records" in project.up(grown, 2, {"message.max.bytes": 5000}).stdout
+    (note,) = json.loads(project.up(grown, 2, {"message.max.bytes": 5000}).stdout)["changes"]["notes"]
+    assert "orders was created with other records" in note and "add --reset" in note
 
     # The state that a start leaves when it is killed after two of these records.
     data = project.folder / shell.run_json("down")["data_directory"]
@@ -154,7 +155,9 @@ def check_reset(project, cluster):
     ]
     assert end_offsets() == used
 
-    cluster.reset()
+    cluster.fault("slow", "b1 -> c1", latency="1ms", optional=True)
+    with pytest.warns(UserWarning, match=r"\(slow .*b1.*\) is still active"):
+        cluster.reset()
     admin = AdminClient(servers)
     assert end_offsets() == [("orders", 2)]
     assert admin.list_consumer_groups().result(SOON_S).valid == []
@@ -169,7 +172,7 @@ def check_reset(project, cluster):
 def test_failure_halfway_lists_what_was_applied(project):
     shell = project.shell
     assert shell.run("up", "-d", "-n", "1", "-c", "1", "--port", "0").returncode == 0
-    assert "was not started from a file" in project.up({}, options=["--reset"]).stderr
+    assert "was never applied" in project.up({}, options=["--reset"]).stderr
 
     assert shell.run("break", "config", "{broker: b1, set: {message.max.bytes: 10}}").returncode == 0
     failed = project.up({}, refunds={"records": 1})
@@ -185,4 +188,3 @@ def test_failure_halfway_lists_what_was_applied(project):
     assert shell.run("break", "config", "{broker: b1, set: {message.max.bytes: null}}").returncode == 0
     completed = {"refunds": ["completed to 1 record"], "orders": ["completed to 2 records from orders.jsonl"]}
     assert project.changes({}, refunds={"records": 1}) == ([], completed)
-    assert "was not started from a file" in project.up({}, options=["--reset"]).stderr

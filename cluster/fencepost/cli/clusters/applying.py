@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Protocol
@@ -15,7 +16,7 @@ from fencepost.cli.clusters.up_spec import (
     DELETING_CONFIGS,
     ChosenCluster,
     choose_cluster,
-    require_started_from_file,
+    held_back_configs,
     starting_spec,
 )
 from fencepost.lab.errors import USAGE, LabError
@@ -24,7 +25,7 @@ from fencepost.lab.spec import ClusterSpec
 from fencepost.lab.targets.local.data_directory import stored_topology
 from fencepost.project.applier import Applier
 from fencepost.project.plan import plan_changes
-from fencepost.project.reading import stopped_state
+from fencepost.project.reading import UnreadableMetadata, stopped_state
 from fencepost.project.report import report
 from fencepost.project.state import Applied, DesiredState
 
@@ -32,7 +33,7 @@ if TYPE_CHECKING:
     from fencepost.lab.supervisor.server import Supervisor
 
 _NODE_OPTIONS = ("brokers", "controllers", "combined")
-_APPLIED_OPTIONS = ("scenario", "variant", "topic", "sample", "reset", "dry_run", "voters", *_NODE_OPTIONS)
+_APPLIED_OPTIONS = ("scenario", "variant", "topic", "sample", "reset", "adopt", "dry_run", "voters", *_NODE_OPTIONS)
 _OUTPUT_OPTIONS = ("name", "detach", "as_json")
 _FLAGS = {"temporary": "rm"}
 
@@ -61,27 +62,40 @@ def desired_state(
     return DesiredState(
         chosen.spec,
         chosen.contents,
-        is_from_file=chosen.file is not None,
-        states_nodes=chosen.file is not None or any(name in given for name in _NODE_OPTIONS),
+        file=chosen.file,
+        states_nodes=bool(chosen.file) or any(name in given for name in _NODE_OPTIONS),
         config_names={*edited, *of_file, *held_back, *before.applied.dynamic_configs},
         stated_fields={topic.spec.name: topic.fields for topic in chosen.topic_options},
         # A container cannot edit its variables, and must be able to restart.
         keeps_extra_partitions="environment_configs" in given,
         needs_restart=needs_restart,
         resets=bool(given.get("reset")),
+        adopts=bool(given.get("adopt")),
+        deleting_configs=tuple(held_back_configs(chosen)),
     )
+
+
+def check_start(name: str, chosen: ChosenCluster, topology: ClusterSpec | None, data: Path) -> None:
+    """Raise LabError if a new or stopped cluster would reject its changes, before a start modifies its files."""
+    with suppress(UnreadableMetadata):  # the changes are checked again once it runs
+        _start_report(name, chosen, topology, data)
 
 
 def preview_start(name: str, chosen: ChosenCluster, topology: ClusterSpec | None, data: Path) -> dict[str, Any]:
     """Return the report that starting a new or stopped cluster would give. Raises LabError."""
+    changes = _start_report(name, chosen, topology, data)
+    if chosen.given.get("reset"):
+        cause = f"Cluster {name} is stopped, so the groups and records that --reset would delete cannot be listed."
+        raise LabError(cause, "Start it without --from, and then repeat this command.", USAGE)
+    return changes
+
+
+def _start_report(name: str, chosen: ChosenCluster, topology: ClusterSpec | None, data: Path) -> dict[str, Any]:
     spec = starting_spec(chosen, topology)
     if topology is not None:
         spec = spec.with_removed([broker.name for broker in topology.brokers if broker.is_removed])
         spec = replace(spec, controllers=topology.controllers, combined=topology.combined)
     desired = desired_state(chosen, spec, chosen.settings)
-    if desired.resets:
-        cause = f"Cluster {name} is stopped, so the groups and records that --reset would delete cannot be listed."
-        raise LabError(cause, "Start it without --dry-run and --reset, and then repeat this command.", USAGE)
     state = stopped_state(name, spec, desired, chosen.settings.applied, data)
     return report(state, desired, plan_changes(state, desired))
 
@@ -90,7 +104,6 @@ async def apply_to_running(supervisor: Supervisor, companions: Companions, given
     """Apply the options of a later `up`, and return the report. Raises LabError."""
     current, notes = companions.settings, list[str]()
     if given.get("reset"):
-        require_started_from_file(supervisor.name, current)
         await _require_no_samples(supervisor)
     topology = stored_topology(companions.data)
     chosen = await asyncio.to_thread(choose_cluster, given, topology, current, notes.append, is_running=True)

@@ -108,7 +108,7 @@ class Companions:
 
     async def _reset(self, supervisor: Supervisor, _request: dict[str, Any]) -> dict[str, Any]:
         """Repeat the command that started the cluster, with `--reset`."""
-        return await self._apply_later(supervisor, {"options": {**self.given, "reset": True}})
+        return await self._apply_later(supervisor, {"options": {**self.given, "reset": True, "adopt": False}})
 
     async def _apply_later(self, supervisor: Supervisor, request: dict[str, Any]) -> dict[str, Any]:
         from fencepost.cli.clusters.applying import apply_to_running

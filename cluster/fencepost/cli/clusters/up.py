@@ -56,7 +56,7 @@ _TRACE_LIMIT_BYTES_MIN = 1_000_000
 _SECTIONS = {
     "Options": ("detach", "brokers", "sample", "topic", "profile", "rack", "ui", "name", "port"),
     "Nodes and configs": ("controllers", "combined", "voters", "config"),
-    "Project file": ("scenario", "variant", "dry_run", "reset"),
+    "Project file": ("scenario", "variant", "dry_run", "reset", "adopt"),
     "Kafka release": ("kafka_version", "as_version"),
     "Data and lifetime": ("data_dir", "reset_settings", "temporary", "until_exit_of", "for_"),
     "Security and listeners": ("security", "users", "listeners", "advertised_listeners", "published"),
@@ -93,6 +93,9 @@ def up(
     reset: Annotated[
         bool,
         typer.Option("--reset", help="With --from: delete all records, topics and groups that the file does not have."),
+    ] = False,
+    adopt: Annotated[
+        bool, typer.Option("--adopt", help="With --from: make this file the only owner of the cluster and its data.")
     ] = False,
     port: Annotated[
         int, typer.Option("--port", help="Port of the first broker; the others follow it. 0 picks free ports.")
@@ -174,6 +177,8 @@ def up(
     if (dry_run or reset) and not scenario:
         remedy = "Name the file with --from." + (" To drop stored options, use --reset-settings." if reset else "")
         raise LabError(f"{'--reset' if reset else '--dry-run'} needs --from.", remedy, USAGE)
+    if adopt and not scenario:
+        raise LabError("--adopt needs --from.", "Name the file with --from.", USAGE)
     if (scenario or topic) and is_running(name):
         _abandon_zygote()
         change_running_cluster(name, explicit_options(context))
@@ -199,14 +204,16 @@ def up(
     is_new = not holds_data(data)
     if is_new:  # there is nothing to reset
         chosen = chosen._replace(given={**chosen.given, "reset": False})
-    if dry_run or (scenario and is_new):  # a rejected file should not leave an empty cluster behind
+    if dry_run:
         from fencepost.cli.clusters.applying import preview_start
 
-        plan = preview_start(name, chosen, topology, data)
-        if dry_run:
-            _abandon_zygote()
-            show_plan(name, "new" if is_new else "stopped", plan, chosen.given)
-            return
+        _abandon_zygote()
+        show_plan(name, "new" if is_new else "stopped", preview_start(name, chosen, topology, data), chosen.given)
+        return
+    if scenario or (topic and not is_new):
+        from fencepost.cli.clusters.applying import check_start
+
+        check_start(name, chosen, topology, data)
     # The nodes of a new cluster create the topics of --topic as they start, which is faster.
     applies = bool(scenario or (topic and not is_new) or settings.applied.dynamic_configs)
     if detach and not prestart.is_detached():
@@ -285,7 +292,7 @@ def up(
     was_ready = asyncio.run(_supervise(make_supervisor, companions, server, published, on_ready, trace=trace))
     keep_existing_objects()  # `down` waits for this process, and the collection at exit is slow
     if not was_ready:
-        say(f"Interrupted before the cluster was ready; the data is {kept}.")
+        say(f"Interrupted before the cluster was ready; the data is {kept if is_new else 'kept'}.")
         raise typer.Exit(_INTERRUPTED)
     _log(f"Stopped; the data is {kept}.")
 

@@ -6,6 +6,7 @@ defaults.
 
 from __future__ import annotations
 
+import os
 import shlex
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
@@ -39,6 +40,7 @@ from fencepost.lab.home import name_flag
 from fencepost.lab.security.credentials import security_protocol
 from fencepost.lab.supervisor.client import is_running, send_command
 from fencepost.lab.targets.local.data_directory import holds_data, stored_topology
+from fencepost.project.state import AppliedFile
 
 if TYPE_CHECKING:
     from fencepost.scenario import Plan
@@ -54,12 +56,15 @@ DELETING_CONFIGS = (*_RETENTION_LIMITS, _CLEANUP_POLICY)
 
 
 class ChosenCluster(NamedTuple):
-    """The cluster that the `given` options state. `contents` has the topics of the `file` of `--from`."""
+    """The cluster that the `given` options state. `contents` has the topics of the `file` of `--from`.
+
+    `file` is a real path, or empty.
+    """
 
     spec: ClusterSpec
     settings: ClusterSettings
     given: Mapping[str, Any]
-    file: Path | None
+    file: str
     contents: Mapping[str, TopicFiles]
     stored: ClusterSettings | None
     topic_options: Sequence[StatedTopic]
@@ -77,21 +82,11 @@ def cluster_of(context: typer.Context, data: Path) -> ChosenCluster:
     chosen = choose_cluster(given, topology, stored, say)
     if given.get("reset_settings"):
         chosen = chosen._replace(settings=_with_unfinished_work(chosen.settings, data))
-    if chosen.file:
-        if given.get("reset") and holds_data(data):
-            require_started_from_file(context.params["name"], chosen.settings)
-        applied = replace(chosen.settings.applied, started_from_file=True)
+    if not holds_data(data):  # even a topic that a client creates during the start is then the file's
+        applied = replace(chosen.settings.applied, files={chosen.file: AppliedFile()} if chosen.file else {})
         chosen = chosen._replace(settings=replace(chosen.settings, applied=applied))
     _explain_release(chosen.settings, stored)
     return chosen
-
-
-def require_started_from_file(name: str, settings: ClusterSettings) -> None:
-    """Raise LabError (usage) if the cluster's records may not be deleted by `--reset`."""
-    if not settings.applied.started_from_file:
-        cause = f"Cluster {name} was not started from a file, so --reset does not delete its data. Nothing was changed."
-        remedy = "If you no longer need that data, start the cluster once with --from and without --reset"
-        raise LabError(cause, f"{remedy}, after `fencepost down{name_flag(name)}` if it runs.", USAGE)
 
 
 def choose_cluster(
@@ -108,11 +103,11 @@ def choose_cluster(
     """
     overrides, base = stored_options(given), stored or ClusterSettings()
     explicit_configs, file_configs = {*overrides["config"]}, base.applied.file_configs
-    file, section = None, None
+    real_path, section = "", None
     if "scenario" in given:
         file = Path(given["scenario"])
         plan = _scenario_plan(file, given, notify)
-        cluster, section = plan.cluster, plan.scenario.cluster
+        real_path, cluster, section = _real_path(file), plan.cluster, plan.scenario.cluster
         if is_running and "profile" not in section.model_fields_set:
             overrides.setdefault("profile", base.profile)
         if is_running and not any(broker.rack for broker in cluster.brokers):
@@ -145,19 +140,19 @@ def choose_cluster(
     if stored and not is_running:
         for notice in notices(stored, settings, overrides):
             notify(notice)
-    return ChosenCluster(spec, settings, given, file, _contents(section, spec) if section else {}, stored, topics)
+    return ChosenCluster(spec, settings, given, real_path, _contents(section, spec) if section else {}, stored, topics)
 
 
 def starting_spec(chosen: ChosenCluster, topology: ClusterSpec | None) -> ClusterSpec:
     """Return what starts before the topics are applied. A file's new brokers join once all its changes are checked."""
-    spec = replace(chosen.spec, topics=(), properties={**chosen.spec.properties, **_held_back_configs(chosen)})
-    if topology is None or chosen.file is None:
+    spec = replace(chosen.spec, topics=(), properties={**chosen.spec.properties, **held_back_configs(chosen)})
+    if topology is None or not chosen.file:
         return spec
     stated = {broker.name: broker for broker in spec.brokers}
     return replace(spec, brokers=tuple(stated.get(broker.name, broker) for broker in topology.brokers))
 
 
-def _held_back_configs(chosen: ChosenCluster) -> dict[str, str]:
+def held_back_configs(chosen: ChosenCluster) -> dict[str, str]:
     """Return the stored retention limits that this start lowers, and the cleanup policy if it changes that.
 
     They stay in force until every change is checked, because a start that is rejected must delete no record.
@@ -296,6 +291,13 @@ def _scenario_plan(file: Path, given: Mapping[str, Any], notify: Callable[[str],
     if unused := [part for part, entries in parts.items() if entries]:
         notify(f"The scenario's {listed(unused)} are not run. `fencepost run` runs them.")
     return plan
+
+
+def _real_path(given: Path) -> str:
+    """Return the same text for every path that leads to a file. JSON can store it, even if the path is not UTF-8."""
+    from fencepost.scenario.library import scenario_file
+
+    return os.fsencode(scenario_file(given).resolve()).decode(errors="backslashreplace")
 
 
 def _with_scenario(overrides: Mapping[str, Any], cluster: ClusterSpec) -> dict[str, Any]:
