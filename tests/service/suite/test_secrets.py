@@ -446,3 +446,147 @@ def test_rejected_broker_config_does_not_show_its_password():
     with pytest.raises(ScenarioError, match="config cannot be set") as raised:
         make_plan({"lab": "v2", "name": "a", "duration": "1s", "cluster": {"config": {"sasl.jaas.config": PASSWORD}}})
     assert PASSWORD not in str(raised.value)
+
+
+LOGINS = [
+    "app -u shop -p %s",
+    "app -p %s -u shop",
+    "app -u shop -p%s",
+    "app -ushop -p%s",
+    "app -u=shop -p=%s",
+    "app -U shop -p %s",
+    "app --user shop -p %s",
+    "app --username=shop@example.com -p %s",
+    "app --db-user shop -p %s",
+    "app -user shop -port 8080 -p %s",
+    "app -u $USER -p %s",
+    "app -u {unique} -p %s",
+    "app -u shop -p 1883 -P %s",
+    "app -u shop -p %s -P tcp",
+    "python -u app.py -u shop -p %s",
+    "sudo -u root env MODE=fast app -u shop -p %s",
+    "docker run --rm -u 1000 -p 80:80 shop/app -u shop -p %s",
+    "docker run --unknown-switch shop/app -u shop -p %s",
+    "docker compose -p shop exec -u root app load -u shop -p %s",
+    "app --mode docker -u shop -p %s",
+    "cargo run -p billing -- -u shop -p %s",
+]
+SCRIPTS = [
+    "mkdir -p out && app -u shop -p %s >log 2>&1; mkdir -p done",
+    "app -u shop \\\n  -p %s|tee log",
+    "app -u 'shop' -p '%s'",
+    'app -u "$(whoami)" -p"%s"',
+    "ID=$(app -u shop -p %s)",
+    "sh -c 'app -u shop -p \"%s\"'",
+    "app -u shop -p ${DB_LOGIN:-%s}",
+    'sh -c "app -u shop -p \\"%s\\""',
+    "./gradlew run --args='-u shop -p %s'",
+]
+
+
+@pytest.mark.parametrize("secret", [PASSWORD, "sunshine", "postgres", "123456", "ab1"])
+@pytest.mark.parametrize(
+    "command",
+    [
+        *map(shlex.split, LOGINS),
+        *(["sh", "-c", script] for script in (*LOGINS, *SCRIPTS)),
+        ["mvn", "exec:java", "-Dexec.args=-u shop -p %s"],
+    ],
+)
+def test_password_after_a_user_is_saved_as_a_variable(monkeypatch, command, secret):
+    program = {"run": [word.replace("%s", secret) for word in command]}
+    saved = saved_program(program)
+    assert saved["run"] == [word.replace("%s", "{env:PASSWORD}") for word in command]
+    assert secret not in Mask.for_logs(program).in_text(f"app -u shop -p {secret}")
+    monkeypatch.setenv("PASSWORD", secret)
+    assert with_secrets(saved) == program and saved_program(saved) == saved
+
+
+@pytest.mark.parametrize("secret", [AWKWARD, "correct horse", "a;b&c|d>e", "$ecret", "/Example+77="])
+@pytest.mark.parametrize("has_shell", [False, True])
+def test_password_after_a_user_may_have_any_characters(secret, has_shell):
+    command = ["app", "-u", "shop", "-p", secret]
+    program = {"run": ["sh", "-c", shlex.join(command)] if has_shell else command}
+    assert re.search(r"-p '?\{env:PASSWORD\}'?$", " ".join(saved_program(program)["run"]))
+    assert Mask.for_logs(program).in_text(f"using {secret}") == f"using {'*' * len(secret.encode())}"
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "app -p orders",
+        "app -u shop -p 8080",
+        "app -u shop -p8080 -p {port} -p $PORT -p 127.0.0.1:8080:80/tcp",
+        "app -u shop -p ./profiles/dev -p {dir}/out",
+        "app -u shop -p -v",
+        'app -u shop -p "$PASSWORD"',
+        "app -user shop -port 8080 -profile dev -pretty -partitions=3",
+        "app -u http://localhost:8080 -p orders",
+        "app -url localhost -p orders",
+        "app --user-agent billing -p orders",
+        "python -u app.py -p 8080",
+        "python -u app.py -p orders",
+        "python -u -m app -p orders",
+        "docker run -u 1000 -p 80:80 shop/app",
+        "docker run -it -e MODE=fast -u app shop/app -p orders",
+        "docker compose -p shop exec -u root db true",
+        "app -u shop -p ${PORT:-8080}",
+        "docker exec -u postgres db mkdir -p data",
+        "sudo -u shop app -p orders",
+        "psql -U shop -p 5432 -P pager=off",
+        "mysql -u root -p shop",
+        "mvn -U package -pl billing -Pprod",
+        "kcat -C -u -p 0 -t orders",
+        "app -u shop && mkdir -p out",
+        "app sk-learn-pipeline-for-orders-v2 billing-1.0.0-SNAPSHOT.jar 0123456789abcdef0123456789abcdef ASIA hf_model",
+    ],
+)
+def test_short_option_without_a_login_is_saved_as_it_is(monkeypatch, command):
+    monkeypatch.delenv("PYTEST_CURRENT_TEST")  # it has the command
+    programs = [{"run": ["sh", "-c", command]}]
+    programs += [] if "&&" in command else [{"run": shlex.split(command)}]
+    assert [saved_program(program) for program in programs] == programs
+
+
+@pytest.mark.parametrize("argument", ["%s", "-t%s", "--login-with=%s", "https://example.com/?t=%s", "app -t '%s'"])
+@pytest.mark.parametrize(
+    "prefix",
+    [
+        "ghp_",
+        "github_pat_",
+        "glpat-",
+        "xoxb-1-",
+        "sk_live_",
+        "sk-proj-",
+        "npm_",
+        "AIza",
+        "eyJexample00.eyJexample.",
+    ],
+)
+def test_well_known_token_is_a_secret_in_any_argument(monkeypatch, prefix, argument):
+    token = prefix + "Example0" * 4  # assembled, so that no scanner takes it for a real one
+    program = {"run": ["app", argument % token]}
+    saved = saved_program(program)
+    assert saved["run"] == ["app", argument % "{env:TOKEN}"]
+    assert Mask.for_logs(program).in_text(token) == "*" * len(token)
+    monkeypatch.setenv("TOKEN", token)
+    assert with_secrets(saved) == program
+
+
+@pytest.mark.parametrize(
+    "keys",
+    [
+        "command: app -u shop -p %s",
+        "command: >\n      app -u shop\n      -p %s",
+        'command: ["app", "-u", "shop", "-p", "%s"]',
+        "command:\n      - --password\n      - %s",
+        "entrypoint: [app, -u, shop]\n    command: [-p, '%s']",
+        "command: [sh, -c, 'app -u shop -p %s']",
+        "healthcheck: {test: [CMD, app, -u, shop, -p, '%s']}",
+        "healthcheck: {test: 'app -u shop -p %s||exit 1'}",
+    ],
+)
+def test_password_in_a_compose_command_is_masked(tmp_path, keys):
+    (tmp_path / "compose.yaml").write_text("services:\n  app:\n    " + keys % "example$$77")
+    mask = Mask.for_logs({"cwd": str(tmp_path), "compose": {"files": ["compose.yaml"], "services": ["app"]}})
+    assert mask.in_text("shop example$77") == "shop **********"

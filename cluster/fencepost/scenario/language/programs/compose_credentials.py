@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import shlex
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
@@ -11,7 +12,12 @@ from typing import Any
 import yaml
 
 from fencepost.lab.compose_files import with_override
-from fencepost.scenario.language.programs.credentials import Credential, credentials_in_file, readable_text
+from fencepost.scenario.language.programs.credentials import (
+    Credential,
+    credentials_in_command,
+    credentials_in_file,
+    readable_text,
+)
 
 _VARIABLE = re.compile(r"\$\{?(?P<name>\w+)(?::?-(?P<default>[^}]*))?\}?")
 
@@ -24,6 +30,8 @@ def compose_credentials(files: Sequence[Path]) -> Iterator[Credential]:
         yield from credentials_in_file(text)
         project = _parsed(text)
         services = list(_entries(project, "services").values())
+        for command in _commands(project):
+            yield from credentials_in_command([word.replace("$$", "$") for word in command])
         included = _paths(project.get("include"), "path") + _paths([_entries(s, "extends") for s in services], "file")
         known = {os.path.realpath(path) for path in pending}
         pending += [file.parent / name for name in included if os.path.realpath(file.parent / name) not in known]
@@ -49,11 +57,32 @@ def _parsed(text: str) -> dict[str, Any]:
     return project if isinstance(project, dict) else {}
 
 
-def _env_files(project: dict[str, Any]) -> list[Any]:
-    """Return the values of `env_file` in the services, and in the fragments that they merge in."""
+def _service_parts(project: dict[str, Any]) -> list[dict[str, Any]]:
+    """Return the services, and the fragments that they merge in."""
     parts = [*project.values(), *_entries(project, "services").values()]
     parts += [_entries(part, "<<") for part in parts]
-    return [part.get("env_file") for part in parts if isinstance(part, dict)]
+    return [part for part in parts if isinstance(part, dict)]
+
+
+def _env_files(project: dict[str, Any]) -> list[Any]:
+    return [part.get("env_file") for part in _service_parts(project)]
+
+
+def _commands(project: dict[str, Any]) -> Iterator[list[str]]:
+    """Yield the arguments of each service's command and health check."""
+    for part in _service_parts(project):
+        yield [*_arguments(part.get("entrypoint")), *_arguments(part.get("command"))]
+        check = _entries(part, "healthcheck").get("test")
+        yield [check] if isinstance(check, str) else _arguments(check)  # a shell reads the string
+
+
+def _arguments(command: Any) -> list[str]:
+    if isinstance(command, list):
+        return [word for word in command if isinstance(word, str)]
+    try:
+        return shlex.split(command) if isinstance(command, str) else []
+    except ValueError:  # Compose reports the open quote when the run begins
+        return []
 
 
 def _entries(part: Any, key: str) -> dict[str, Any]:

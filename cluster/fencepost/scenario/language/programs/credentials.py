@@ -1,4 +1,4 @@
-"""Recognizes passwords and tokens in text: by the name of their setting, or by their place, as in a URL."""
+"""Recognizes passwords and tokens in text: by their setting's name, their place, as in a URL, or their form."""
 
 from __future__ import annotations
 
@@ -6,12 +6,15 @@ import base64
 import json
 import os
 import re
+import shlex
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from itertools import pairwise
 from pathlib import Path
 from typing import NamedTuple
 from urllib.parse import unquote, unquote_plus
+
+from fencepost.scenario.language.programs.login_options import passwords_in_arguments, passwords_in_script
 
 PLACEHOLDER = re.compile(r"\{[\w.:-]+\}")
 
@@ -67,10 +70,25 @@ _WITH_VALUES = (
     re.compile(r"""\w:(?P<value>[^\s"':]{1,256})@(?:tcp|unix)\("""),  # Go's MySQL driver
     re.compile(r"""(?:oracle:\w+:|sqlplus +)\w+/(?P<value>[^\s"']{1,256})@"""),
     re.compile(r"://(?P<value>[\w-]{16,})@"),
-    re.compile(r"""(?<!\S)(?:-u|--user)[ =]["']?(?!\d+:)[^\s:"']+:(?P<value>[^\s"']+)"""),
+    re.compile(r"""(?<!\S)(?:-u|--user)[ =]["']?(?!\d+:)[^\s:"']+:(?!//)(?P<value>[^\s"']+)"""),
     re.compile(r"""\bcurl\b[^|;&\n]{0,500}? -u[\w.@-]+:(?P<value>[^\s"']+)"""),
     re.compile(r"<(?P<name>[\w.-]{1,100})>(?P<value>[^<\n]+)</"),
 )
+_TOKEN_FORMS = (
+    r"(?:gh[opusr]_|github_pat_|glpat-|dckr_pat_|glsa_|shpat_|do[opr]_v1_)[\w-]{10,}",
+    r"(?:xox[abeprs]|xapp)-\d[\w-]{9,}",  # Slack
+    r"(?<=hooks\.slack\.com/services/)[\w/]{20,}",
+    r"(?:[sr]k_(?:live|test)|whsec)_\w{10,}",  # Stripe
+    r"sk-(?:(?:proj|ant|svcacct)-[\w-]{16,}|[A-Za-z0-9]{20,})",  # OpenAI, Anthropic
+    r"(?:npm_|hf_|dapi)[A-Za-z0-9]{30,}",
+    r"(?:AKIA|ASIA)[A-Z0-9]{16}\b",  # AWS
+    r"(?:AIza|ya29\.|GOCSPX-|pypi-AgE|hv[bs]\.)[\w-]{20,}",  # Google, PyPI, Vault
+    r"SG\.[\w-]{16,}\.[\w-]{16,}",  # SendGrid
+    r"cflt[A-Za-z0-9+/]{56,}",  # Confluent Cloud
+    r"eyJ[\w-]{8,}\.[\w-]{3,}\.[\w-]+",  # JWT
+)
+_TOKEN = re.compile(rf"(?:(?<![\w-])|(?<=(?<!\S)-[A-Za-z]))(?:{'|'.join(_TOKEN_FORMS)})", re.ASCII)
+"""A token whose issuer gives it a recognizable prefix. It may be attached to a short option."""
 _SETTING = re.compile(rf"""\s*(?:export |- )?{_NAME}(?:\s*=|:\s)\s*{_SCHEME}?(?P<value>[^\s"'].*?)\s*""")
 _PRIVATE_KEY = re.compile(r"PRIVATE KEY-----(.*?)-----END", re.DOTALL)
 _BASE64 = re.compile(r"[A-Za-z0-9+/]{10,}={0,2}")
@@ -104,6 +122,13 @@ def is_switch(value: str) -> bool:
 
 def credentials_in(text: str) -> Iterator[Credential]:
     """Yield the credentials in any text, such as a shell command, a connection string or JSON."""
+    yield from _labeled_credentials(text)
+    for password in passwords_in_script(text):
+        yield from _checked(None, *password)
+    yield from (Credential("token", token[0], token.start()) for token in _TOKEN.finditer(text))
+
+
+def _labeled_credentials(text: str) -> Iterator[Credential]:
     for pattern in _WITH_VALUES:
         for match in pattern.finditer(text):
             yield from _checked(match.groupdict().get("name"), match["value"], match.start("value"))
@@ -123,7 +148,9 @@ def credentials_in_command(words: Sequence[str]) -> Iterator[Credential]:
         if word.startswith("-") or " " not in word:
             yield from _whole_setting(word)
         yield from credentials_in(word)
-    yield from credentials_in(" ".join(words))
+    yield from _labeled_credentials(" ".join(words))
+    for password in passwords_in_arguments(words):
+        yield from _checked(None, password.text)
 
 
 def credentials_in_file(text: str) -> Iterator[Credential]:
@@ -152,6 +179,8 @@ def decoded_forms(credential: str) -> list[str]:
             forms += [text, text.partition(":")[2]]
     if login := _LOGIN.fullmatch(credential):
         forms.append(login["password"])
+    with suppress(ValueError):  # nor a shell word with quotes inside, as in 'it'\''s'
+        forms += words if len(words := shlex.split(credential)) == 1 else []
     return [form for form in dict.fromkeys(forms) if form and form != credential]
 
 

@@ -67,7 +67,8 @@ class _References:
                 self._names.setdefault(text, secret.name + suffix)
                 patterns.setdefault(text, secret.bounded(re.escape(text)))
         longest_first = [patterns[text] for text in sorted(patterns, key=len, reverse=True)]
-        self._pattern = re.compile("|".join([REFERENCE.pattern, *longest_first, PLACEHOLDER.pattern]))
+        placeholder = rf"(?<!\$){PLACEHOLDER.pattern}"  # a shell's ${NAME:-default} can hold a secret
+        self._pattern = re.compile("|".join([REFERENCE.pattern, *longest_first, placeholder]))
 
     def in_data(self, text: str) -> str:
         """Replace the secrets in a text. An ambiguous one is replaced only in the place of a password."""
@@ -82,7 +83,7 @@ class _References:
     def in_argument(self, word: str) -> str:
         """Also replace an ambiguous secret that is the whole argument, or follows `-p` or `user:`."""
         for secret, name in self._ambiguous.items():
-            if match := re.fullmatch(rf"(-[A-Za-z]|[\w.-]+:|)({re.escape(secret)})", word):
+            if match := re.fullmatch(rf"(-[A-Za-z]=?|[\w.-]+:|)({re.escape(secret)})", word):
                 return match[1] + _reference(name)
         return self.in_data(word)
 
