@@ -26,6 +26,7 @@ from hypothesis import strategies as st
 
 from fencepost.lab import numbered_cluster
 from fencepost.lab.errors import LabError
+from fencepost.lab.schemas.message_names import with_message
 from fencepost.scenario.language.keys.cluster import Topic
 from fencepost.scenario.workloads.topic_files import TopicFiles
 from fencepost.tools.schemas.registered_schemas import RegisteredSchemas, schema_id_in
@@ -57,7 +58,7 @@ class Project:
     def __init__(self, folders, store, url, client):
         self.folders, self.store, self.url, self.client = folders, store, url, client
 
-    def load(self, files, text):
+    def load(self, files, text, message=None):
         """Return the stored value. The first of `files` is the topic's schema."""
         self.store.restore(SchemaStore().to_json())
         self.client.clear_caches()
@@ -65,7 +66,10 @@ class Project:
         for name, content in {**files, "orders.jsonl": f'{{"value": {text}}}'}.items():
             (self.folder / name).parent.mkdir(parents=True, exist_ok=True)
             (self.folder / name).write_text(content if isinstance(content, str) else json.dumps(content), "utf-8")
-        paths = {"records": self.folder / "orders.jsonl", "value-schema": self.folder / next(iter(files))}
+        paths = {
+            "records": self.folder / "orders.jsonl",
+            "value-schema": self.folder / with_message(next(iter(files)), message),
+        }
         topic = Topic.model_validate({key: str(path) for key, path in paths.items()})
         contents = TopicFiles("orders", topic, numbered_cluster(1, 1))
         (schema,) = contents.schemas
@@ -313,6 +317,18 @@ def test_nested_message_after_a_map_has_the_indexes_of_confluents_serializer(pro
     assert (schema.message_of(written), schema.decode(written)) == ("Order.Placed", '{"item":"tea"}')
     assert schema.encode('{"item": "tea"}', "Placed") == written
     assert project.store.versions("orders-value") == [1]
+
+
+SHOP = """syntax = "proto3"; package shop.v1; enum State { NEW = 0; } message Money { int32 cents = 1; }
+message Order { map<string, Money> prices = 1; string item = 2; message Line { string item = 3; } }"""
+
+
+@pytest.mark.parametrize(("name", "full_name"), [("Order", "shop.v1.Order"), ("Order.Line", "shop.v1.Order.Line")])
+def test_named_message_is_stored_as_confluents_serializer_writes_it(project, name, full_name):
+    stored = project.load({"shop.proto": SHOP}, '{"item": "tea"}', name)
+    generated = project.generated_class("shop.proto", full_name)
+    assert stored == ProtobufSerializer(generated, project.client)(generated(item="tea"), CONTEXT)
+    assert ProtobufDeserializer(generated, None, project.client)(stored, CONTEXT).item == "tea"
 
 
 def test_text_with_a_map_field_is_numbered_as_confluents_parser_does(project):

@@ -15,6 +15,7 @@ from fencepost.lab.errors import LabError
 from fencepost.lab.schemas.schema_tree import SchemaTree
 from fencepost.scenario import make_plan, run_in_simulation
 from fencepost.scenario.language.programs.program import Verify
+from fencepost.scenario.workloads.topic_files import read_topic_schema
 from fencepost.service.recording.records import RecordFormat, ServiceRecord
 from fencepost.service.recording.topic_schemas import TopicSchemas
 from fencepost.service.result import Profile
@@ -192,7 +193,8 @@ def test_avro_input_has_the_written_values_and_output_reads_alike(tmp_path, sour
             topic = {"value-schema": "order.avsc", "records": "orders.jsonl"}
             tested = service(tmp_path, {"topics": {"orders": topic}}, AVRO_ORDER)
             schema_id = SchemaRegistry(url).register("orders-value", "AVRO", SchemaTree(json.dumps(SCHEMA)))
-            schemas = TopicSchemas(url, {"orders-value": schema_id})
+            stated = read_topic_schema("orders-value", str(tmp_path / "order.avsc"))
+            schemas = TopicSchemas(url, {"orders-value": schema_id}, [stated])
         else:
             tested, schemas = service(tmp_path, None, AVRO_ORDER, records="orders.jsonl", schema="order.avsc"), None
         verify = Verify.model_validate(tested.client["verify"])
@@ -204,6 +206,51 @@ def test_avro_input_has_the_written_values_and_output_reads_alike(tmp_path, sour
     assert order == {"id": FIRST_ID, "price": Decimal("12345678901234567890.10"), "at": at}
     assert b"12345678901234567890.10" in copy.decoded
     assert copy.decoded == made.decoded
+
+
+SHOP = (
+    'syntax = "proto3"; message Money { int64 cents = 1; } message Key { int64 n = 2; } message Order { int64 id = 3; }'
+)
+
+
+@pytest.mark.thorough
+@pytest.mark.live
+@pytest.mark.parametrize("source", ["project file", "options", "topic's settings"])
+def test_input_has_the_messages_that_follow_the_schema_files(tmp_path, source):
+    (tmp_path / "shop.proto").write_text(SHOP)
+    files = {"key-schema": "shop.proto#Key", "schema": "shop.proto#Order"}
+    with serve_registry(SchemaStore(), "127.0.0.1", 0) as url:
+        schemas, key = None, '{"n": 7}'
+        if source == "project file":
+            topic = {"key-schema": files["key-schema"], "value-schema": files["schema"]}
+            tested = service(tmp_path, {"topics": {"orders": topic}}, key=key)
+            stated = [read_topic_schema(f"orders-{name[:-7]}", str(tmp_path / file)) for name, file in topic.items()]
+            ids = {each.subject: SchemaRegistry(url).register(each.subject, "PROTOBUF", each.tree) for each in stated}
+            schemas = TopicSchemas(url, ids, stated)
+        else:
+            tested = service(tmp_path, key=key, **(files if source == "options" else {"inputs": {"orders": files}}))
+        ((stored_key, value, _),) = inputs(tested, 1, url, 0, schemas)
+    assert stored_key[5:] == bytes([2, 2, 2 << 3, 7])  # the indexes [1], then field 2
+    assert value[5:8] == bytes([2, 4, 3 << 3])
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("settings", "field"),
+    [({}, "id"), ({"output-message": "Key"}, "n"), ({"output-schema": "shop.proto#Money"}, "cents")],
+)
+def test_output_without_a_registry_has_the_inputs_message_by_default(tmp_path, settings, field):
+    (tmp_path / "shop.proto").write_text(SHOP)
+    tested = service(tmp_path, schema="shop.proto#Order", registry=False, **settings)
+    records = RecordFormat(Verify.model_validate(tested.client["verify"]), FIRST_ID)
+    assert list(json.loads(records.decode(ServiceRecord(None, b"\x78\x01", topic="invoices")).decoded)) == [field]
+
+
+@pytest.mark.thorough
+def test_template_that_gets_an_id_keeps_the_digits_that_its_json_schema_checks(tmp_path):
+    (tmp_path / "order.json").write_text('{"properties": {"price": {"multipleOf": 0.01}}}')
+    tested = service(tmp_path, template=['{"id": 1, "price": 99999999999999.99}'], schema="order.json")
+    assert inputs(tested, 1)[0][1] == b'{"id": 123456000, "price": 99999999999999.99}'
 
 
 @pytest.mark.parametrize("price", ['"19.99"', "19.99", "12345678901234567890.1"])

@@ -12,14 +12,15 @@ if TYPE_CHECKING:
     from fencepost.tools.schemas.serialization import Serialization
 
 _FORMATS = "string, json, avro or protobuf."
+_SCHEMAS = ".avsc, JSON Schema, .proto or .proto#Message."
 
 KeyFormatOption = Annotated[str, typer.Option("--key-format", help=f"Key format: {_FORMATS}")]
 ValueFormatOption = Annotated[str, typer.Option("--value-format", help=f"Value format: {_FORMATS}")]
 KeySchemaOption = Annotated[
-    Path | None, typer.Option("--key-schema", help="The keys' schema: .avsc, JSON Schema, .proto.", metavar="FILE")
+    Path | None, typer.Option("--key-schema", help=f"The keys' schema: {_SCHEMAS}", metavar="FILE")
 ]
 ValueSchemaOption = Annotated[
-    Path | None, typer.Option("--value-schema", help="The values' schema: .avsc, JSON Schema, .proto.", metavar="FILE")
+    Path | None, typer.Option("--value-schema", help=f"The values' schema: {_SCHEMAS}", metavar="FILE")
 ]
 KeyMessageOption = Annotated[
     str | None, typer.Option("--key-message", help="Protobuf message type of keys. Default: the first in the file.")

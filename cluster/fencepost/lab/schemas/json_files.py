@@ -6,7 +6,6 @@ not allow that, the result is one schema that has the others among its `definiti
 
 from __future__ import annotations
 
-import json
 import os
 import posixpath
 import re
@@ -19,6 +18,7 @@ from typing import Any
 from urllib.parse import quote, unquote, urldefrag, urljoin, urlsplit
 
 from fencepost.lab.errors import USAGE, LabError
+from fencepost.lab.schemas.numbers import write_decimals
 from fencepost.lab.schemas.schema_tree import SchemaTree
 from fencepost.lab.schemas.source_files import absolute, files_below, layout, read_json_file
 
@@ -248,4 +248,4 @@ def _bundled(files: list[_File]) -> str:
             if part.keywords is not root.schema:
                 for keyword in (file.id_keyword, "$anchor", "$schema"):
                     part.keywords.pop(keyword, None)
-    return json.dumps(root.schema, ensure_ascii=False)
+    return write_decimals(root.schema, ensure_ascii=False)

@@ -5,9 +5,11 @@ The conversions raise ValueError instead of changing a number, unless their name
 
 from __future__ import annotations
 
+import json
 import math
 import re
 import struct
+from collections import deque
 from decimal import Context, Decimal, InvalidOperation
 from typing import Any
 
@@ -18,6 +20,7 @@ NOT_FINITE = ("NaN", "Infinity", "-Infinity")
 
 _ENCODER = msgspec.json.Encoder(decimal_format="number")
 _DIGITS = re.compile(r"[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?")
+_STRING_OR_NAN = re.compile(r'"(?:[^"\\]|\\.)*"|NaN')
 _FLOAT = struct.Struct("<f")
 _EXPONENT_MAX = 1000
 _SHOWN_LENGTH_MAX = 60
@@ -26,6 +29,28 @@ _SHOWN_LENGTH_MAX = 60
 def write_exact(value: Any) -> str:
     """Return compact JSON."""
     return _ENCODER.encode(value).decode()
+
+
+def read_decimals(text: str) -> Any:
+    """Like `json.loads`, but with a Decimal in place of each float. Raises ValueError."""
+    try:
+        return json.loads(text, parse_float=Decimal, parse_constant=Decimal)
+    except InvalidOperation:
+        raise ValueError("the exponent of a number is out of range") from None
+
+
+def write_decimals(value: Any, **options: Any) -> str:
+    """Like `json.dumps`. A Decimal is written as a float, unless that would change its value."""
+    too_long: deque[Decimal] = deque()
+
+    def stand_in(number: Decimal) -> float:
+        if Decimal(repr(float(number))) == number:
+            return float(number)
+        too_long.append(number)
+        return math.nan  # the encoder has no way to write a number's own text
+
+    text = json.dumps(value, default=stand_in, **options)
+    return _STRING_OR_NAN.sub(lambda token: str(too_long.popleft()) if token[0] == "NaN" else token[0], text)
 
 
 def quoted(given: Any) -> str:

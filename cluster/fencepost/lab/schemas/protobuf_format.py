@@ -16,12 +16,14 @@ import os
 import re
 import tempfile
 from collections.abc import Iterator, Mapping
+from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from fencepost.base.plain_text import shown
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.installation import install_advice
+from fencepost.lab.schemas.message_names import with_message
 from fencepost.lab.schemas.source_files import without_comments
 
 if TYPE_CHECKING:
@@ -100,7 +102,8 @@ class ProtobufSchema(ProtobufFile):
         self._messages = list(_messages(self.file))
         if not self._messages:
             raise LabError("The .proto file has no message.", "Write one: message Order { string id = 1; }", USAGE)
-        self._chosen = self._messages[0][1] if message is None else self._named(message)
+        self._is_default = message is None
+        self._chosen = self._messages[0][1] if message is None else self.named(message)
         self._indexes = write_indexes(next(indexes for indexes, each in self._messages if each is self._chosen))
 
     def encode(self, text: str, *, framed: bool) -> bytes:
@@ -145,12 +148,40 @@ class ProtobufSchema(ProtobufFile):
         """Return all messages by their full names."""
         return {descriptor.full_name: descriptor for _, descriptor in self._messages}
 
-    def _named(self, name: str) -> Descriptor:
-        for _, descriptor in self._messages:
-            if name in (descriptor.full_name, descriptor.name):
-                return descriptor
-        names = ", ".join(descriptor.full_name for _, descriptor in self._messages)
-        raise LabError(f"The .proto file has no message {name}.", f"It has {names}.", USAGE)
+    def named(self, name: str) -> Descriptor:
+        """Find a message by its full name, its name in the package, or any unique ending. Raises LabError (usage)."""
+        messages = self.messages()
+        for full_name in (name.removeprefix("."), f"{self.file.package}.{name}"):
+            if full_name in messages:
+                return messages[full_name]
+        matches = [full_name for full_name in messages if full_name.endswith(f".{name}")]
+        if len(matches) > 1:
+            raise LabError(f"The .proto file has several messages {name}.", f"Write {' or '.join(matches)}.", USAGE)
+        if not matches:
+            cause = f"The .proto file has no message {shown(name)}." if name else "The name of the message is empty."
+            raise LabError(cause, f"The file has {', '.join(messages)}.", USAGE)
+        return messages[matches[0]]
+
+    def selection_advice(self, file_name: str, text: str) -> str:
+        """For a value that does not fit the default message, say how to select another. Empty if there is none."""
+        if not self._is_default:
+            return ""
+        others = [descriptor for _, descriptor in self._messages[1:]]
+        fitting = (descriptor for descriptor in others if self._fits(text, descriptor))
+        top_level = (descriptor for descriptor in others if descriptor.containing_type is None)
+        if (example := next(chain(fitting, top_level), None)) is None:
+            return ""
+        name = with_message(file_name, example.full_name.removeprefix(f"{self.file.package}."))
+        return f"{self._chosen.name} is the first message of {file_name}. To use another, name it, as in {name}."
+
+    def _fits(self, text: str, descriptor: Descriptor) -> bool:
+        from google.protobuf.json_format import ParseError
+
+        try:
+            self._parse(text, _new(descriptor))
+        except (ParseError, ValueError, RecursionError):
+            return False
+        return True
 
     def _indexed(self, indexes: list[int]) -> Descriptor:
         for message_indexes, descriptor in self._messages:

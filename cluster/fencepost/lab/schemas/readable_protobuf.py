@@ -59,7 +59,7 @@ class ReadableProtobuf(ProtobufSchema):
     def _parse(self, text: str, message: Any) -> None:
         from google.protobuf.json_format import ParseDict
 
-        ParseDict(_message(read_exact(text), self._chosen, "value"), message, descriptor_pool=self._pool)
+        ParseDict(_message(read_exact(text), message.DESCRIPTOR, "value"), message, descriptor_pool=self._pool)
 
     def _format(self, value: Any, descriptor: Any) -> str:
         return write_exact(_readable(value, descriptor))

@@ -8,6 +8,8 @@ from pathlib import Path
 
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.schemas.formats import Schema, load_schema
+from fencepost.lab.schemas.message_names import is_proto_file, split_message
+from fencepost.lab.schemas.protobuf_format import ProtobufSchema
 from fencepost.lab.schemas.schema_tree import SchemaTree
 
 _AVRO_DECIMAL = re.compile(r'"logicalType"\s*:\s*"(big-)?decimal"')
@@ -40,12 +42,27 @@ def has_avro_decimal(path: Path) -> bool:
 def load_schema_file(
     path: Path, format_name: str, message: str | None, *, is_readable: bool = False
 ) -> tuple[SchemaTree, Schema]:
-    """Read and parse a schema. The arguments are those of `load_schema`. Raises LabError (usage)."""
-    tree = read_schema(path, format_name)
+    """Read and parse a schema. `path` may end in `#Name`, and the rest is as for `load_schema`.
+
+    Raises LabError (usage).
+    """
+    file, in_path = split_message(path)
+    tree = read_schema(file, format_name)
+    selected = message if in_path is None else in_path
     try:
-        return tree, _codec(format_name, tree.text, message, tuple(tree.imports.items()), is_readable=is_readable)
+        codec = _codec(format_name, tree.text, selected, tuple(tree.imports.items()), is_readable=is_readable)
+        if isinstance(codec, ProtobufSchema) and in_path and message and codec.named(in_path) != codec.named(message):
+            raise LabError(f"Two messages are selected, {in_path} and {message}.", "Remove one of them.", USAGE)
     except LabError as error:
-        raise LabError(f"{path}: {error.cause}", error.remedy, USAGE) from error
+        raise LabError(f"{file}: {error.cause}", error.remedy, USAGE) from error
+    return tree, codec
+
+
+def selection_advice(codec: Schema, file: Path, text: str) -> str:
+    """For a value that does not fit the first message of a .proto file, say how to select another. May be empty."""
+    if isinstance(codec, ProtobufSchema) and is_proto_file(file):
+        return codec.selection_advice(file.name, text)
+    return ""
 
 
 @lru_cache(maxsize=64)

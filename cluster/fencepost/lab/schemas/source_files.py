@@ -9,7 +9,7 @@ from itertools import islice
 from pathlib import Path
 from typing import Any
 
-from fencepost.base.json_text import JsonError, read_json
+from fencepost.base.json_text import JsonError, read_exact, read_json
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.text_files import read_text
 
@@ -24,7 +24,7 @@ def read_json_file(path: Path, format_name: str) -> tuple[str, Any]:
     if format_name == "avro":  # Avro's Java parser allows comments, so schemas often start with a license
         text = without_comments(text)
     try:
-        return text, read_json(text)
+        return text, read_exact(text) if format_name == "json" else read_json(text)
     except JsonError as error:
         remedy = f"The format {format_name} requires a JSON file."
         raise LabError(f"{path} is not JSON: {error}.", remedy, USAGE) from error

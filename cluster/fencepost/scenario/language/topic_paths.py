@@ -5,6 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
+from fencepost.lab.schemas.message_names import split_message
 from fencepost.lab.text_files import note_input
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.keys.cluster import FILE_KEYS, is_file_name
@@ -25,7 +26,8 @@ def _resolved(part: Any, parents: tuple[str, ...], folder: Path) -> Any:
     if not parents:
         paths = {key: folder / part[key] for key in FILE_KEYS if is_file_name(part.get(key))}
         for path in paths.values():
-            note_input(path)
+            file, _ = split_message(path)
+            note_input(file)
         return part | {key: str(path) for key, path in paths.items()}
     keys = [key for key in part if parents[0] in ("*", key)]
     return part | {key: _resolved(part[key], parents[1:], folder) for key in keys}

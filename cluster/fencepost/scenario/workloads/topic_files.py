@@ -25,7 +25,8 @@ from fencepost.client.producer.batch import record_size_upper_bound
 from fencepost.client.producer.partitioner import key_hash
 from fencepost.lab.errors import USAGE, LabError, sentence
 from fencepost.lab.schemas.formats import FRAME, MAGIC, Schema
-from fencepost.lab.schemas.schema_files import load_schema_file
+from fencepost.lab.schemas.message_names import split_message
+from fencepost.lab.schemas.schema_files import load_schema_file, selection_advice
 from fencepost.lab.schemas.schema_tree import SchemaTree
 from fencepost.lab.spec import ClusterSpec
 from fencepost.lab.text_files import file_lines, note_input
@@ -58,13 +59,17 @@ _LINES = msgspec.json.Decoder(RecordLine)
 class _FieldError(ValueError):
     """A well-formed line whose key or value does not match its schema."""
 
+    def __init__(self, cause: str, advice: str) -> None:
+        super().__init__(cause)
+        self.remedy = advice or "Correct the line."
+
 
 class _Encoding(NamedTuple):
     """How the keys or the values of a file are encoded."""
 
     codec: Schema
     schema_id: int
-    file_name: str
+    file: Path
 
 
 class _EncodedLine(Struct, frozen=True, gc=False):
@@ -89,13 +94,17 @@ class InitialRecord(Struct, gc=False):
 
 @dataclass(frozen=True, slots=True)
 class TopicSchema:
-    """The schema of a topic's keys or values. `format` is avro, json or protobuf."""
+    """The schema of a topic's keys or values. `format` is avro, json or protobuf.
+
+    `message` is the name after the `#` of a .proto file, if there is one.
+    """
 
     subject: str
     file: Path
     format: str
     tree: SchemaTree
     codec: Schema
+    message: str | None
 
     @property
     def imports(self) -> Mapping[str, str]:
@@ -130,15 +139,19 @@ class TopicFiles:
         return self._count
 
     def digest(self) -> str:
-        """Identify the initial records: a hash of the file, or their number."""
+        """Identify the initial records: a hash of the file with the selected messages, or their number."""
         if self.records_file is None:
             return str(self.topic.records)
         try:
             with self.records_file.open("rb") as file:
-                return hashlib.file_digest(file, "sha256").hexdigest()
+                digest = hashlib.file_digest(file, "sha256")
         except OSError as error:
             cause = f"{self.records_file} cannot be read: {error.strerror}."
             raise LabError(cause, f"Correct `records` of {self.name}.", USAGE) from None
+        for schema in self.schemas:
+            if schema.message is not None:
+                digest.update(f"{schema.subject}#{schema.message}".encode())
+        return digest.hexdigest()
 
     def records(self, schema_ids: Mapping[str, int], *, may_cache: bool = False) -> Iterator[InitialRecord]:
         """Yield the records of the file, given each subject's schema ID. Those without a key go round robin.
@@ -251,17 +264,19 @@ def plain_bytes(given: Raw) -> bytes | None:
 
 
 def _encoding_of(schema: TopicSchema | None, schema_ids: Mapping[str, int]) -> _Encoding | None:
-    return _Encoding(schema.codec, schema_ids[schema.subject], schema.file.name) if schema else None
+    return _Encoding(schema.codec, schema_ids[schema.subject], schema.file) if schema else None
 
 
 def _encode(part: str, given: Raw, encoding: _Encoding | None) -> bytes | None:
     if encoding is None or given == _NULL:
         return plain_bytes(given)
+    text = str(given, "utf-8")
     try:
-        return FRAME.pack(MAGIC, encoding.schema_id) + encoding.codec.encode(str(given, "utf-8"), framed=True)
+        return FRAME.pack(MAGIC, encoding.schema_id) + encoding.codec.encode(text, framed=True)
     except ValueError as error:
         reason = _PATH_ROOT.sub(part, str(error))
-        raise _FieldError(f"the {part} does not match {encoding.file_name}: {reason}") from None
+        advice = selection_advice(encoding.codec, encoding.file, text)
+        raise _FieldError(f"the {part} does not match {encoding.file.name}: {reason}", advice) from None
 
 
 def _encoded_lines(path: Path, keys: _Encoding | None, values: _Encoding | None) -> Iterator[_EncodedLine]:
@@ -290,16 +305,17 @@ def _cached_lines(path: Path, digest: str, keys: _Encoding | None, values: _Enco
 
 def _line_error(path: Path, number: int, error: Exception) -> LabError:
     cause = sentence(f"{path}:{number}: {shown(str(error), _REASON_LENGTH_MAX)}")
-    return LabError(cause, "Correct the line." if isinstance(error, _FieldError) else _FORM, USAGE)
+    return LabError(cause, error.remedy if isinstance(error, _FieldError) else _FORM, USAGE)
 
 
 def read_topic_schema(subject: str, file: str) -> TopicSchema:
     """Read a schema whose codec takes values as people write them. Raises LabError (usage)."""
-    path = Path(file)
+    path, message = split_message(file)
     format_name = SCHEMA_FORMATS[path.suffix.lower()]
     try:
-        return TopicSchema(subject, path, format_name, *load_schema_file(path, format_name, None, is_readable=True))
+        tree, codec = load_schema_file(path, format_name, message, is_readable=True)
     except LabError as error:
         may_be_avro = format_name == "json" and isinstance(error.__cause__, LabError)  # it was read, but is invalid
         naming = " The name of an Avro schema must end in .avsc." if may_be_avro else ""
         raise LabError(error.cause, error.remedy + naming, USAGE) from error
+    return TopicSchema(subject, path, format_name, tree, codec, message)

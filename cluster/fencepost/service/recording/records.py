@@ -21,6 +21,7 @@ from fencepost.base.ids import TopicPartition
 from fencepost.base.json_text import on_one_line
 from fencepost.base.plain_text import shown
 from fencepost.lab.errors import USAGE, LabError
+from fencepost.lab.schemas.numbers import read_decimals, write_decimals
 from fencepost.lab.schemas.schema_files import has_avro_decimal
 from fencepost.scenario.language.programs.program import Encoding, InputTopic, RecordTemplate, Verify
 from fencepost.service.recording.placeholders import fill
@@ -499,7 +500,7 @@ def _with_field(text: str, path: str, record_id: int, *, keeps_digits: bool) -> 
     if not isinstance(old, str | int):
         remedy = "Name a field of the JSON input, or write {id} where the ID belongs."
         raise LabError(f"The input {shown(text)} has no text or integer field {path!r}.", remedy, USAGE)
-    document = parent = json.loads(text, parse_float=msgspec.Raw if keeps_digits else float)
+    document = parent = json.loads(text, parse_float=msgspec.Raw) if keeps_digits else read_decimals(text)
     *parents, field_name = path.split(".")
     for name in parents:
         parent = parent[int(name) if isinstance(parent, list) else name]
@@ -510,4 +511,4 @@ def _with_field(text: str, path: str, record_id: int, *, keeps_digits: bool) -> 
         parent[last] = f"{old[:24]}fff{record_id}"
     else:
         parent[last] = f"{old.rstrip('0123456789')}{record_id}"
-    return msgspec.json.encode(document).decode() if keeps_digits else json.dumps(document, ensure_ascii=False)
+    return msgspec.json.encode(document).decode() if keeps_digits else write_decimals(document, ensure_ascii=False)

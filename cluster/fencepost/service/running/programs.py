@@ -109,7 +109,7 @@ class Programs:
             schema.subject: registry.register(schema.subject, REGISTRY_KINDS[schema.format], schema.tree)
             for schema in schemas
         }
-        self._schemas = TopicSchemas(self._registry_url, ids)
+        self._schemas = TopicSchemas(self._registry_url, ids, schemas)
         return ids
 
     def value(self, function: str, name: str) -> int:

@@ -15,9 +15,11 @@ from fencepost.base.errors import KafkaError
 from fencepost.base.features import VERSION_CONFIG, parse_version, version_of_release
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.quantities import parse_duration_us
+from fencepost.lab.schemas.message_names import split_message
 from fencepost.lab.text_files import read_text
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document
+from fencepost.scenario.language.keys.cluster import SCHEMA_FORMATS
 from fencepost.scenario.language.programs.program import Program
 from fencepost.scenario.language.validation_errors import describe_error_detail
 from fencepost.service.running.config_files import read_templates
@@ -30,7 +32,6 @@ _JSON_START = re.compile(r"""\s*((//|#|```).*\n\s*)*(\{\s*["'}/]|\[\s*["'{\[\]/]
 """Does not match text such as `{id},tea` or `[INFO] order {id}`."""
 
 _VALUE_START = re.compile(r"[^\s,]")
-_FORMATS = {".avsc": "avro", ".proto": "protobuf", ".json": "json"}
 _FLAGS = {"input-encoding": "format", "output-encoding": "output-format", "processes": "run", "sinks": "sink"}
 _HELP = "See `fencepost test --help`."
 
@@ -121,9 +122,12 @@ def describe_problem(error: ValidationError) -> str:
 
 def format_of(schema: Path | None, remedy: str = "Name it with --format or --output-format.") -> str | None:
     """Return the format that a schema file's suffix implies. Raises LabError (usage)."""
-    if schema is not None and schema.suffix.lower() not in _FORMATS:
+    if schema is None:
+        return None
+    file, _ = split_message(schema)
+    if file.suffix.lower() not in SCHEMA_FORMATS:
         raise LabError(f"The format of {schema} is unknown.", remedy, USAGE)
-    return None if schema is None else _FORMATS[schema.suffix.lower()]
+    return SCHEMA_FORMATS[file.suffix.lower()]
 
 
 def read_samples(path: Path) -> list[str]:

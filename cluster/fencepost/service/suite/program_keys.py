@@ -9,6 +9,7 @@ from typing import Any
 from pydantic import ValidationError
 
 from fencepost.lab.errors import USAGE, LabError
+from fencepost.lab.schemas.message_names import split_message
 from fencepost.lab.selectors import did_you_mean
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.programs.contract import RESULTS, Contract
@@ -219,13 +220,15 @@ def _encodings(values: Mapping[str, Any]) -> Document:
     format_ = values.get("format") or format_of(schema)
     if format_ in ("avro", "protobuf") and values.get("input") and schema is None:
         raise LabError(f"Input in the format {format_} needs a schema.", "Name its file with --schema.", USAGE)
+    input_file, in_path = split_message(schema) if schema else (None, None)
+    output_has_input_message = registry is False and not output_schema  # otherwise each record names its own
     return {
         "input-encoding": {"format": format_, "schema": schema, "message": message},
         "key-encoding": _key_encoding(values.get("key-schema"), values.get("key-message")),
         "output-encoding": {
             "format": output_format or format_of(output_schema) or format_,
-            "schema": output_schema or (None if output_format else schema),
-            "message": values.get("output-message") or (message if registry is False and not output_schema else None),
+            "schema": output_schema or (None if output_format else input_file),
+            "message": values.get("output-message") or ((message or in_path) if output_has_input_message else None),
         },
         "registry": has_registry(values),
     }

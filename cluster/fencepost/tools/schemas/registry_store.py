@@ -16,6 +16,7 @@ from uuid import NAMESPACE_OID, uuid5
 from fencepost.lab.errors import LabError
 from fencepost.lab.schemas.avro_format import check_declarations, parse_avro
 from fencepost.lab.schemas.formats import load_schema
+from fencepost.lab.schemas.numbers import read_decimals, write_decimals
 from fencepost.lab.schemas.protobuf_format import ProtobufFile
 from fencepost.lab.schemas.schema_tree import References, SchemaTree
 from fencepost.tools.schemas.comparison import Problem, SchemaSource
@@ -381,7 +382,8 @@ class SchemaStore:
             _reject(error.cause if isinstance(error, LabError) else str(error))
         text = schema.text.strip()
         if schema.kind != "PROTOBUF":
-            text = json.dumps(json.loads(text), separators=(",", ":"), sort_keys=normalize and schema.kind == "JSON")
+            is_sorted = normalize and schema.kind == "JSON"
+            text = write_decimals(read_decimals(text), separators=(",", ":"), sort_keys=is_sorted)
         # Version -1 means the latest one now, not whichever is the latest later.
         references = tuple(
             replace(reference, version=self._referenced(reference).number) for reference in schema.references

@@ -6,9 +6,10 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from fencepost.lab.errors import LabError
+from fencepost.lab.errors import LabError, sentence
 from fencepost.lab.schemas.formats import FRAME, MAGIC, REGISTRY_KINDS, Schema, is_tombstone, load_schema
-from fencepost.lab.schemas.schema_files import load_schema_file
+from fencepost.lab.schemas.message_names import is_proto_file
+from fencepost.lab.schemas.schema_files import load_schema_file, selection_advice
 from fencepost.lab.schemas.schema_tree import SchemaTree
 from fencepost.tools.errors import FAILED, UnreadableRecord, failure, usage
 from fencepost.tools.schemas.registry_client import SchemaRegistry
@@ -63,7 +64,10 @@ def make_encoder(chosen: Serialization, subject: str) -> Encoder:
         try:
             payload = schema.encode(text, framed=bool(frame))
         except (ValueError, RecursionError) as error:
-            raise failure(f"{_shortened(text)} is not valid {chosen.format}: {error}", _remedy(chosen, text)) from error
+            cause = f"{_shortened(text)} is not valid {chosen.format}: {error}"
+            if chosen.schema_file and (advice := selection_advice(schema, chosen.schema_file, text)):
+                cause = f"{sentence(cause)} {advice}"  # callers may replace the remedy
+            raise failure(cause, _remedy(chosen, text)) from error
         return None if frame and is_tombstone(chosen.format, text) else frame + payload
 
     return encode
@@ -72,7 +76,8 @@ def make_encoder(chosen: Serialization, subject: str) -> Encoder:
 def _remedy(chosen: Serialization, text: str) -> str:
     if text.strip() in ("{", "["):
         return "Write each value on one line."
-    if chosen.format == "protobuf" and chosen.message is None:
+    needs_option = chosen.schema_file is not None and not is_proto_file(chosen.schema_file)
+    if chosen.format == "protobuf" and chosen.message is None and needs_option:
         return "Correct it, or select another message type with --value-message or --key-message."
     return "Correct the line, or the schema."
 

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
 from fencepost.lab.schemas.avro_format import parse_avro
+from fencepost.lab.schemas.numbers import read_decimals, write_decimals
 from fencepost.tools.schemas.registered_schemas import RegisteredSchema
 
 if TYPE_CHECKING:
@@ -39,9 +39,9 @@ def templates_of(schema: RegisteredSchema) -> dict[str, str]:
     elif schema.format == "avro":
         values = {"": _avro_value(*parse_avro(schema.text, dict(schema.imports)), ())}
     else:
-        root = json.loads(schema.text)
+        root = read_decimals(schema.text)
         values = {"": _json_value(root, root, 0)}
-    return {name: json.dumps(value, indent=2, ensure_ascii=False) for name, value in values.items()}
+    return {name: write_decimals(value, indent=2, ensure_ascii=False) for name, value in values.items()}
 
 
 def _avro_value(schema: Any, names: Mapping[str, Any], enclosing: tuple[str, ...]) -> Any:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from pathlib import PurePath
 from typing import Annotated, Any, Literal
 
 from pydantic import AfterValidator, BeforeValidator, Field, field_validator, model_validator
@@ -11,6 +10,7 @@ from fencepost.analysis.scenario_defaults import DEFAULT_PARTITIONS, with_counts
 from fencepost.base.capacity import CapacityRule, check_capacity
 from fencepost.base.features import parse_version
 from fencepost.lab.quantities import parse_bandwidth
+from fencepost.lab.schemas.message_names import split_message
 from fencepost.lab.strict_models import ANY_CASE_BOOLEANS, ConfigText, Strict
 from fencepost.scenario.language.keys.field_types import DurationUs, Flag, Identifier, RecordSize, SizeBytes
 
@@ -148,8 +148,12 @@ def _count_or_file(given: object) -> object:
 
 
 def _schema_file(given: str) -> str:
-    if PurePath(given).suffix.lower() not in SCHEMA_FORMATS:
-        raise ValueError("name a file that ends in .avsc (Avro), .json (JSON Schema) or .proto (Protobuf)")
+    file, _ = split_message(given)
+    if file.suffix.lower() not in SCHEMA_FORMATS:
+        raise ValueError(
+            "name a file that ends in .avsc (Avro), .json (JSON Schema) or .proto (Protobuf); "
+            "only a .proto file can be followed by #Name"
+        )
     return given
 
 
@@ -174,7 +178,7 @@ class Topic(Strict):
 
     @property
     def files(self) -> dict[str, str]:
-        """The paths that the topic names, by key."""
+        """The paths that the topic names, by key. That of a schema may end in `#Name`."""
         given = zip(FILE_KEYS, (self.records, self.key_schema, self.value_schema), strict=True)
         return {key: path for key, path in given if isinstance(path, str)}
 
