@@ -4,6 +4,7 @@ import errno
 import json
 import re
 import resource
+import shlex
 from contextlib import contextmanager
 from dataclasses import replace
 from types import SimpleNamespace
@@ -18,11 +19,21 @@ from fencepost.cli.command_list import SECTIONS
 from fencepost.course.assignments.catalogue import ASSIGNMENTS
 from fencepost.course.progress import save_answer
 from fencepost.lab import LabError, numbered_cluster, output_files
-from fencepost.lab.output_files import MANIFEST, free_path, require_own, safe_name, write_own, write_page, writing
+from fencepost.lab.output_files import (
+    MANIFEST,
+    backup,
+    free_path,
+    require_own,
+    safe_name,
+    write_own,
+    write_page,
+    writing,
+)
 from fencepost.lab.targets.local.data_directory import DataDirectory, remove_data
 from fencepost.lab.text_files import read_text, tracking_inputs
 from fencepost.scenario import Failure, Trial, read_document
 from fencepost.scenario.explore import search
+from fencepost.service.suite.runner import SuiteRunner
 from fencepost.testing.pytest_plugin import _write_report
 from fencepost.tools.schemas.registry_store import SchemaStore
 from fencepost.ui.course import site
@@ -47,6 +58,9 @@ COMMANDS = [
     ("run mine.yaml --vary acks=1,all --report out", "out/sweep.csv"),
     ("run mine.yaml --records mine.yaml", "mine.yaml"),
     ("run mine.yaml --records other.yaml", "other.yaml"),
+    ("run mine.yaml --records customers.csv", "customers.csv"),
+    ("run mine.yaml --report out --summary notes.md", "notes.md"),
+    ("run mine.yaml --vary acks=1,all --report out --summary notes.md", "notes.md"),
     ("run mine.yaml --why --save-variants other.yaml", "other.yaml"),
     ("run mine.yaml --summary notes.md", "notes.md"),
     ("tune checked.yaml --summary notes.md", "notes.md"),
@@ -60,11 +74,15 @@ COMMANDS = [
     ("grade class --output class/ann.json", "class/ann.json"),
     ("grade class --output class/bob", "class/bob"),
     ("grade class --output lesson.yaml", "lesson.yaml"),
+    ("grade class --output marks.csv", "marks.csv"),
+    ("export out --only isr-of-one --notes private/notes.html", "out/index.html"),
     ("progress class/ann.json --name Ann", "class/ann.json"),
     ("progress notes.txt --name Ann", "notes.txt"),
     ("test --init", "fencepost-test.yaml"),
     ("test --copy-example out", "out/outbox/shop.py"),
     ("test --copy-suite out", "out/01-baseline.yaml"),
+    ("test --copy-example out", "out/outbox"),
+    ("test --init --copy-suite suite --copy-example out", "out/billing.py"),
     (f"test {SERVICE} --report out -- true", "out/result.json"),
     (f"test {SERVICE} --report out -- true", "out/baseline/service-1.log"),
     ("up --port 0 --ready-file mine.yaml", "mine.yaml"),
@@ -113,8 +131,12 @@ def contents(folder):
     return {path: path.read_bytes() for path in folder.rglob("*") if path.is_file()}
 
 
+def snapshot(folder):
+    return contents(folder), set(folder.rglob("*"))
+
+
 def run(project, command):
-    return run_in_process(*command.split(), directory=project)
+    return run_in_process(*shlex.split(command), directory=project)
 
 
 @pytest.mark.thorough
@@ -124,11 +146,161 @@ def test_command_is_rejected_before_it_replaces_a_file(project, command, in_the_
     file.parent.mkdir(parents=True, exist_ok=True)
     if not file.exists():
         file.write_text("my own work\n")
-    before = contents(project)
+    before = snapshot(project)
     done = run(project, command)
     assert done.returncode == 2, done.stderr
     assert in_the_way in done.stderr
-    assert contents(project) == before
+    assert snapshot(project) == before
+
+
+@pytest.fixture
+def with_records(project):
+    """A scenario whose variant reads another records file."""
+    for name in ("orders", "more"):
+        (project / f"{name}.jsonl").write_text('{"value": "one"}\n')
+    (project / "broken.jsonl").write_text("{\n")
+    variants = "variants: {more: {patch: {cluster: {topics: {orders: {records: more.jsonl}}}}}}\n"
+    scenario = SCENARIO.replace("partitions: 1", "partitions: 1, records: orders.jsonl")
+    (project / "mine.yaml").write_text(scenario + variants)
+    (project / "broken.yaml").write_text(scenario + variants.replace("more.jsonl", "broken.jsonl"))
+    return project
+
+
+def assert_rejected_without_change(project, command, cause):
+    before = snapshot(project)
+    done = run(project, command)
+    assert done.returncode == 2 and cause in done.stdout + done.stderr, done.stderr
+    assert "report:" not in done.stderr
+    assert snapshot(project) == before
+    return done
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("command", "copy"),
+    [
+        ("run mine.yaml --report out", "orders.jsonl"),
+        ("run mine.yaml --all-variants --jobs 1 --report out", "more.jsonl"),
+    ],
+)
+def test_edited_copy_of_a_topic_file_is_rejected_before_the_first_run(with_records, command, copy):
+    assert [run(with_records, command).returncode for _ in range(2)] == [0, 0]
+    next(with_records.glob(f"out/**/{copy}")).write_text("my own work\n")
+    done = assert_rejected_without_change(with_records, command, copy)
+    assert "PASS" not in done.stdout
+
+
+@pytest.mark.thorough
+def test_other_files_among_the_copies_stay_and_outdated_copies_go(with_records):
+    assert run(with_records, "run mine.yaml --report out").returncode == 0
+    copies = with_records / "out/topic-files/orders-records"
+    (copies / "notes.txt").write_text("mine")
+    assert run(with_records, "run mine.yaml --variant more --report out").returncode == 0
+    assert {path.name for path in copies.iterdir()} == {"notes.txt", "more.jsonl", MANIFEST}
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("earlier", "rejected"),
+    [
+        ("run mine.yaml --all-variants --jobs 1 --report out", "--all-variants --jobs 1 --seed 2 --report out"),
+        ("--version", "--all-variants --jobs 1 --report new/out"),
+        (
+            "run mine.yaml --vary acks=1,all --jobs 1 --report out",
+            "--variant more --vary acks=1,all --jobs 1 --report out",
+        ),
+    ],
+)
+def test_mistake_that_only_a_run_finds_leaves_the_folder_as_it_was(with_records, earlier, rejected):
+    assert run(with_records, earlier).returncode == 0
+    assert_rejected_without_change(with_records, f"run broken.yaml {rejected}", "broken.jsonl")
+
+
+@pytest.mark.thorough
+def test_unsupported_backend_is_rejected_before_the_first_run(project):
+    (project / "mine.yaml").write_text(SCENARIO + "only: [sim]\n")
+    assert_rejected_without_change(project, "run mine.yaml --on sim,local", "sim only")
+
+
+@pytest.mark.thorough
+def test_users_file_among_the_logs_is_rejected_before_the_first_run(project):
+    program = "clients: {app: {run: ['true']}}\nvariants: {late: {patch: {}}}\n"
+    (project / "mine.yaml").write_text(SCENARIO.partition("clients:")[0] + program)
+    (project / "out/logs/late/local").mkdir(parents=True)
+    (project / "out/logs/late/local/app-1.log").write_text("my own work\n")
+    assert_rejected_without_change(project, "run mine.yaml --all-variants --allow-exec --report out", "app-1.log")
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    "command",
+    [
+        "run mine.yaml --report out --summary out/report.html",
+        "run mine.yaml --report out --summary out",
+        "run mine.yaml --report out --records out/metrics.csv",
+        f"run mine.yaml --report out --records out/{MANIFEST}",
+        "run mine.yaml --report out --why --save-variants out/scenario.yaml",
+        "run mine.yaml --why --records a.yaml --save-variants a.yaml",
+        "run mine.yaml --records a.md --summary class/../a.md",
+        "run mine.yaml --vary acks=1,all --report out --summary out/sweep.csv",
+        f"test {SERVICE} --report out --summary out/junit.xml -- true",
+        f"test {SERVICE} --write-contract --summary fencepost-test.yaml -- true",
+    ],
+)
+def test_two_outputs_cannot_share_a_place(project, command):
+    assert_rejected_without_change(project, command, "also another output")
+
+
+@pytest.mark.thorough
+def test_named_files_may_be_in_a_new_report_folder(project):
+    command = "run mine.yaml --report new/out --summary new/out/answer.md --records new/records.csv"
+    assert [run(project, command).returncode for _ in range(2)] == [0, 0]
+    assert_rejected_without_change(project, "run mine.yaml --records new/out/events.jsonl", "holds something else")
+
+
+@pytest.mark.thorough
+def test_settings_file_without_room_for_a_contract_is_rejected_before_the_test(project):
+    (project / "fencepost-test.yaml").write_text("{input: orders, output: invoices}\n")
+    assert_rejected_without_change(project, "test --write-contract -- true", "Lines cannot be added")
+
+
+@pytest.mark.thorough
+def test_mistake_that_only_the_baseline_finds_leaves_the_earlier_test(project, monkeypatch):
+    def reject(*_):
+        for name in ("service-1.log", "service-2.log"):
+            write_own(project / "out/baseline" / name, "started")
+        raise LabError("The input has no ID.", "Write {id} where the ID belongs.", 2)
+
+    monkeypatch.setattr(SuiteRunner, "_run_all", reject)
+    for name in ("junit.xml", "report.html", "baseline/service-1.log", "baseline/report.html"):
+        write_own(project / "out" / name, "of the earlier test")
+    assert_rejected_without_change(project, f"test {SERVICE} --report out -- true", "has no ID")
+
+
+@pytest.mark.thorough
+def test_export_writes_nothing_until_every_lesson_is_recorded(project, monkeypatch):
+    async def run_job(self, kind, arguments, on_message):
+        if "acks-1" in str(arguments):
+            raise LabError("This lesson cannot be run.", "Correct it.", 2)
+
+    monkeypatch.setattr(site.Workers, "run_job", run_job)
+    write_own(project / "out/runs/isr-of-one.js", "of the earlier export")
+    monkeypatch.setattr(site, "engine_files", lambda *_: ({"engine/a.zip": b""}, {}))
+    command = "export out --only isr-of-one --only acks-1-loses --playground --jobs 1"
+    assert_rejected_without_change(project, command, "cannot be run")
+
+
+def test_restored_folder_keeps_what_the_user_wrote_meanwhile(tmp_path):
+    for name in ("a.log", "b.log"):
+        write_own(tmp_path / name, "earlier")
+    with backup(tmp_path, ["*.log"]) as restore:
+        for name in ("a.log", "c.log"):
+            write_own(tmp_path / name, "later")
+        for name in ("b.log", "d.log"):
+            (tmp_path / name).write_text("mine")
+        restore()
+    logs = {path.name: path.read_text() for path in tmp_path.glob("*.log")}
+    assert logs == {"a.log": "earlier", "b.log": "mine", "d.log": "mine"}
 
 
 @pytest.mark.thorough
@@ -169,19 +341,22 @@ def test_assignment_creates_its_file_but_never_changes_it(project):
 
 
 @pytest.mark.thorough
-def test_explore_keeps_an_edited_reproducer(project, monkeypatch):
-    monkeypatch.chdir(project)
+@pytest.mark.parametrize("edited_file", ["*.yaml", "*/*/orders.jsonl"])
+def test_explore_keeps_an_edited_reproducer(with_records, monkeypatch, edited_file):
+    monkeypatch.chdir(with_records)
     monkeypatch.setattr(search, "SHRINKING_TRIES_MAX", 0)
     document = read_document(SCENARIO) | {"duration": "5s"}
+    document["cluster"]["topics"]["orders"]["records"] = str(with_records / "orders.jsonl")
     trial = Trial(1, "different", Failure(checks=("no-lost-acks",)), "", 1.0, 1.0, None)
     monkeypatch.setattr(search, "try_document", lambda *_: trial)
     pool = SimpleNamespace(jobs=1, first_alike=lambda *_: None)
     exploration = search.Exploration(document, pool, lambda seed: f"fencepost explore mine.yaml --seed {seed}")
     first = exploration.shrink(trial, trial.failure).path
     assert exploration.shrink(trial, trial.failure).path == first
-    first.write_text(edited := first.read_text() + "# my own work\n")
+    next(first.parent.glob(edited_file)).write_text("# my own work\n")
+    before = {path: content for path, content in contents(first.parent).items() if path.name != MANIFEST}
     assert exploration.shrink(trial, trial.failure).path != first
-    assert first.read_text() == edited
+    assert before.items() <= contents(first.parent).items()
 
 
 @pytest.mark.thorough
@@ -202,9 +377,10 @@ def test_pytest_plugin_replaces_only_its_own_report(project):
         _write_report(item, lambda path: write_page(path, "<title>a · Fencepost</title>"))
     (report,) = project.glob("reports/*")
     report.write_text("<h1>Mine</h1>")
+    before = snapshot(project)
     with pytest.raises(LabError, match=report.name):
         _write_report(item, lambda path: write_page(path, ""))
-    assert report.read_text() == "<h1>Mine</h1>"
+    assert snapshot(project) == before
 
 
 @pytest.mark.thorough
@@ -213,6 +389,15 @@ def test_pytest_plugin_replaces_only_its_own_report(project):
 )
 def test_named_output_is_replaced_whatever_its_suffix(project, command):
     assert [run(project, command).returncode for _ in range(2)] == [0, 0]
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("command", ["replay out", "trace out", "import absent.properties", "trace mine.yaml --seed x"])
+def test_command_that_only_prints_changes_nothing(project, command):
+    assert run(project, "run mine.yaml --report out").returncode == 0
+    before = snapshot(project)
+    run(project, command)
+    assert snapshot(project) == before
 
 
 @pytest.mark.thorough

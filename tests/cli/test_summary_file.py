@@ -2,10 +2,12 @@
 
 import html
 import re
+import shlex
 from dataclasses import replace
 
 import pytest
 from markdown_it import MarkdownIt
+from tests.cli.in_process import run_in_process
 
 from fencepost.analysis.report.markdown import Failure, MarkdownSummary, SummaryRow, SummaryTable
 from fencepost.analysis.verdicts import FAIL
@@ -83,6 +85,69 @@ def test_users_file_is_kept(tmp_path, name, edit):
     with pytest.raises(LabError, match="did not write it, or it was edited"):
         prepare_summary(path)
     assert path.read_text() == content
+
+
+def summary_after(folder, command):
+    write_summary(folder / "answer.md", SUMMARY)
+    done = run_in_process(*shlex.split(command), directory=folder)
+    return done, (folder / "answer.md").read_text()
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    "command",
+    [
+        "run demo --on nowhere --summary answer.md",
+        "run demo --seeds 0 --summary=answer.md",
+        "run demo --unknown --summary answer.md",
+        "run demo --seeds --summary answer.md",
+        "run demo --summary answer.md --seeds",
+        "run demo --summary answer.md --report ''",
+        "run --summary answer.md",
+        "tune demo --jobs x --summary answer.md",
+        "tune demo --jobs 1 --scheduler a --summary answer.md",
+        "test --on nowhere --summary answer.md -- true",
+        "test --unknown value --summary answer.md true",
+        "test --quick --input --summary answer.md -- true",
+        "test --input a b --summary answer.md -- true",
+    ],
+)
+def test_usage_error_withdraws_the_summary(tmp_path, command):
+    done, text = summary_after(tmp_path, command)
+    assert done.returncode == 2
+    assert text.startswith("**No result.**")
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    "command",
+    [
+        "run --summary answer.md --help",
+        "test --summary answer.md --list",
+        "test --on nowhere -- app --summary answer.md",
+        "test --on nowhere --quick app --summary answer.md",
+    ],
+)
+def test_summary_stays_if_the_command_would_not_write_it(tmp_path, command):
+    assert summary_after(tmp_path, command)[1].startswith("**FAIL")
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("command", ["run demo", "tune demo", "test"])
+def test_usage_error_neither_creates_a_summary_nor_changes_another_file(tmp_path, command):
+    (tmp_path / "notes.md").write_text("PASS, says my own note")
+    for name in ("notes.md", "absent.md", "."):
+        assert run_in_process(*command.split(), "--summary", name, "--unknown", directory=tmp_path).returncode == 2
+    assert [path.read_text() for path in tmp_path.iterdir()] == ["PASS, says my own note"]
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    "command", ["run demo --summary ''", "tune demo --summary=", "test --summary '' -- true", "run demo --report ''"]
+)
+def test_empty_path_is_called_empty(tmp_path, command):
+    done, _ = summary_after(tmp_path, command)
+    assert done.returncode == 2 and "The value is empty" in done.stderr
 
 
 def test_step_summary_is_appended_to(tmp_path, monkeypatch):

@@ -129,13 +129,15 @@ class FullHelpGroup(TyperGroup):
             formatter.write_dl([(name, self.commands[name].get_short_help_str(_SENTENCE_MAX)) for name in names])
 
 
-def with_option_sections(sections: Mapping[str, Sequence[str]], *, example: str = "") -> type[TyperCommand]:
+def with_option_sections(
+    sections: Mapping[str, Sequence[str]], *, example: str = "", base: type[TyperCommand] = TyperCommand
+) -> type[TyperCommand]:
     """Return the class of a command whose help groups its options, after an example.
 
     `sections` lists parameter names by title. The parameters that it omits come last.
     """
 
-    class SectionedCommand(TyperCommand):
+    class SectionedCommand(base):  # type: ignore[valid-type,misc]
         def format_options(self, ctx: Any, formatter: Any) -> None:
             if example:
                 with formatter.section("Example"):

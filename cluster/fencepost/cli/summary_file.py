@@ -3,13 +3,21 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
+from typer.core import TyperCommand
 
-from fencepost.lab.output_files import append_named, is_signed, require_appendable, require_signed, write_signed
+from fencepost.lab.output_files import (
+    append_named,
+    is_signed,
+    reject_input,
+    require_places,
+    require_signed,
+    write_signed,
+)
 
 if TYPE_CHECKING:
     from fencepost.analysis.report.markdown import MarkdownSummary
@@ -26,18 +34,64 @@ SummaryOption = Annotated[
 ]
 
 _UNFINISHED = "**No result.** The command has not finished.\n"
+_WITHOUT_VERDICT = frozenset({"--help", "--list", "--init", "--copy-suite", "--copy-example"})
 
 
-def withdraw_summary(path: Path | None) -> None:
-    """Replace an earlier summary before the inputs are read, so that an error leaves no old PASS behind."""
-    if path is not None and not _is_step_summary(path) and is_signed(path):
+class SummaryCommand(TyperCommand):
+    """A command that withdraws its earlier summary first, because even the parser may reject the command line."""
+
+    def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
+        """Withdraw the summary, and reject an empty path, which would otherwise stand for the current folder."""
+        if not ctx.resilient_parsing:  # shell completion
+            parameters = {name: one for one in self.get_params(ctx) for name in (*one.opts, *one.secondary_opts)}
+            given = dict(_given_options(args, parameters, ends_at_argument=not ctx.allow_interspersed_args))
+            if (summary := given.get("--summary")) and _WITHOUT_VERDICT.isdisjoint(given):
+                withdraw_summary(Path(summary))
+            for name, value in given.items():
+                if value == "" and name in parameters and parameters[name].metavar in ("FILE", "DIR"):
+                    raise typer.BadParameter("The value is empty. Give a path, or omit the option.", ctx, None, name)
+        return super().parse_args(ctx, args)
+
+
+def _given_options(
+    words: list[str], parameters: Mapping[str, Any], *, ends_at_argument: bool
+) -> Iterator[tuple[str, str | None]]:
+    """Yield the options of a command line that may be invalid, with their values. Those of a program are left out.
+
+    Unlike the parser, this finds `--summary` after an option that lacks its value, as in `--seeds $UNSET --summary F`.
+    """
+    if "--" in words:
+        words, ends_at_argument = words[: words.index("--")], False
+    awaiting = None  # the option to which the next word belongs
+    for word in words:
+        if word.startswith("--"):
+            name, equals, value = word.partition("=")
+            yield name, value if equals else None
+            is_flag = name in parameters and parameters[name].is_flag
+            awaiting = None if equals or is_flag else name
+        elif awaiting is not None:
+            yield awaiting, word
+            awaiting = None
+        elif ends_at_argument and not word.startswith("-"):
+            return
+
+
+def withdraw_summary(path: Path) -> None:
+    """Replace an earlier summary, so that an error leaves no old PASS behind. Any other file stays as it is."""
+    if not _is_step_summary(path) and is_signed(path):
         write_signed(path, _UNFINISHED)
 
 
-def prepare_summary(path: Path) -> None:
-    """Check the file after the inputs have been read, and before the work starts. Raises LabError (usage)."""
+def prepare_summary(path: Path | None, folder: Path | None = None, patterns: Collection[str] = ()) -> None:
+    """Check the file after the inputs have been read, and before the work starts. Raises LabError (usage).
+
+    `folder` and `patterns` are the command's other output, as for `require_places`.
+    """
+    if path is None:
+        return
+    require_places([path], folder, patterns)
     if _is_step_summary(path):
-        require_appendable(path)
+        reject_input(path)
     else:
         require_signed(path)
 

@@ -11,7 +11,7 @@ from typing import Any
 
 from fencepost.analysis.report.player import asset, import_map, script_json
 from fencepost.lab.errors import USAGE, LabError
-from fencepost.lab.output_files import require_replaceable
+from fencepost.lab.output_files import require_folder, require_folder_of, require_replaceable
 from fencepost.scenario.language.keys.lesson import Exercise, Lesson
 
 NOTES_FILE = "notes.html"
@@ -52,7 +52,7 @@ class RecordedLesson:
 
 
 def prepare_notes(site: Path, notes: Path | None, sources: Sequence[Path]) -> Path:
-    """Return the path of the notes, by default beside the site, and create its folder.
+    """Return the path of the notes, by default beside the site.
 
     Raises LabError (usage) if the export would overwrite a file of the teacher's, or publish one of the `sources`.
     """
@@ -67,10 +67,10 @@ def prepare_notes(site: Path, notes: Path | None, sources: Sequence[Path]) -> Pa
     if path.suffix.lower() not in (".html", ".htm") or path.resolve() == (site / "index.html").resolve():
         raise LabError(f"The notes cannot be written to {path}.", f"Name a file such as {NOTES_FILE}.", USAGE)
     require_replaceable(path)
-    try:
-        path.parent.mkdir(parents=True, exist_ok=True)
-    except OSError as error:
-        raise LabError(f"{path.parent} cannot be created: {error.strerror}.", "Choose another place.", USAGE) from None
+    if path.parent.is_dir():
+        require_folder_of(path)
+    else:
+        require_folder(path.parent, ())
     return path
 
 

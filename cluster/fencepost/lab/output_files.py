@@ -1,11 +1,15 @@
 """Decides where output may go: Fencepost replaces or deletes only what it wrote, and never what the command reads.
 
-There are four kinds of output. A command checks each after it has read its inputs and before its work starts.
+A command checks all its outputs after it has read its inputs and before its work starts. The checks create nothing, so
+a rejected command has changed nothing. There are four kinds of output:
 
-    Files in a folder, such as a run's     `prepare_folder`, and then `writing` or `write_own`
+    Files in a folder, such as a run's     `require_folder`, and then `writing` or `write_own`
     A file that the user names             `require_replaceable`, and then `write_named`
     A Markdown file that the user names    `require_signed`, and then `write_signed`
     A file that the user will edit         `require_new`, and then `create`
+
+`require_places` checks that named files can be written, and that no two outputs collide. Where a mistake in the input
+can show after the first write, `backup` restores the folder.
 
 Each folder has a manifest with the checksums of the files that Fencepost wrote there. Any other file is the user's,
 including one that was edited since. `text_files` knows which files the command reads.
@@ -17,12 +21,13 @@ import glob
 import json
 import os
 import re
+import shutil
 import tempfile
 import zlib
-from collections.abc import Collection, Iterable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Collection, Iterable, Iterator
+from contextlib import contextmanager, suppress
 from fnmatch import fnmatchcase
-from itertools import count
+from itertools import count, takewhile
 from pathlib import Path
 
 from fencepost.base.plain_text import shown
@@ -42,9 +47,6 @@ _NAME_BYTES_MAX = 200
 _UNSAFE_NAME = re.compile(r"^\.|^$|[/\\\x00-\x1f\ud800-\udfff]")
 
 _HEAD_BYTES = 4 << 20
-_SOURCE_SUFFIXES = (".py", ".java", ".sh", ".md", ".html", ".htm")
-_DATA_SUFFIXES = (".yaml", ".yml", ".json", ".jsonl", ".properties", ".avsc", ".proto")
-_PROGRESS_FILE = r'"format":\s*"fencepost-progress"'
 _PAGE = "<title>[^<]* · Fencepost</title>"
 _READY_FILE = r"\A\d+\n\Z"
 _TABLE = r'\Aclient,topic,partition,offset,|\A\ufeff"file","student",'
@@ -52,30 +54,79 @@ _TABLE = r'\Aclient,topic,partition,offset,|\A\ufeff"file","student",'
 _SIGNATURE = "<!-- Written by Fencepost, which replaces this file unless it is edited. {:08x} -->\n"
 
 
-def prepare_folder(folder: Path, patterns: Collection[str]) -> None:
-    """Create a folder, and check that the files which match some patterns can be written. Raises OSError too."""
+def require_folder(folder: Path, patterns: Collection[str]) -> None:
+    """Check that the files which match some patterns may be replaced, and can be written. Raises OSError too."""
     require_own(folder, patterns)
-    folder.mkdir(parents=True, exist_ok=True)
-    for parent in filter(Path.is_dir, _parents(folder, patterns)):
+    nearest = next(filter(Path.exists, (folder, *folder.parents)))
+    for parent in (nearest, *_matches(folder, _parents(patterns))):
         with _writable(parent, COULD_NOT_START):
             _try_writing_in(parent)
+    for path in _matches(folder, patterns):
+        with _writable(path, COULD_NOT_START):
+            path.open("ab").close()
 
 
 def require_own(folder: Path, patterns: Iterable[str]) -> None:
     """Check that the files which match some glob patterns may be replaced. The patterns may name subfolders."""
     patterns = list(patterns)
-    for parent in _parents(folder, patterns):
+    for parent in (*folder.parents, folder, *_matches(folder, _parents(patterns))):
         if os.path.lexists(parent) and not parent.is_dir():
             raise LabError(f"{shown(str(parent))} is not a folder.", "Move it, or choose another folder.", USAGE)
     paths = _matches(folder, patterns)
     for path in paths:
-        _reject_input(path, "Choose another folder.")
+        reject_input(path, "Choose another folder.")
     if foreign := [path for path in paths if not _is_in_manifest(path)]:
         names = shown(", ".join(map(str, foreign)), 300)
         cause = f"The output would replace files that Fencepost did not write, or that were edited since: {names}."
         if _read_manifest(foreign[0].parent) is None:
             cause = f"The output would replace files that no {MANIFEST} lists as Fencepost's: {names}."
         raise LabError(cause, "Choose another folder, or move them.", USAGE)
+
+
+def require_places(files: Iterable[Path | None], folder: Path | None = None, patterns: Collection[str] = ()) -> None:
+    """Check that a command's named files can be written, and that each place has only one output.
+
+    The command will also create `folder`, and write the files in it that match `patterns`.
+    """
+    folders = [] if folder is None else [_real(folder), *_real(folder).parents]
+    taken = list(folders)
+    for path in filter(None, files):
+        place = _real(path)
+        if place in taken or (folder is not None and _is_part_of(place, _real(folder), patterns)):
+            raise LabError(f"{path} is also another output of this command.", "Give each a name of its own.", USAGE)
+        if place.is_file() or not os.path.exists(path):  # several outputs may share a terminal or a pipe
+            taken.append(place)
+        if path.parent.exists() or _real(path.parent) not in folders:
+            require_folder_of(path)
+
+
+@contextmanager
+def backup(folder: Path, patterns: Collection[str]) -> Iterator[Callable[[], None]]:
+    """Copy Fencepost's files that match some patterns, and yield a function that restores the folder.
+
+    That function keeps any file that the user has written or edited in the meantime. Raises OSError.
+    """
+    parents = _parents(patterns)
+    manifests = [f"{parent}/{name}" for parent in parents for name in (MANIFEST, _HIDDEN_MANIFEST)]
+    earlier_files = [*filter(_is_replaceable, _matches(folder, patterns)), *_matches(folder, manifests)]
+    earlier_folders = _matches(folder, parents)
+    missing_folders = list(takewhile(lambda path: not path.exists(), (folder, *folder.parents)))
+
+    def restore() -> None:
+        remove_own(folder, patterns)
+        for manifest in _matches(folder, manifests):
+            manifest.unlink()
+        for path, copy in copies.items():
+            if not os.path.lexists(path):
+                shutil.copy2(copy, path)
+        added = [path for path in _matches(folder, parents) if path not in earlier_folders]
+        for path in (*reversed(added), *missing_folders):
+            with suppress(OSError):  # it was never created, or has other files
+                path.rmdir()
+
+    with tempfile.TemporaryDirectory(prefix="fencepost-backup-") as scratch:
+        copies = {path: shutil.copy2(path, Path(scratch, str(index))) for index, path in enumerate(earlier_files)}
+        yield restore
 
 
 @contextmanager
@@ -104,11 +155,19 @@ def remove_own(folder: Path, patterns: Iterable[str]) -> None:
         path.unlink()
 
 
-def free_path(path: Path) -> Path:
-    """Return the path, or a numbered one such as `lost.2.svg` if the user has a file there."""
+def own_files(folder: Path) -> list[Path]:
+    """Return the files in a folder and its subfolders that Fencepost may replace."""
+    return list(filter(_is_replaceable, sorted(folder.rglob("*"))))
+
+
+def free_path(path: Path, companions: Callable[[Path], Iterable[str]] = lambda _: ()) -> Path:
+    """Return the path, or a numbered one such as `lost.2.svg` if the user has a file there.
+
+    `companions` returns the patterns of the files that are written beside a path, and must be free too.
+    """
     for number in count(1):
         candidate = path if number == 1 else path.with_suffix(f".{number}{path.suffix}")
-        if not os.path.lexists(candidate) or _is_replaceable(candidate):
+        if all(map(_is_replaceable, _matches(path.parent, [glob.escape(candidate.name), *companions(candidate)]))):
             break
     return candidate
 
@@ -123,9 +182,9 @@ def safe_name(name: str, reserved: Collection[str] = ()) -> str:
 
 
 def require_replaceable(path: Path) -> None:
-    """Check that a file which the user named is no input of the command, and holds no work of the user's."""
-    _reject_input(path, "Choose another name.")
-    if path.is_file() and _holds_work(path) and not _is_in_manifest(path):
+    """Check that a file which the user named is no input of the command, and is new, empty or an earlier output."""
+    reject_input(path)
+    if path.is_file() and not _is_generated(path):
         raise LabError(f"{path} already exists, and holds something else.", "Choose another name, or delete it.", USAGE)
 
 
@@ -153,8 +212,8 @@ def write_named(path: Path, text: str, encoding: str = "utf-8") -> None:
 
 
 def require_signed(path: Path) -> None:
-    """Check that a Markdown file can be written, and is new, empty, or as `write_signed` left it."""
-    require_appendable(path)
+    """Check that a Markdown file is no input of the command, and is new, empty, or as `write_signed` left it."""
+    reject_input(path)
     has_content = path.is_file() and path.stat().st_size > 0
     if has_content and not is_signed(path):
         cause = f"{path} already exists, and Fencepost did not write it, or it was edited since."
@@ -181,10 +240,10 @@ def _signed(markdown: str) -> str:
     return markdown + _SIGNATURE.format(zlib.crc32(markdown.encode()))
 
 
-def require_appendable(path: Path) -> None:
-    """Check that a file can be written, and is no input of the command."""
-    _reject_input(path, "Choose another name.")
-    require_folder_of(path)
+def reject_input(path: Path, remedy: str = "Choose another name.") -> None:
+    """Check that a file is no input of the command."""
+    if is_input(path):
+        raise LabError(f"{shown(str(path), 300)} is also an input, and would be overwritten.", remedy, USAGE)
 
 
 def append_named(path: Path, text: str) -> None:
@@ -250,23 +309,28 @@ def _writable(path: Path, exit_code: int = USAGE) -> Iterator[None]:
         raise LabError(f"{path} cannot be written: {error.strerror}.", "Choose another place.", exit_code) from None
 
 
-def _reject_input(path: Path, remedy: str) -> None:
-    if is_input(path):
-        raise LabError(f"{shown(str(path), 300)} is also an input, and would be overwritten.", remedy, USAGE)
-
-
-def _holds_work(path: Path) -> bool:
-    """Whether a file has a student's answers, or is of a kind that people write, such as a scenario or a page."""
+def _is_generated(path: Path) -> bool:
+    """Whether a file is empty, or a page, table or ready file of Fencepost's."""
     with path.open("rb") as file:
         head = file.read(_HEAD_BYTES).decode(errors="replace")
-    if re.search(_PROGRESS_FILE, head):
-        return True
-    is_generated = not head or re.search(f"{_PAGE}|{_READY_FILE}|{_TABLE}", head) is not None
-    return path.suffix.lower() in (*_SOURCE_SUFFIXES, *_DATA_SUFFIXES) and not is_generated
+    return not head or re.search(f"{_PAGE}|{_READY_FILE}|{_TABLE}", head) is not None
 
 
-def _parents(folder: Path, patterns: Iterable[str]) -> list[Path]:
-    return sorted({folder / parent for pattern in patterns for parent in Path(pattern).parents})
+def _real(path: Path) -> Path:
+    return Path(os.path.realpath(path))  # `Path.resolve` raises for a loop of links
+
+
+def _is_part_of(place: Path, folder: Path, patterns: Collection[str]) -> bool:
+    """Whether a folder's output needs a place for one of its files, subfolders or manifests."""
+    if not place.is_relative_to(folder):
+        return False
+    name = place.relative_to(folder).as_posix()
+    return place.name == MANIFEST or any(fnmatchcase(name, pattern) for pattern in (*patterns, *_parents(patterns)))
+
+
+def _parents(patterns: Iterable[str]) -> list[str]:
+    """Return the patterns of the folders that hold some patterns' files."""
+    return sorted({parent.as_posix() for pattern in patterns for parent in Path(pattern).parents})
 
 
 def _matches(folder: Path, patterns: Iterable[str]) -> list[Path]:

@@ -27,8 +27,7 @@ from fencepost.cli.runs.input_files import note_inputs
 from fencepost.cli.runs.process_setup import prepare
 from fencepost.cli.runs.run_paths import saved_run_folder
 from fencepost.cli.runs.scenario_files import SetOption, exit_with_problems, load
-from fencepost.cli.summary_file import SummaryOption, prepare_summary, withdraw_summary
-from fencepost.lab.output_files import require_folder_of, require_new, require_replaceable
+from fencepost.cli.summary_file import SummaryCommand, SummaryOption
 from fencepost.lab.quantities import SEEDS_MAX
 from fencepost.lab.targets.docker.engine import IMAGE
 from fencepost.runtime.collector import keep_existing_objects
@@ -51,7 +50,7 @@ _SECTIONS = {
 
 
 def register(app: typer.Typer) -> None:
-    app.command("run", cls=with_option_sections(_SECTIONS, example=_EXAMPLE), epilog=_EPILOG)(run)
+    app.command("run", cls=with_option_sections(_SECTIONS, example=_EXAMPLE, base=SummaryCommand), epilog=_EPILOG)(run)
 
 
 def run(
@@ -147,7 +146,6 @@ def run(
         (as_csv and not is_batch, "--csv requires --seeds or a sweep. For one run's records, use --records FILE."),
         (is_sweep and (why or ui), "--why and --ui are for one run: choose its values with --set."),
         (is_sweep and has_backends, "A sweep runs on one backend: choose it with --on."),
-        (summary and summary in (records, save_variants), "--summary needs a file of its own."),
         (records and (is_batch or all_variants or has_backends), "--records is for one run: replay the one you want."),
         (scheduler and not (is_batch or why), "--scheduler requires --seeds, a sweep or --why."),
         (scheduler and backends != ("sim",), "--scheduler runs simulations: leave out --on."),
@@ -160,12 +158,6 @@ def run(
     ):
         if is_misused:
             raise typer.BadParameter(message)
-    withdraw_summary(summary)
-    if save_variants:
-        require_folder_of(save_variants)
-        require_new(save_variants)
-    if records:
-        require_folder_of(records)
     prepare()
     overrides = tuple(override or ())
     _warn_of_repeats(overrides)
@@ -179,8 +171,6 @@ def run(
             raise typer.BadParameter("--records and --scheduler need built-in clients, but the scenario runs programs.")
         if records or report or summary:
             note_inputs(plans, command_config)
-        if records:
-            require_replaceable(records)
         if stated and not (is_sweep or overrides):
             typer.echo("The scenario states a sweep, which --sweep runs.", err=True)
         explain = None
@@ -217,6 +207,7 @@ def run(
             name,
             summary,
             all_variants,
+            save_variants,
         )
         if is_batch:
             from fencepost.cli.runs.sweep_output import SweepRequest
@@ -235,9 +226,8 @@ def run(
             )
             raise typer.Exit(batch.run())
         keep_existing_objects()
-        if summary:
-            prepare_summary(summary)
-        saved = None if no_report else request.saved_runs(report)
+        request.require_backends()
+        saved = request.prepare_outputs(report, is_saved=not no_report)
         code = request.run(saved, as_json=as_json, verbose=verbose, compares_variants=all_variants, explain=explain)
     except ScenarioError as error:
         exit_with_problems(file, error.problems, (*overrides, *(vary or ())))

@@ -9,7 +9,7 @@ import signal
 import sys
 import textwrap
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import closing
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
@@ -22,9 +22,9 @@ from fencepost.cli.experiments.setting_flags import flag_sections, given_flags, 
 from fencepost.cli.options import JsonOption, properties
 from fencepost.cli.runs.progress_bar import clear_progress, show_status
 from fencepost.cli.show import fitted, say, show_json, show_lines, show_table
-from fencepost.cli.summary_file import SummaryOption, prepare_summary, withdraw_summary, write_summary
+from fencepost.cli.summary_file import SummaryCommand, SummaryOption, prepare_summary, write_summary
 from fencepost.lab.errors import USAGE, LabError
-from fencepost.lab.output_files import create, require_new
+from fencepost.lab.output_files import backup, create, require_folder, require_new, require_places
 from fencepost.lab.text_files import read_text
 from fencepost.scenario.language.programs.secret_values import from_environment, referring, saved_program
 from fencepost.scenario.language.programs.service_settings import FILE_NAME
@@ -51,7 +51,7 @@ def register(app: typer.Typer) -> None:
     sections = {"Arguments": ("command",), "Options": _COMMON_OPTIONS, **flag_sections(without=_COMMON_OPTIONS)}
     app.command(
         "test",
-        cls=with_option_sections(sections, example=_EXAMPLE),
+        cls=with_option_sections(sections, example=_EXAMPLE, base=SummaryCommand),
         context_settings={"allow_interspersed_args": False},
         epilog=_EPILOG,
     )(test)
@@ -85,8 +85,8 @@ def test(
 ) -> None:
     """Test whether your service loses or duplicates records when Kafka or the service itself fails."""
     from fencepost.service.suite import options, schedules, settings_file
-    from fencepost.service.suite.catalogue import STANDARD_SUITE, schedule_text
-    from fencepost.service.suite.dependency_schedules import FOLDER, covers_error_path, dependency_schedules
+    from fencepost.service.suite.catalogue import STANDARD_SUITE
+    from fencepost.service.suite.dependency_schedules import covers_error_path, dependency_schedules
     from fencepost.service.suite.output_schedules import output_schedules
     from fencepost.service.suite.program_keys import (
         VERDICT_SETTINGS,
@@ -99,32 +99,24 @@ def test(
 
     cluster_flags = _cluster_flags(on, kafka, fetch_kafka)
     path = config or Path(FILE_NAME)
-    if init:
-        settings_file.create_settings(path)
-        say(f"Wrote {path}. Describe your service in it, and run `fencepost test`.")
-    if copy_suite is not None:
-        _copy(STANDARD_SUITE, ("*.yaml", f"{FOLDER}/*.yaml"), copy_suite, schedule_text)
-        say(f"Edit them, and add --suite {shlex.quote(str(copy_suite))} to your test command.")
-    if copy_example is not None:
-        _copy(schedules.EXAMPLE, ("*.py", "outbox/*.*"), copy_example)
-        example = shlex.join([sys.executable, str(copy_example / "billing.py")])
-        say(f"Try: fencepost test --input orders --output invoices --only leader-loss \\\n       -- {example}")
     if init or copy_suite or copy_example:
+        _write_starters(path if init else None, copy_suite, copy_example)
         return
-    if not list_:
-        withdraw_summary(summary)
     settings = settings_file.read_settings(path) if config or path.exists() else settings_file.SuiteSettings()
     for setting, value in given_flags(flags):
         settings.override(setting.name, properties(value, f"--{setting.name}") if setting.kind == "pairs" else value)
     if command:
         settings.override("run", command)
     values, contract_file = settings.values, path if write_contract else None
+    if contract_file is not None and not list_:
+        settings_file.require_room_for_contract(contract_file)
     config_flags = ["--config", str(config)] if config else []
     if recheck is not None:
         stated = {"env": values.get("env", {}), "verify": verdict_keys(settings)}
         verdict_flags = {name: value for name, value in flags.items() if name.replace("_", "-") in VERDICT_SETTINGS}
         arguments = ["--recheck", str(recheck), *config_flags, *repeatable_flags(verdict_flags, referring(stated))]
-        _prepare(summary)
+        require_places([contract_file, summary])
+        prepare_summary(summary)
         report = _recheck(recheck, settings, as_json=as_json)
         _summarize(summary, report, arguments, stated)
         raise typer.Exit(_conclude(report, None, contract_file, as_json=as_json))
@@ -180,27 +172,45 @@ def test(
     selected_names = {schedule.name for schedule in selected}
     unselected = [schedule.name for schedule in available if schedule.name not in selected_names]
     directory = values.get("report") or Path("runs", service.name, f"{time.strftime('%Y%m%d-%H%M%S')}-{os.getpid()}")
-    report = _run(
-        service,
-        selected,
-        repeated,
-        unselected=unselected,
-        is_quick=settings.is_quick,
-        excluded=schedules.excluded_names(available, values.get("skip", ())),
-        jobs=jobs,
-        directory=directory,
-        summary=summary,
-        as_json=as_json,
-    )
+    patterns = _require_outputs(service, selected, directory, summary, contract_file)
+    with backup(directory, patterns) as restore:
+        try:
+            report = _run(
+                service,
+                selected,
+                repeated,
+                unselected=unselected,
+                is_quick=settings.is_quick,
+                excluded=schedules.excluded_names(available, values.get("skip", ())),
+                jobs=jobs,
+                directory=directory,
+                as_json=as_json,
+            )
+        except LabError as error:
+            if error.exit_code == USAGE:  # some mistakes show only in the baseline, such as an input without an ID
+                restore()
+            raise
     arguments = [*cluster_flags, *config_flags, *repeatable_flags(flags, refer, selects=True)]
     arguments += ["--", *saved_program(service.client)["run"]] if command else []
     _summarize(summary, report, arguments, service.client)
     raise typer.Exit(_conclude(report, directory, contract_file, as_json=as_json))
 
 
-def _prepare(summary: Path | None) -> None:
-    if summary is not None:
-        prepare_summary(summary)
+def _require_outputs(
+    service: ServiceUnderTest,
+    selected: Sequence[FaultSchedule],
+    directory: Path,
+    summary: Path | None,
+    contract_file: Path | None,
+) -> list[str]:
+    """Check every output of a test, and return the patterns of those in its directory."""
+    from fencepost.service.suite.runner import suite_patterns
+
+    patterns = suite_patterns(service, directory, selected)
+    require_folder(directory, patterns)
+    require_places([contract_file, summary], directory, patterns)
+    prepare_summary(summary, directory)
+    return patterns
 
 
 def _summarize(summary: Path | None, report: SuiteReport, arguments: Sequence[str], program: Document) -> None:
@@ -243,18 +253,15 @@ def _run(
     excluded: Sequence[str],
     jobs: int | None,
     directory: Path,
-    summary: Path | None,
     as_json: bool,
 ) -> SuiteReport:
     from fencepost.scenario.language.programs.program import Verify
     from fencepost.service.processes.masking import Mask
     from fencepost.service.result import ServiceResult, counted
     from fencepost.service.suite.report import ScheduleOutcome, SuiteReport, cluster_text
-    from fencepost.service.suite.runner import SuiteRunner, prepare_directory
+    from fencepost.service.suite.runner import SuiteRunner
 
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    prepare_directory(directory, selected)
-    _prepare(summary)  # it may be in that directory
     verify = Verify.model_validate(service.client["verify"])
     screen = _Screen([schedule.name for schedule in selected], as_json=as_json)
     release = service.kafka.version if service.kafka else ""
@@ -379,12 +386,40 @@ def _list(schedules: Sequence[FaultSchedule], *, as_json: bool) -> None:
         show_table(("SCHEDULE", "WHAT HAPPENS"), rows)
 
 
-def _copy(source: Path, patterns: Sequence[str], directory: Path, read: Callable[[Path], str] = read_text) -> None:
-    files = [file for pattern in patterns for file in sorted(source.glob(pattern))]
-    copies = {directory / file.relative_to(source): file for file in files}
-    for copy in copies:
-        require_new(copy)
-    for copy, file in copies.items():
+def _write_starters(settings: Path | None, suite: Path | None, example: Path | None) -> None:
+    """Write the files of `--init`, `--copy-suite` and `--copy-example`, or none if anything is in the way."""
+    from fencepost.service.suite.catalogue import STANDARD_SUITE, schedule_text
+    from fencepost.service.suite.dependency_schedules import FOLDER
+    from fencepost.service.suite.schedules import EXAMPLE
+    from fencepost.service.suite.settings_file import create_settings
+
+    schedules = _planned_copies(STANDARD_SUITE, ("*.yaml", f"{FOLDER}/*.yaml"), suite)
+    programs = _planned_copies(EXAMPLE, ("*.py", "outbox/*.*"), example)
+    if settings is not None:
+        create_settings(settings)
+        say(f"Wrote {settings}. Describe your service in it, and run `fencepost test`.")
+    if suite is not None:
+        _copy(schedules, schedule_text)
+        say(f"Edit them, and add --suite {shlex.quote(str(suite))} to your test command.")
+    if example is not None:
+        _copy(programs, read_text)
+        command = shlex.join([sys.executable, str(example / "billing.py")])
+        say(f"Try: fencepost test --input orders --output invoices --only leader-loss \\\n       -- {command}")
+
+
+def _planned_copies(source: Path, patterns: Sequence[str], directory: Path | None) -> dict[Path, Path]:
+    """Return the source of each copy. Raises LabError if one cannot be created."""
+    if directory is None:
+        return {}
+    names = [file.relative_to(source) for pattern in patterns for file in sorted(source.glob(pattern))]
+    for name in names:
+        require_new(directory / name)
+    require_folder(directory, list(map(str, names)))
+    return {directory / name: source / name for name in names}
+
+
+def _copy(sources: Mapping[Path, Path], read: Callable[[Path], str]) -> None:
+    for copy, file in sources.items():
         copy.parent.mkdir(parents=True, exist_ok=True)
         create(copy, read(file))
-    show_lines(map(str, copies))
+    show_lines(map(str, sources))

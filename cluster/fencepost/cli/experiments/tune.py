@@ -16,7 +16,7 @@ from fencepost.cli.options import JsonOption
 from fencepost.cli.runs.process_setup import prepare
 from fencepost.cli.runs.progress_bar import clear_progress, show_status
 from fencepost.cli.runs.scenario_files import exit_with_problems, load
-from fencepost.cli.summary_file import SummaryOption, prepare_summary, withdraw_summary, write_summary
+from fencepost.cli.summary_file import SummaryCommand, SummaryOption, prepare_summary, write_summary
 from fencepost.lab.quantities import SEEDS_MAX
 
 if TYPE_CHECKING:
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 
 def register(app: typer.Typer) -> None:
-    app.command("tune")(tune)
+    app.command("tune", cls=SummaryCommand)(tune)
 
 
 def tune(
@@ -65,7 +65,6 @@ def tune(
 
     if scheduler and jobs:
         raise typer.BadParameter("--jobs cannot be combined with --scheduler: Dask workers set their own concurrency.")
-    withdraw_summary(summary)
     prepare()
     overrides, varied = tuple(override or ()), vary or []
     try:

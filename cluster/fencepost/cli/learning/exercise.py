@@ -57,6 +57,8 @@ def grade(
     except ScenarioError as error:
         exit_with_problems(answer, error.problems)
     clear_progress()
+    has_deciding_run = exercise.breaks or not graded.solved
+    summary = _summary(merged, exercise, graded, report) if has_deciding_run else []  # first, as it may reject `report`
     if graded.solved:
         print(f"✔ Solved: {'you broke it' if exercise.breaks else 'every run passed'}.")
     elif exercise.breaks:
@@ -64,8 +66,8 @@ def grade(
     else:
         print("✖ Not yet: this run did not meet the goal.")
     _save_progress(scenario, editable_parts(merged, exercise.yours), is_solved=graded.solved)
-    if exercise.breaks or not graded.solved:
-        print("\n".join(_summary(merged, exercise, graded, report)))
+    if summary:
+        print("\n".join(summary))
     for line in ["", *wrapped(lesson.explains)] if graded.solved else _hints(scenario, exercise, hints):
         print(line)
     verdict = PASS if graded.solved else FAIL

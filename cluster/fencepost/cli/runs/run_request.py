@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import json
 import shlex
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
+from contextlib import nullcontext
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
@@ -17,17 +18,17 @@ from fencepost.analysis.report.terminal import closing_line
 from fencepost.analysis.verdicts import FAIL
 from fencepost.cli.runs.consent import consent_options
 from fencepost.cli.runs.result_output import ResultOutput
-from fencepost.cli.runs.saved_runs import SavedRuns
+from fencepost.cli.runs.saved_runs import SavedRuns, log_folder
 from fencepost.cli.runs.screen import shown
 from fencepost.cli.runs.single_run import Finished, run_and_save, worst_exit_code
 from fencepost.cli.runs.variant_pool import VariantJob, run_on_pool
-from fencepost.cli.summary_file import write_summary
-from fencepost.lab.output_files import safe_name
+from fencepost.cli.summary_file import prepare_summary, write_summary
+from fencepost.lab.output_files import require_new, require_places, require_replaceable
 from fencepost.runtime.sim import SimulationError
 from fencepost.scenario import Document, Plan, Run, World
 from fencepost.scenario.explore.process_pool import worker_count
 from fencepost.scenario.language.programs.secret_values import saved_override
-from fencepost.scenario.run.backends.launch import replay_command
+from fencepost.scenario.run.backends.launch import replay_command, require_backend
 
 
 @dataclass(frozen=True)
@@ -50,12 +51,38 @@ class RunRequest:
     """The name of the attached cluster to run on, if any."""
     summary_file: Path | None = None
     runs_all_variants: bool = False
+    variants_file: Path | None = None
+    """The file of `--save-variants`."""
 
-    def saved_runs(self, directory: Path | None) -> SavedRuns:
-        """Create the folder for the runs."""
-        first = self.plans[0]
-        seed, has_variants = self.seed_of(first), len(self.plans) > 1
-        return SavedRuns.of(directory, first, seed, has_variants=has_variants, targets=self.backends)
+    def require_backends(self) -> None:
+        """Raise ScenarioError before the first run if a later one needs what its backend lacks."""
+        if self.cluster:  # an attached cluster has rules of its own
+            return
+        for plan in self.plans:
+            for backend in self.backends:
+                require_backend(plan, backend, is_attached=bool(self.bootstrap))
+
+    def require_files(self, folder: Path | None = None, patterns: Collection[str] = ()) -> None:
+        """Check the files that the options name, given the command's output in a folder. Raises LabError (usage)."""
+        require_places([self.records_file, self.variants_file, self.summary_file], folder, patterns)
+        if self.records_file is not None:
+            require_replaceable(self.records_file)
+        if self.variants_file is not None:
+            require_new(self.variants_file)
+        prepare_summary(self.summary_file, folder)
+
+    def prepare_outputs(self, directory: Path | None, *, is_saved: bool) -> SavedRuns | None:
+        """Check every output, and return where the runs are saved. Raises LabError or OSError."""
+        first, *others = self.plans
+        seed, has_variants = self.seed_of(first), bool(others)
+        if directory is None:
+            self.require_files()  # first, because choosing the default folder creates it
+        if not is_saved:
+            return None
+        saved = SavedRuns.of(directory, first, seed, has_variants=has_variants, targets=self.backends, others=others)
+        if directory is not None:
+            self.require_files(directory, saved.patterns)
+        return saved
 
     def run(
         self,
@@ -69,12 +96,13 @@ class RunRequest:
         """Run each plan on each backend. `explain` is called with the result of a single run."""
         output = self._output(as_json=as_json, verbose=verbose, compares_variants=compares_variants)
         try:
-            if len(self.backends) > 1:
-                code, last_line = self._compare_backends(saved, output.results, as_json=as_json)
-            else:
-                code, last_line = self._run_variants(saved, output)
-                if explain is not None:
-                    explain(self.plans[0], output.results[0], saved)
+            with nullcontext() if saved is None else saved.undone_if_rejected():
+                if len(self.backends) > 1:
+                    code, last_line = self._compare_backends(saved, output.results, as_json=as_json)
+                else:
+                    code, last_line = self._run_variants(saved, output)
+                    if explain is not None:
+                        explain(self.plans[0], output.results[0], saved)
         finally:
             if saved is not None:
                 saved.finish()  # the finished variants get their report even if another is interrupted
@@ -217,7 +245,7 @@ class RunRequest:
             properties = admin_properties(self.command_config)
         replay = self.replay(backend, plan, seed)
         if plan.execution is not None and saved is not None:
-            logs = saved.place / "logs" / (safe_name(plan.variant) if plan.variant else "") / backend
+            logs = saved.place / log_folder(plan, backend)
             plan = replace(plan, execution=replace(plan.execution, directory=logs))
         where: dict[str, Any] = {
             "image": self.image,

@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
+import glob
 import time
-from collections.abc import Callable, Iterable, Mapping, Sequence
-from contextlib import suppress
-from itertools import count
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from itertools import count, product
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import typer
 
-from fencepost.lab.output_files import prepare_folder
+from fencepost.lab.errors import USAGE, LabError
+from fencepost.lab.output_files import backup, require_folder, safe_name
 
 if TYPE_CHECKING:
     from fencepost.analysis.report.html.page import Section
@@ -23,8 +25,10 @@ if TYPE_CHECKING:
 class SavedRuns:
     """Saves the runs of one command. A write error is only a warning unless the user chose the folder."""
 
-    def __init__(self, folder: RunFolder, *, is_requested: bool) -> None:
+    def __init__(self, folder: RunFolder, *, is_requested: bool, patterns: Sequence[str] = ()) -> None:
         self.place = folder.place
+        self.patterns = patterns
+        """The files that the command may write or delete, if the user chose the folder."""
         self._folder = folder
         self._is_explicit = is_requested
         self._is_broken = False
@@ -38,12 +42,13 @@ class SavedRuns:
         *,
         has_variants: bool,
         targets: Sequence[str] = ("sim",),
+        others: Sequence[Plan] = (),
     ) -> SavedRuns:
-        """Choose the folder for a command whose first plan is `plan`.
+        """Choose the folder for a command that runs `plan` and `others`.
 
         Raises LabError or OSError if an explicit `directory` cannot be used, so that the command fails before the run.
         """
-        from fencepost.scenario.run.output.run_folder import FINDINGS_FILE, REASSIGNMENT_FILE, RunFolder
+        from fencepost.scenario.run.output.run_folder import RunFolder
 
         folder = RunFolder(
             directory or default_folder(plan, str(seed)),
@@ -52,10 +57,29 @@ class SavedRuns:
             may_compress=directory is None,
             scenario=plan.scenario.name,
         )
-        if directory is not None:
-            findings = () if plan.scenario.imported is None else (FINDINGS_FILE, REASSIGNMENT_FILE)
-            prepare_folder(directory, [*folder.patterns([None, *plan.scenario.variants], targets), *findings])
-        return cls(folder, is_requested=directory is not None)
+        if directory is None:
+            return cls(folder, is_requested=False)
+        plans = [plan, *others]
+        patterns = [*folder.patterns(plans, targets), *_log_patterns(plans, targets)]
+        require_folder(directory, patterns)
+        return cls(folder, is_requested=True, patterns=patterns)
+
+    @contextmanager
+    def undone_if_rejected(self) -> Iterator[None]:
+        """Restore a folder that the user chose after a usage error that only a run finds, as in a later variant."""
+        from fencepost.scenario import ScenarioError
+
+        if not self._is_explicit:
+            yield
+            return
+        with backup(self.place, self.patterns) as restore:
+            try:
+                yield
+            except (LabError, ScenarioError) as error:
+                if isinstance(error, ScenarioError) or error.exit_code == USAGE:
+                    self._is_broken = True
+                    restore()
+                raise
 
     @property
     def newest(self) -> Path | None:
@@ -108,6 +132,20 @@ class SavedRuns:
                 raise
             self._is_broken = True
             warn_not_saved(error)
+
+
+def log_folder(plan: Plan, target: str) -> Path:
+    """Return the subfolder with the logs and recordings of a run's programs."""
+    return Path("logs", safe_name(plan.variant) if plan.variant else "", target)
+
+
+def _log_patterns(plans: Sequence[Plan], targets: Sequence[str]) -> Iterator[str]:
+    for plan, target in product(plans, targets):
+        if plan.programs:
+            from fencepost.service.running.programs import program_files
+
+            folder = glob.escape(log_folder(plan, target).as_posix())
+            yield from (f"{folder}/{pattern}" for pattern in program_files(plan.programs))
 
 
 def warn_not_saved(error: OSError) -> None:

@@ -26,7 +26,8 @@ from fencepost.cli.runs.progress_bar import clear_progress, draw_progress
 from fencepost.cli.runs.run_request import RunRequest
 from fencepost.cli.runs.saved_runs import default_folder, warn_not_saved
 from fencepost.cli.runs.screen import shown
-from fencepost.cli.summary_file import prepare_summary
+from fencepost.lab.errors import USAGE
+from fencepost.lab.output_files import require_folder
 from fencepost.scenario import Run, make_plan
 from fencepost.scenario.explore.pools import open_pool
 from fencepost.scenario.explore.process_pool import worker_count
@@ -61,12 +62,7 @@ class SweepRequest:
     def run(self) -> int:
         """Return the exit code. After Ctrl-C or an error, the finished runs are reported first."""
         sweep = self._plan()
-        if self.folder is not None:
-            from fencepost.scenario.sweep.page import prepare_folder
-
-            prepare_folder(self.folder)
-        if self.request.summary_file is not None:
-            prepare_summary(self.request.summary_file)
+        self._require_outputs()
         results = SweepResults(sweep, self.request.backends[0], self._replay)
         try:
             with ExitStack() as stack:
@@ -83,6 +79,15 @@ class SweepRequest:
 
             self.request.write_summary(summary_of_sweep(results, self._command(sweep), self._explain))
         return results.exit_code
+
+    def _require_outputs(self) -> None:
+        if self.folder is None:
+            self.request.require_files()
+            return
+        from fencepost.scenario.sweep.page import SWEEP_FILES
+
+        require_folder(self.folder, SWEEP_FILES)
+        self.request.require_files(self.folder, SWEEP_FILES)
 
     def _command(self, sweep: SweepPlan) -> str:
         words = ["--sweep"] if self.is_stated else []
@@ -142,10 +147,11 @@ class SweepRequest:
         if is_for_script:
             for remark in _remarks(results, results.table().others):
                 typer.echo(shown(remark), err=True)
+        is_rejected = all(run.error_code == USAGE for run in results.runs())
         try:
             self._print(results)
         finally:  # save the sweep even if the output pipe is closed
-            if self.is_saved:
+            if self.is_saved and not is_rejected:
                 self._save(results)
         is_incomplete = not results.is_complete or any(run.error_code for run in results.runs())
         if not is_for_script or is_incomplete:

@@ -21,7 +21,7 @@ from fencepost.scenario.explore.trial import Failure, Trial, try_document
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.language.programs.program import Execution
-from fencepost.scenario.run.output.topic_file_copies import with_copied_files
+from fencepost.scenario.run.output.topic_file_copies import copy_patterns, with_copied_files
 
 SHRINKING_TRIES_MAX = 300
 RUNS = Path("runs")
@@ -107,13 +107,21 @@ class Exploration:
             reductions=(only_checks(failure.checks), *REDUCTIONS),
             is_allowed=partial(keeps_guarantees, guarantees),
         )
-        path = free_path(RUNS / "found" / f"{small.document['name']}-{trial.seed}.yaml")
+        plan = make_plan(small.document)
+        path = free_path(
+            RUNS / "found" / f"{small.document['name']}-{trial.seed}.yaml",
+            lambda file: copy_patterns(plan, file.parent, _copies_folder(file)),
+        )
         again = try_document(small.document, trial.seed, shlex.join(["fencepost", "replay", str(path)]))
         shrinking = f"Shrunk in {small.tried} trials"
         shrinking += "." if small.is_minimal else ", which is the limit."
-        saved = with_copied_files(small.document, make_plan(small.document), path.parent, f"{path.stem}-files")
+        saved = with_copied_files(small.document, plan, path.parent, _copies_folder(path))
         write_own(path, found_text(saved, again, f"Found by: {self._replay_of(trial.seed)}\n{shrinking}"))
         return ShrunkFailure(path, len(small.document.get("steps", ())), shrinking)
+
+
+def _copies_folder(reproducer: Path) -> str:
+    return f"{reproducer.stem}-files"
 
 
 class ExploredSeeds:

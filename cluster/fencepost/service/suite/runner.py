@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import glob
 import math
 import time
 import traceback
@@ -12,8 +13,9 @@ from pathlib import Path
 from typing import Protocol
 
 from fencepost.lab.errors import LabError
-from fencepost.lab.output_files import prepare_folder, remove_own
+from fencepost.lab.output_files import remove_own
 from fencepost.runtime.worker import Worker
+from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.recording_file import recording_path
 from fencepost.service.result import Profile, ServiceResult, counted
@@ -47,11 +49,15 @@ def topics_without_output(service: ServiceUnderTest, profile: Profile) -> list[s
     return [topic for position, topic in enumerate(topics) if not any(yields[position :: len(topics)])]
 
 
-def prepare_directory(directory: Path, schedules: Sequence[FaultSchedule]) -> None:
-    """Create the directory of a test. Raises OSError, or LabError if a user's file is in the way."""
-    names = (AGAIN, CONTROL, *(schedule.name for schedule in schedules))
-    own = [PAGE, *schedule_folder(directory).patterns(), *program_files([SERVICE])]
-    prepare_folder(directory, [*REPORT_FILES, *(f"{name}/{pattern}" for name in names for pattern in own)])
+def suite_patterns(service: ServiceUnderTest, directory: Path, schedules: Sequence[FaultSchedule]) -> list[str]:
+    """Return the files that a test would replace or delete in its directory, for `require_folder`."""
+    plans = {schedule.name: make_plan(schedule.bind(service)) for schedule in schedules}
+    plans |= dict.fromkeys((AGAIN, CONTROL), plans[schedules[0].name])
+    patterns = list(REPORT_FILES)
+    for name, plan in plans.items():
+        own = [PAGE, *schedule_folder(directory / name).patterns([plan]), *program_files([SERVICE])]
+        patterns += [f"{glob.escape(name)}/{pattern}" for pattern in own]
+    return patterns
 
 
 class SuiteRunner:

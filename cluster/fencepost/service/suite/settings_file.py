@@ -10,7 +10,7 @@ from typing import Annotated, Any
 from pydantic import BeforeValidator, Field, StrictInt, TypeAdapter, ValidationError
 
 from fencepost.lab.errors import USAGE, LabError
-from fencepost.lab.output_files import create, write_named
+from fencepost.lab.output_files import create, require_folder_of, write_named
 from fencepost.lab.selectors import did_you_mean
 from fencepost.lab.strict_models import ConfigText
 from fencepost.lab.text_files import read_text
@@ -114,19 +114,31 @@ def create_settings(path: Path) -> None:
     create(path, "\n".join(lines))
 
 
+def require_room_for_contract(path: Path) -> None:
+    """Check before the test that `append_contract` will work. Raises LabError (usage)."""
+    require_folder_of(path)
+    if _with_settings(path, {"any-setting": 1}) is None:
+        remedy = "Write one setting per line, or omit --write-contract."
+        raise LabError(f"Lines cannot be added to {path}.", remedy, USAGE)
+
+
 def append_contract(path: Path, keys: Mapping[str, Any]) -> None:
     """Add settings to the end of a file, which may not exist yet. Raises LabError (usage) if that would break it."""
+    if (text := _with_settings(path, keys)) is None:
+        raise LabError(f"Lines cannot be added to {path}.", f"Add these settings yourself: {one_line(keys)}", USAGE)
+    write_named(path, text)
+
+
+def _with_settings(path: Path, keys: Mapping[str, Any]) -> str | None:
+    """Return a file's text with further settings at its end, or None if that would break it."""
     before = read_text(path) if path.exists() else ""
     stated = read_mapping(before, "") if path.exists() else {}
     added = [f"{one_line({name: value})}\n" for name, value in keys.items() if name not in stated]
     text = "".join([before.rstrip("\n") + "\n\n" if before.strip() else "", _PROPOSED, *added])
     try:
-        is_valid = read_mapping(text, "") == {**keys, **stated}
+        return text if read_mapping(text, "") == {**keys, **stated} else None
     except ScenarioError:
-        is_valid = False
-    if not is_valid:
-        raise LabError(f"Lines cannot be added to {path}.", f"Add these settings yourself: {one_line(keys)}", USAGE)
-    write_named(path, text)
+        return None
 
 
 def as_arguments(command: Any) -> Any:

@@ -22,7 +22,7 @@ from fencepost.course.lookup.index import build_index
 from fencepost.course.lookup.search import for_browser
 from fencepost.course.notes import RecordedLesson, teachers_notes
 from fencepost.lab.errors import USAGE, LabError
-from fencepost.lab.output_files import prepare_folder, safe_name, write_named, write_own
+from fencepost.lab.output_files import require_folder, safe_name, write_named, write_own
 from fencepost.lab.text_files import read_text
 from fencepost.scenario import Lesson, check_schema, read_document
 from fencepost.scenario.language.solutions import without_solution
@@ -77,21 +77,19 @@ def write_course(
             raise LabError(f"{shown(name)} cannot be the name of a file.", "Rename the lesson or its variant.", USAGE)
     tasks = [lesson for lesson, entry in entries.items() if lesson.is_own and entry["kind"] == "exercise"]
     names = ["index.html", *(f"runs/{name}.js" for name, _, _ in runs), *(task.path.name for task in tasks)]
-    prepare_folder(directory, [glob.escape(name) for name in names])
-    engine = _add_engine(directory, lessons) if playground else None  # first, because a download may fail
-    recordings = asyncio.run(_record(directory / "runs", runs, jobs, on_recorded))
+    require_folder(directory, [glob.escape(name) for name in names])
+    engine_content, engine = _engine(lessons) if playground else ({}, None)  # first, because a download may fail
+    require_folder(directory, [glob.escape(name) for name in engine_content])
+    recordings = asyncio.run(_record(runs, jobs, on_recorded))
 
     by_chapter: dict[str, list[CourseLesson]] = {}
     for lesson, entry in entries.items():
         by_chapter.setdefault(entry["chapter"], []).append(lesson)
-    for task in tasks:
-        write_own(directory / task.path.name, task_text(read_document(read_text(task.path))))
     texts = [
         _for_notes(lesson, entries[lesson], recordings[lesson.name], solutions=solutions)
         for members in by_chapter.values()
         for lesson in members
     ]
-    write_named(notes, teachers_notes(texts))
     questions = {chapter.title: chapter.question for chapter in chapters()}
     contents = [
         {"title": title or "More", "question": questions.get(title, ""), "lessons": [member.name for member in members]}
@@ -112,21 +110,29 @@ def write_course(
         library["assignments"] = assignment_entries()
         library["missions"] = mission_names()
     page = standalone_page({"library": library, "engine": engine})
+
+    # Nothing is written before this point, because any lesson may be rejected.
+    if playground:
+        write_engine(directory, engine_content)
+    for name, recording in recordings.items():
+        write_own(directory / "runs" / f"{name}.js", f'document.currentScript.dataset.packed = "{recording.packed}";\n')
+    for task in tasks:
+        write_own(directory / task.path.name, task_text(read_document(read_text(task.path))))
+    notes.parent.mkdir(parents=True, exist_ok=True)
+    write_named(notes, teachers_notes(texts))
     write_own(directory / "index.html", page)
     return sum(path.stat().st_size for path in directory.rglob("*") if path.is_file())
 
 
-def _add_engine(directory: Path, lessons: Sequence[CourseLesson]) -> dict[str, Any]:
+def _engine(lessons: Sequence[CourseLesson]) -> tuple[dict[str, bytes], dict[str, Any]]:
     chosen = {lesson.path for lesson in lessons}
     course = [scenario.path for scenario in known_scenarios() if scenario.is_lesson or scenario.is_exercise]
     own = {lesson.name: lesson.path for lesson in lessons if lesson.is_own}
-    files, manifest = engine_files(own, [path for path in course if path not in chosen])
-    write_engine(directory, files)
-    return manifest
+    return engine_files(own, [path for path in course if path not in chosen])
 
 
 async def _record(
-    folder: Path, runs: Sequence[tuple[str, Path, str]], jobs: int, on_recorded: Callable[[str], None]
+    runs: Sequence[tuple[str, Path, str]], jobs: int, on_recorded: Callable[[str], None]
 ) -> dict[str, _Recording]:
     recordings = {}
     slots, workers = asyncio.Semaphore(jobs), Workers(jobs)
@@ -136,7 +142,6 @@ async def _record(
             messages: list[str] = []
             await workers.run_job("run", {"query": Source(scenario=str(path), variant=variant).query}, messages.append)
             packed = await asyncio.to_thread(pack, messages, 9)
-        write_own(folder / f"{name}.js", f'document.currentScript.dataset.packed = "{packed}";\n')
         recordings[name] = _Recording(packed, _moments(messages))
         on_recorded(name)
 

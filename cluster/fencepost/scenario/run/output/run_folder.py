@@ -19,7 +19,7 @@ import base64
 import copy
 import glob
 import json
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from itertools import chain, product
 from pathlib import Path
 
@@ -38,7 +38,7 @@ from fencepost.analysis.report.summary.of_run import run_summary
 from fencepost.base.release import __version__
 from fencepost.base.trace.events import Traced
 from fencepost.base.trace.programs import BatchReceived
-from fencepost.lab.output_files import remove_own, safe_name, write_own, writing
+from fencepost.lab.output_files import remove_own, require_own, safe_name, write_own, writing
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.resolved import resolved_document
@@ -46,7 +46,7 @@ from fencepost.scenario.language.programs.secret_list import secrets_of
 from fencepost.scenario.run.checks.guarantees import setting_of
 from fencepost.scenario.run.output.message_log import MessageLog
 from fencepost.scenario.run.output.run_files import in_batches, write_chunks, write_events
-from fencepost.scenario.run.output.topic_file_copies import FOLDER, with_copied_files
+from fencepost.scenario.run.output.topic_file_copies import FOLDER, copy_patterns, with_copied_files
 from fencepost.scenario.run.phases.runner import Run
 
 REPORT = "report.html"
@@ -121,16 +121,22 @@ class RunFolder:
         self.newest: Path | None = None
         """The folder of the run that was added last."""
 
-    def patterns(self, variants: Iterable[str | None] = (None,), targets: Iterable[str] = ("",)) -> list[str]:
-        """Return the files that saving these runs would replace, for `require_own`."""
-        subfolders = [self._subfolder(*run) for run in product(variants, targets)]
-        paths = [subfolder / name for subfolder in subfolders for name in _RUN_FILES]
-        return [self.report.name, _JUNIT_FILE, *SUMMARY_FILES, *(glob.escape(str(path)) for path in paths)]
+    def patterns(self, plans: Sequence[Plan], targets: Iterable[str] = ("",)) -> list[str]:
+        """Return the files that saving these runs would replace or delete, for `require_folder`."""
+        patterns = [self.report.name, _JUNIT_FILE, *SUMMARY_FILES]
+        if plans[0].scenario.imported is not None:
+            patterns += [FINDINGS_FILE, REASSIGNMENT_FILE]
+        for plan, target in product(plans, targets):
+            subfolder = self._subfolder(plan.variant, target)
+            prefix = Path(glob.escape(str(subfolder)))
+            patterns += [str(prefix / name) for name in (*_RUN_FILES, *copy_patterns(plan, self.place / subfolder))]
+        return patterns
 
     def add(self, plan: Plan, done: Run, messages: Iterable[Traced] = (), replay: Replay | None = None) -> None:
         """Save one run and its network messages. `replay` is from a `ReportRecorder`."""
         self._scenario = self._scenario or done.result.scenario
         place = self.place / self._subfolder(done.result.variant, done.result.target)
+        require_own(place, copy_patterns(plan, place))
         with writing(place, _RUN_FILES):
             remove_own(place, _RUN_FILES)  # an earlier run may have had more files
             self.newest = place

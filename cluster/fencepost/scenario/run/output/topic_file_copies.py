@@ -9,10 +9,9 @@ from __future__ import annotations
 
 import glob
 import shutil
-from collections.abc import Mapping
 from pathlib import Path
 
-from fencepost.lab.output_files import remove_own, safe_name, writing
+from fencepost.lab.output_files import own_files, remove_own, require_own, safe_name, writing
 from fencepost.scenario.language.document import Document, patched
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.workloads.topic_files import read_topic_schema
@@ -20,8 +19,35 @@ from fencepost.scenario.workloads.topic_files import read_topic_schema
 FOLDER = "topic-files"
 
 
+def copy_patterns(plan: Plan, place: Path, subfolder: str = FOLDER) -> list[str]:
+    """Return the files below `place` that `with_copied_files` would write or delete. Raises LabError."""
+    sources, _ = _copies(plan, place, subfolder)
+    if not sources:
+        return []
+    in_use = {source.resolve() for source in sources.values()}  # a scenario may name an earlier copy
+    earlier = [path for path in own_files(place / subfolder) if path.resolve() not in in_use]
+    new = [copy for copy, source in sources.items() if copy.resolve() != source.resolve()]
+    return [glob.escape(path.relative_to(place).as_posix()) for path in dict.fromkeys((*earlier, *new))]
+
+
 def with_copied_files(document: Document, plan: Plan, place: Path, subfolder: str = FOLDER) -> Document:
     """Copy the files, and return the document with their paths from `place`. Raises OSError and LabError."""
+    sources, topics = _copies(plan, place, subfolder)
+    if not topics:
+        return document
+    patterns = copy_patterns(plan, place, subfolder)
+    require_own(place, patterns)
+    remove_own(place, patterns)  # a schema could find an outdated type in the copies of an earlier run
+    for copy, source in sources.items():
+        if copy.resolve() != source.resolve():
+            with writing(copy.parent, [glob.escape(copy.name)]):
+                shutil.copyfile(source, copy)
+    saved: Document = patched(document, {"cluster": {"topics": topics}})
+    return saved
+
+
+def _copies(plan: Plan, place: Path, subfolder: str) -> tuple[dict[Path, Path], dict[str, dict[str, str]]]:
+    """Return the source of each copy, and the topics' keys that name the copies."""
     sources: dict[Path, Path] = {}
     saved_paths: dict[str, str] = {}  # topics may share a file
     topics: dict[str, dict[str, str]] = {}
@@ -33,20 +59,4 @@ def with_copied_files(document: Document, plan: Plan, place: Path, subfolder: st
                 sources |= {place / folder / relative: source for relative, source in files.items()}
                 saved_paths[file] = (folder / next(iter(files))).as_posix()
             topics.setdefault(name, {})[key] = saved_paths[file]
-    if not topics:
-        return document
-    _replace_copies(place / subfolder, sources)
-    saved: Document = patched(document, {"cluster": {"topics": topics}})
-    return saved
-
-
-def _replace_copies(folder: Path, sources: Mapping[Path, Path]) -> None:
-    """Remove the copies of an earlier run, in which a schema could find an outdated type, and make the new ones."""
-    in_use = {source.resolve() for source in sources.values()}  # a scenario may name an earlier copy
-    for earlier in list(folder.rglob("*")):
-        if earlier.resolve() not in in_use:
-            remove_own(earlier.parent, [glob.escape(earlier.name)])
-    for copy, source in sources.items():
-        if copy.resolve() != source.resolve():
-            with writing(copy.parent, [glob.escape(copy.name)]):
-                shutil.copyfile(source, copy)
+    return sources, topics
