@@ -3,6 +3,7 @@
 import pytest
 from tests.scenario.run.test_instances import SHOP, run_of
 
+from fencepost.analysis.report.variants import brief_table
 from fencepost.base.trace.clients import RecordsFetched
 from fencepost.base.trace.events import ConsumerPlaced, PhaseBegan, RecordConsumed
 from fencepost.base.trace.groups import OffsetCommitted
@@ -63,8 +64,12 @@ def test_copiers_join_during_set_up_and_copy_from_their_offsets(committed, store
     assert sum(copy.value.startswith("prefill") for copy in copies) == stored
 
 
-def test_new_group_waits_for_its_first_join():
-    run = run_with("w: {consume: orders, group: g, config: {auto.offset.reset: earliest}}", overrides=["duration=6s"])
+@pytest.mark.parametrize("subject", ["group:g", "w"])
+def test_new_group_waits_for_its_first_join_which_a_table_shows_once(subject):
+    member = "w: {consume: orders, group: g, instances: 1, config: {auto.offset.reset: earliest}}"
+    run = run_with(member, expect=f'{{finally: "delay({subject}) < 1s"}}', overrides=["duration=6s"])
+    times = [figure.title for figure in brief_table([run.result]).columns if figure.is_time]
+    assert times == ["longest write wait", f"delay({subject})"]
     assert run.result.checks[0].outcome == "violated"
     assert "only during start-up" in run.result.checks[0].detail
 

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 from tests.scenario.sweep.test_sweeps import OF_P1, WAIT, measured, planned, results_with
 
-from fencepost.analysis.report.figures.definitions import LOST, WRITE_WAIT, Figure
+from fencepost.analysis.report.figures.definitions import LOST, READ_WAIT, WRITE_WAIT, Figure
 from fencepost.analysis.report.figures.measurement import Figures
 from fencepost.analysis.report.figures.one_table import brief
 from fencepost.analysis.report.figures.table import Row, Table
@@ -75,6 +75,20 @@ def test_time_of_a_check_has_a_column_only_if_it_adds_to_the_wait(term_ms, reaso
         Row(["b"], [Figures({WRITE_WAIT: 2, term: term_ms})], reason=reason),
     ]
     assert (term in brief(Table(["variant"], rows, [WRITE_WAIT, term]), [term]).columns) == is_shown
+
+
+@pytest.mark.parametrize(
+    ("term_ms", "is_harmful", "other_reader", "has_wait"),
+    [(6000, False, False, False), (500, False, False, False), (500, True, False, True), (6000, False, True, True)],
+    ids=["start-up", "usual wait outside the window", "harm outside the window", "reader without a check"],
+)
+def test_wait_that_differs_from_its_check_has_only_the_column_of_the_check(term_ms, is_harmful, other_reader, has_wait):
+    term, own = Figure("checked_time", "delay(group:g)"), Figure("wait", "g", "group")
+    values = {READ_WAIT: 2, own: 2, term: term_ms} | ({Figure("wait", "h", "group"): 1} if other_reader else {})
+    run = Figures(values, frozenset([own] if is_harmful else []), limited_waits=((term, own),))
+    table = Table(["variant"], [Row(["a"], [run], reason="fresh")], [READ_WAIT, term])
+    assert brief(table, [term]).columns == ([READ_WAIT, term] if has_wait else [term])
+    assert brief(table, [term], [READ_WAIT]).columns == [READ_WAIT, term]
 
 
 def test_rebalances_have_a_column_only_if_they_are_checked_or_chosen():

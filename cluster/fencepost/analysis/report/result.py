@@ -111,6 +111,8 @@ class CheckResult:
     """The values that violated a condition over time, such as `lag(r1) was 71`."""
     term_values: tuple[tuple[Figure, float], ...] = ()
     """The value of each term that no figure of the run measures, such as `highest lag(r1)`."""
+    limited_waits: tuple[tuple[Figure, Figure], ...] = ()
+    """Each `delay` among those terms, with each figure that may have the same client's longest wait."""
     margin: Margin | None = None
     """None unless it limits one number."""
     wait: CheckedWait | None = None

@@ -40,6 +40,8 @@ class Figures:
     """The figures that depend on a wait that was not over when the run ended."""
     applications: Mapping[str, str] = field(default_factory=dict)
     """The application of each client that is an instance."""
+    limited_waits: tuple[tuple[Figure, Figure], ...] = ()
+    """See `CheckResult.limited_waits`."""
 
     @property
     def is_cut_short(self) -> bool:
@@ -164,12 +166,14 @@ def with_checked_terms(figures: Figures, checks: Iterable[CheckResult]) -> Figur
     """Add the values of the checks' terms. A time is a lower bound if it may include a wait that had not ended."""
     values, lower_bounds = dict(figures.values), set(figures.lower_bounds)
     unfinished = {figure._replace(role="") for figure in figures.lower_bounds}
+    limited_waits: list[tuple[Figure, Figure]] = []
     for check in checks:
         values.update(check.term_values)
+        limited_waits += check.limited_waits
         is_final = check.window_s is not None and check.outcome == "holds"
         if not is_final and unfinished.intersection(check.figures):
             lower_bounds.update(figure for figure, _ in check.term_values if figure.is_time)
-    return replace(figures, values=values, lower_bounds=frozenset(lower_bounds))
+    return replace(figures, values=values, lower_bounds=frozenset(lower_bounds), limited_waits=tuple(limited_waits))
 
 
 def waits_by_role(figures: Iterable[Figure]) -> dict[Figure, list[Figure]]:

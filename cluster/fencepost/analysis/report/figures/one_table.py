@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.report.figures.definitions import LOST, Figure
-from fencepost.analysis.report.figures.measurement import in_order
+from fencepost.analysis.report.figures.measurement import Figures, in_order, waits_by_role
 from fencepost.analysis.report.figures.table import Table
 from fencepost.analysis.report.figures.text import single_block_lines
 from fencepost.analysis.report.layout import WIDTH, shortened, wrapped
@@ -43,6 +43,7 @@ def brief(table: Table, checked: Collection[Figure], chosen: Collection[Figure] 
     measured = [figure for figure in columns if figure.is_time and figure.kind != "checked_time"]
     terms = [figure for figure in columns if figure.kind == "checked_time"]
     columns -= {term for term in terms if any(_repeats(table, term, figure) for figure in measured)}
+    columns -= {wait for wait in measured if wait not in chosen and _is_shown_by_checks(table, wait, columns)}
     waits_first = sorted(in_order(columns), key=lambda figure: figure.kind != "wait")
     return replace(table, columns=waits_first, others=in_order({*table.columns, *table.others} - columns))
 
@@ -60,6 +61,21 @@ def _repeats(table: Table, term: Figure, figure: Figure) -> bool:
                 return False
             is_ever_equal |= is_equal
     return is_ever_equal
+
+
+def _is_shown_by_checks(table: Table, wait: Figure, columns: Collection[Figure]) -> bool:
+    """Whether the columns of checks stand for a wait. If the two differ, the check's value explains the verdict."""
+    runs = [run for run in table.runs if run.values.get(wait) is not None]
+    limits = {(term, own) for run in table.runs for term, own in run.limited_waits if term in columns}
+
+    def is_shown(run: Figures, own: Figure) -> bool:
+        checked_ms = [run.amount(term) for term, limited in limits if limited == own]
+        is_outside_window = 1000 * run.amount(own) > max(checked_ms, default=0) + _SAME_TIME_MS
+        return bool(checked_ms) and not (is_outside_window and own in run.harmful)
+
+    return bool(runs) and all(
+        is_shown(run, own) for run in runs for own in waits_by_role(run.values).get(wait) or [wait]
+    )
 
 
 def reason_text(names: Iterable[str]) -> str:

@@ -137,6 +137,20 @@ def checked_values(
             yield _term_figure(check, term, title), value
 
 
+def limited_waits(check: PlannedCheck, scope: Scope) -> Iterator[tuple[Figure, Figure]]:
+    """Yield the figure of each `delay` term with the waits that it measures. A member stands for its group."""
+    terms = check.expression.terms if check.expression else ()
+    for term in (term for term in terms if term.function == "delay"):
+        figure, name = _term_figure(check, term, term.text), term.subject
+        if term.subject_kind == "group":
+            yield figure, Figure("wait", name, "group")
+        elif term.subject_kind == "client":
+            yield from ((figure, Figure("wait", name, role)) for role in ("producer", "consumer"))
+            instance, *_ = check.instances.get(name) or [name]
+            if group := scope.view.setting.client(instance).group:
+                yield figure, Figure("wait", group, "group")
+
+
 def worst_values(check: PlannedCheck, firings: Sequence[CheckResult]) -> tuple[tuple[Figure, float], ...]:
     """Return the extreme of each measured term among a check's results for the firings of its step."""
     terms = () if check.expression is None else check.expression.terms

@@ -52,7 +52,7 @@ from fencepost.scenario.language.conditions.comparisons import Value
 from fencepost.scenario.language.conditions.expressions import Expression, Scope
 from fencepost.scenario.language.planning.plan import PlannedCheck, PlannedStep
 from fencepost.scenario.run.checks.built_in_checks import anomalies_of, check_contract, check_invariants, story_of
-from fencepost.scenario.run.checks.checked_figures import checked_values, with_subjects, with_wait
+from fencepost.scenario.run.checks.checked_figures import checked_values, limited_waits, with_subjects, with_wait
 from fencepost.scenario.run.checks.doubts import CAPACITY_LIFTED, CLIENTS_RECOVER, Found, Limits, RunFacts, settle
 from fencepost.scenario.run.checks.firings import for_firing, settle_firings
 from fencepost.scenario.run.checks.guarantees import cluster_setting
@@ -468,7 +468,7 @@ class Evaluation:
             if result.outcome != "violated" and is_throughout and condition.counts_losses:
                 result = evaluator.at_end(check, scope, totals)  # a loss may show only after the next election
         values = tuple(checked_values(check, watch, self.observer.moments, scope, compared_counts))
-        result = replace(result, term_values=values)
+        result = replace(result, term_values=values, limited_waits=tuple(limited_waits(check, scope)))
         result = replace(result, margin=margin_of_condition(result, check, watch, scope, evaluator))
         return with_wait(result, condition, scope, evaluator.start_us)
 
