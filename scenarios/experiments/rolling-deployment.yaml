@@ -2,7 +2,7 @@
 lab: v2
 name: rolling-deployment
 description: "Experiment: what a rolling restart of six consumers costs with each way to assign partitions."
-duration: 100s
+duration: 90s
 cluster:
   controllers: 1
   topics: {orders: {partitions: 12, replication-factor: 3}}
@@ -18,7 +18,7 @@ clients:
       auto.offset.reset: earliest
       partition.assignment.strategy: org.apache.kafka.clients.consumer.RangeAssignor
 steps:
-  - {id: deploy, at: 15s, rolling-restart: worker, down: 5s, up: 8s}
+  - {id: deploy, at: 5s, rolling-restart: worker, down: 5s, up: 8s}
 expect:
   - {id: complete, finally: worked-at-least-once}
 variants:

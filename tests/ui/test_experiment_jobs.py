@@ -176,23 +176,20 @@ def test_mistake_in_a_check_is_found_before_the_run(condition: str, problem: str
 
 
 @pytest.mark.extended
-def test_offered_checks_omit_the_startup_and_new_faults_follow_it() -> None:
-    form = form_after("scenario=starter&set=duration=12s&set=rate=5/s&set=billing/instances=3")
+@pytest.mark.parametrize(("committed", "limit", "fault_at"), [("end", "5s", "3s"), ("null", "8s", "8s")])
+def test_offered_checks_and_new_faults_allow_for_the_first_join_of_only_a_new_group(committed, limit, fault_at) -> None:
+    settings_query = f"set=duration=12s&set=rate=5/s&set=billing/instances=3&set=billing/committed={committed}"
+    form = form_after(f"scenario=starter&{settings_query}")
     form = form_after(form["query"], *({"check": offer["check"]} for offer in form["checks"]))
-    assert not form["checks"] and len(open_draft(parse_source(form["query"])).plan.checks) == 5
-    assert unexpected(form_after(form["query"], typed("expect/read-wait/always", "1s"))["query"]) == []
-    assert unexpected(form_after(form["query"], typed("expect/read-wait/between", "0s"))["query"]) == ["read-wait"]
+    checks = open_draft(parse_source(form["query"])).plan.checks
+    assert not form["checks"] and len(checks) == 5 and not any(check.between for check in checks)
+    assert settings(form)["expect/read-wait/always"]["values"] == [limit]
+    assert unexpected(form["query"]) == []
+    strict = form_after(form["query"], typed("expect/read-wait/always", "1s"))
+    assert unexpected(strict["query"]) == ([] if committed == "end" else ["read-wait"])
 
     form = form_after(form["query"], {"verb": "kill", "target": "b1"})
-    assert (settings(form)["steps/kill/at"]["values"], form["warnings"]) == (["8s"], [])
-    (warning,) = form_after(form["query"], typed("steps/kill/at", "3s"))["warnings"]
-    assert "read-wait begins after step kill" in warning
-
-
-def test_offered_check_covers_an_early_fault_of_any_variant() -> None:
-    text = known_scenario("starter").path.read_text() + "variants: {early: {patch: {steps: [{at: 1s, kill: b1}]}}}"
-    windows = [offer["check"].get("between") for offer in form_after(Source(text=text).query)["checks"]]
-    assert list(filter(None, windows)) == [["1s", "end"]] * 2
+    assert settings(form)["steps/kill/at"]["values"] == [fault_at]
 
 
 TWO_FAULTS = """lab: v2

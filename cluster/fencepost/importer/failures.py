@@ -5,10 +5,8 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from math import ceil
 from typing import Any
 
-from fencepost.base.config.configs import Configs
 from fencepost.base.log_dirs import LogDirs
 from fencepost.importer.inventory import ImportedNode, Inventory, broker_names
 from fencepost.scenario.language.keys.imported import FailureKind
@@ -16,7 +14,7 @@ from fencepost.scenario.run.survival.classes import Hits
 
 SETTLE_S = 6
 
-_FAULT_AT_S = 3
+FAULT_AT_S = 3
 _RESTART_S = 5
 _LAG_S = 2
 _LAG = {"id": "lag", "hold": "brokers -> brokers", "for": "2100ms", "optional": True}
@@ -36,14 +34,6 @@ class FailureSteps:
         """Return the variant, with other changes to the scenario."""
         patch = {"duration": f"{self.end_s + SETTLE_S}s", "steps": self.steps, **(changes or {})}
         return {"patch": patch} | ({"verdicts": {"durable": "any"}} if self.kind == "power" else {})
-
-
-def fault_time_s(config: Configs, *, has_groups: bool) -> int:
-    """Return when the failures begin, which is after the groups have formed.
-
-    A member whose coordinator loses power during JoinGroup waits for `max.poll.interval.ms`, as Java's consumer does.
-    """
-    return _FAULT_AT_S + (ceil(config.integer("group.initial.rebalance.delay.ms") / 1000) if has_groups else 0)
 
 
 def named_nodes(inventory: Inventory) -> dict[str, ImportedNode]:

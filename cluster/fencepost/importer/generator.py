@@ -16,7 +16,7 @@ from fencepost.base.log_dirs import LogDirs
 from fencepost.client.producer.partitioner import key_hash
 from fencepost.importer import completion
 from fencepost.importer.configs import client_settings, server_configs
-from fencepost.importer.failures import SETTLE_S, FailureSteps, disk_failure, fault_time_s, node_failures
+from fencepost.importer.failures import FAULT_AT_S, SETTLE_S, FailureSteps, disk_failure, node_failures
 from fencepost.importer.fixes import fix_variants
 from fencepost.importer.grace_periods import cluster_grace
 from fencepost.importer.inventory import ImportedTopic, Inventory, broker_names, release_in
@@ -64,11 +64,10 @@ def generate_scenario(
     grace, real_size = cluster_grace(inventory), size_of(inventory)
     producers, consumers = _client_settings(inventory)
     lags = len(inventory.brokers) > 1 and any(producer["acks"] in (0, 1) for producer in producers)
-    at_s = fault_time_s(Configs(config), has_groups=any("group" in consumer for consumer in consumers))
     outage_s = 2 * Configs(config).integer("broker.session.timeout.ms") // 1000 + 2
 
     stand_ins = {} if full else reduce_brokers(inventory, max(3, completion.brokers_needed(inventory, config)))
-    failures = node_failures(inventory, at_s, outage_s, lags=lags)
+    failures = node_failures(inventory, FAULT_AT_S, outage_s, lags=lags)
     real = {} if full else reduce_topics(inventory, [failure.hits for failure in failures.values()], stand_ins)
     if real:
         inventory.notes.remark(f"Reduced {real_size} to a representative {size_of(inventory)}; --full keeps everything")
@@ -80,7 +79,7 @@ def generate_scenario(
             config[f"{prefix}.num.partitions"] = str(len(inventory.topics[internal].replicas))
     if (directories := LogDirs.of(config)).has_several:
         lag_ms = Configs(config).integer("replica.lag.time.max.ms")
-        failures["lose-disk"] = disk_failure(inventory, directories, at_s, outage_s, lag_ms)
+        failures["lose-disk"] = disk_failure(inventory, directories, FAULT_AT_S, outage_s, lag_ms)
 
     clients = _clients(inventory, Configs(config), producers, consumers)
     fixes = fix_variants(inventory, Configs(config), clients, failures)

@@ -22,7 +22,7 @@ _STARTER = """\
 # Available faults: fencepost faults --catalogue
 lab: v2
 name: {name}
-duration: 80s                       # afterwards, all faults are healed and all records are read back
+duration: 75s                       # afterwards, all faults are healed and all records are read back
 step-jitter: 500ms                  # each seed delays each step with `at` by up to this much
 
 cluster:
@@ -37,7 +37,7 @@ clients:                            # every record is unique, so losses and dupl
   r1: {{consume: orders, group: billing, committed: end}}         # a group that has been running, and has offsets
 
 steps:                              # each: a trigger (at, after, every, when), one action, optionally for: and as:
-  - {{id: crash, at: 10s, kill: leader(orders-0), as: victim}}
+  - {{id: crash, at: 5s, kill: leader(orders-0), as: victim}}
   - {{id: elected, after: crash, when: leader(orders-0) != $victim, timeout: 15s, note: A new leader is elected}}
   - {{id: back, after: elected + 5s, start: $victim}}
 

@@ -1,18 +1,18 @@
-"""The checks that the column offers, their names in words, and the parts of a check that have a field."""
+"""The checks that the column offers, their names in words, and the limit that the user edits."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
 from typing import Any
 
+from fencepost.base.units import to_seconds
 from fencepost.lab.selectors import did_you_mean
 from fencepost.scenario import Document, Plan
 from fencepost.scenario.language.keys.scenario import CHECK_KINDS
-from fencepost.scenario.language.planning.startup import delay_check
+from fencepost.scenario.language.planning.startup import startup_end_us
 
-_FIRST_LIMIT = "5s"
+_FIRST_LIMIT_S = 5
 _LIMITED = re.compile(r"(?P<term>[a-z][\w-]*(?:\(.*\))?\s*[<>]=?)\s*(?P<limit>.*)")
 _GROUP = re.compile(r"(?:\(\s*group:|\brebalances\((?:group:)?)\s*([^(),\s]+)")
 _TITLES = {
@@ -24,23 +24,13 @@ _TITLES = {
 }
 
 
-@dataclass(frozen=True, slots=True)
-class CheckField:
-    """The part of a check's `key` that the user edits."""
-
-    key: str
-    label: str
-    text: str
-    help: str
-
-
 def offered_checks(plans: Sequence[Plan]) -> list[dict[str, Any]]:
     """Return the common checks that the first plan lacks, each with its words for the menu."""
     plan, offers = plans[0], []
     for hint, check in _common_checks(plans):
         title = check_title(check, plan.document)
         if title not in {check_title(own, plan.document) for own in plan.document.get("expect", ())}:
-            limits = [field.text for field in check_fields(check) if field.label == "limit"]
+            limits = check_limits(check).values()
             offers.append({"text": " ".join([title, *limits]), "hint": hint, "check": check})
     return offers
 
@@ -52,13 +42,19 @@ def _common_checks(plans: Sequence[Plan]) -> Iterator[tuple[str, Document]]:
     yield "the log has no record twice", {"id": "no-duplicates", "finally": "no-duplicates"}
     for name, client in clients.items():
         if client.produce:
-            yield "from send to acknowledgement", {"id": "write-wait", **delay_check(plans, name, _FIRST_LIMIT)}
+            yield "from send to acknowledgement", _wait_check("write-wait", name)
         elif client.consume and not (client.group or client.share_group):
-            yield "from send to processing", {"id": "read-wait", **delay_check(plans, name, _FIRST_LIMIT)}
+            yield "from send to processing", _wait_check("read-wait", name)
     for group in groups:
-        yield "from send to processing", {"id": "read-wait", **delay_check(plans, f"group:{group}", _FIRST_LIMIT)}
+        startup_s = to_seconds(max(startup_end_us(plan, group) for plan in plans))
+        hint = "from send to processing" + (", including the new group's first join" if startup_s else "")
+        yield hint, _wait_check("read-wait", f"group:{group}", max(_FIRST_LIMIT_S, startup_s))
     for group in groups:
         yield "after the group has formed", {"id": "no-rebalance", "finally": f"rebalances({group}) == 0"}
+
+
+def _wait_check(check_id: str, subject: str, limit_s: float = _FIRST_LIMIT_S) -> Document:
+    return {"id": check_id, "always": f"delay({subject}) < {limit_s:g}s"}
 
 
 def check_title(check: Document, document: Document) -> str:
@@ -66,7 +62,7 @@ def check_title(check: Document, document: Document) -> str:
     kind, statement = _statement(check)
     if limited := _LIMITED.fullmatch(statement):
         statement = limited["term"]
-    is_plain = kind in ("always", "finally") and check.keys() <= {"id", kind, "between"}
+    is_plain = kind in ("always", "finally") and check.keys() <= {"id", kind}
     for pattern, words in _TITLES.items():
         if is_plain and (match := re.fullmatch(pattern, statement)):
             return match.expand(words)
@@ -77,22 +73,15 @@ def check_title(check: Document, document: Document) -> str:
     return f"{check['id']}: {kind} {statement}"
 
 
-def check_fields(check: Document) -> Iterator[CheckField]:
-    """Yield the limit of a comparison, and the start of a window."""
+def check_limits(check: Document) -> dict[str, str]:
+    """Return the limit of a comparison, by the check's key. Any other check has none."""
     kind, statement = _statement(check)
-    if limited := _LIMITED.fullmatch(statement):
-        yield CheckField(kind, "limit", limited["limit"], "The check's limit. A time needs a unit, as in 5s or 200ms.")
-    match check.get("between"):
-        case [since, until]:
-            label = "from" if until == "end" else f"until {until}, from"
-            meaning = "The check ignores what ended before this time, such as the clients' start-up."
-            yield CheckField("between", label, str(since), meaning)
+    limited = _LIMITED.fullmatch(statement)
+    return {kind: limited["limit"]} if limited else {}
 
 
-def with_field(check: Document, key: str, text: str) -> Any:
-    """Return the value of a check's key, with other text in its field."""
-    if key == "between":
-        return [text, check[key][1]]
+def with_limit(check: Document, key: str, text: str) -> str:
+    """Return the value of a check's key, with another limit."""
     limited = _LIMITED.fullmatch(check[key])
     assert limited is not None, "only a comparison has a field"
     return f"{limited['term']} {text}".strip()
@@ -105,17 +94,6 @@ def unknown_groups(plan: Plan) -> Iterator[str]:
         for name in _GROUP.findall(check.statement):
             if name not in groups and check.expected == "holds" and not check.is_optional:
                 yield f"expect/{check.id}: unknown group {name!r}{did_you_mean(name, groups)}"
-
-
-def missed_steps(plan: Plan) -> Iterator[str]:
-    """Yield a warning for each offered limit on waits that ignores a step, which the user has since moved or added."""
-    for check in plan.checks:
-        if check.between is None or not check.id.startswith(("read-wait", "write-wait")):
-            continue
-        since, _ = check.between
-        earlier = [step.id for step in plan.steps if step.at_us is not None and step.at_us < since.plus_us]
-        if earlier and not since.step:
-            yield f'Check {check.id} begins after step {earlier[0]}, and may miss its effect. Lower its "from".'
 
 
 def _statement(check: Document) -> tuple[str, str]:

@@ -12,7 +12,7 @@ from fencepost.scenario.language.document import patched, read_value
 from fencepost.scenario.language.planning.what_if import WHAT_IF
 from fencepost.scenario.sweep.ranges import is_range
 from fencepost.scenario.sweep.variations import Variation
-from fencepost.ui.experiment.checks import check_fields, with_field
+from fencepost.ui.experiment.checks import check_limits, with_limit
 from fencepost.ui.experiment.draft import ExperimentDraft, open_draft
 from fencepost.ui.experiment.faults import free_id, new_step
 from fencepost.ui.experiment.form import items_of, setting_groups, valid_plan, written_values
@@ -144,11 +144,11 @@ def _with_check_field(draft: ExperimentDraft, path: str, typed: str) -> Experime
     owner, _, key = path.rpartition("/")
     draft = draft.changed(changes=tuple(change for change in _whole_changes(draft) if _path(change) != path))
     check = items_of(draft.document, "expect").get(owner, {})
-    if key not in (field.key for field in check_fields(check)):
+    if key not in check_limits(check):
         raise LabError("The check has changed.", "Press Escape, and edit it again.", USAGE)
     if "," in typed or is_range(typed):
         raise LabError("A check has one limit.", "Write one value, such as 5s or 1000.", USAGE)
-    value = with_field(check, key, typed)
+    value = with_limit(check, key, typed)
     if value == check[key] and not draft.source.variants:
         return draft
     return draft.changed(changes=(*draft.source.changes, f"{path}={one_value(value)}"))

@@ -66,9 +66,7 @@ def new_step(plan: Plan, verb: str, target: str, taken: set[str]) -> Document:
         raise ScenarioError([f"unknown fault {verb!r}"])
     duration_us = plan.scenario.duration
     later_us = [step.at + 2 * US_PER_SECOND for step in plan.scenario.steps if step.at is not None]
-    first_us = min(duration_us // 4, _FIRST_FAULT_US)
-    if any(client.group for client in plan.clients.values()):
-        first_us = max(first_us, startup_end_us(plan))
+    first_us = max(min(duration_us // 4, _FIRST_FAULT_US), startup_end_us(plan))
     at_us = min(max(later_us, default=first_us), duration_us * 3 // 4)
     argument = {"link": f"{target} -> rest", "sides": [target, "rest"]}.get(kind.takes, target)
     options = {name: value for name, value in example_options(kind).items() if name != "files"}

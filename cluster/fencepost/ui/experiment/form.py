@@ -9,7 +9,7 @@ from typing import Any
 
 from fencepost.base.fault_catalogue import kind_of
 from fencepost.scenario import Document, Plan, ScenarioError
-from fencepost.ui.experiment.checks import check_fields, check_title
+from fencepost.ui.experiment.checks import check_limits, check_title
 from fencepost.ui.experiment.draft import ExperimentDraft
 from fencepost.ui.experiment.faults import action_of, step_title
 from fencepost.ui.experiment.scenario_text import one_value
@@ -110,9 +110,11 @@ def setting_groups(draft: ExperimentDraft) -> list[SettingGroup]:
         placeholder = {"for": without_duration, "at": "when?"}.get(label, default or "default")
         setting = FormRow(path, label, values, default, placeholder, help_for(path), path in shown)
         groups[owner].settings.append(setting)
+    limit_help = "The check's limit. A time needs a unit, as in 5s or 200ms."
     for path, check in items_of(document, "expect").items():
         groups[path].settings.extend(
-            FormRow(f"{path}/{own.key}", own.label, (own.text,), "", "?", own.help, True) for own in check_fields(check)
+            FormRow(f"{path}/{key}", "limit", (limit,), "", "?", limit_help, True)
+            for key, limit in check_limits(check).items()
         )
     return list(groups.values())
 
