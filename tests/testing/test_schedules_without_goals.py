@@ -41,7 +41,7 @@ async def produces(sim):
 
 async def consumes(sim):
     rows = set()
-    service = asyncio.create_task(sim.client("billing", sink, args=[rows]))
+    service = asyncio.create_task(sim.client("billing", f"{__name__}:sink", args=[rows]))
     await shop(list(range(20)), 0.5)
     await sim.wait("lag(group:billing) == 0", "2m")
     assert len(rows) == 20

@@ -2,26 +2,18 @@
 
 import asyncio
 import os
-import sqlite3
 import sys
-import threading
 import uuid
 import warnings
-from contextlib import closing, nullcontext
+from contextlib import nullcontext
 from importlib import import_module
-from importlib.util import module_from_spec, spec_from_file_location
-from pathlib import Path
 from textwrap import dedent
-from types import SimpleNamespace
-from unittest.mock import Mock, patch
 
 import pytest
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
 from tests.testing.test_random_faults import SMALL
 
 from fencepost import CheckFailed, Inconclusive, PartialPass, simulated
-from fencepost.testing.processes.initial_state import InitialState, SavedFiles
-from fencepost.testing.processes.patches import import_patched
 
 
 @pytest.fixture
@@ -264,7 +256,7 @@ def test_records_in_a_global_are_lost_by_name_and_inconclusive_in_a_function(wri
     write(store__worker=BUFFERING)
     with pytest.raises(CheckFailed, match="1 record lost"):
         verify("store.worker:main")
-    with pytest.raises(Inconclusive, match=r'(?s)only another one had read.*"store\.worker:main".*1 record lost'):
+    with pytest.raises(Inconclusive, match=r'(?s)only another one had read.*"store\.worker:main"'):
         verify(import_module("store.worker").main)
     with warnings.catch_warnings(action="error", category=PartialPass):
         verify(import_module("store.worker").main, args=[False])
@@ -272,23 +264,18 @@ def test_records_in_a_global_are_lost_by_name_and_inconclusive_in_a_function(wri
 
 @pytest.mark.thorough
 @pytest.mark.filterwarnings("ignore::fencepost.PartialPass")
-@pytest.mark.parametrize("design", ["remembers", "upserts", "reloads"])
-@pytest.mark.extended_except("remembers|reloads")
-def test_global_that_hides_a_duplicate_is_inconclusive(write, design):
+@pytest.mark.parametrize("by_name", [False, True])
+def test_global_that_hides_a_duplicate_from_an_assertion_is_inconclusive(write, by_name):
     worker = """
         from aiokafka import AIOKafkaConsumer
 
-        SEEN, TABLE = set(), {}
+        SEEN = set()
 
-        async def main(rows, design):
-            if design == "reloads":
-                SEEN.update(rows)
+        async def main(rows):
             options = {"group_id": "billing", "auto_offset_reset": "earliest", "enable_auto_commit": False}
             async with AIOKafkaConsumer("orders", max_poll_records=1, **options) as orders:
                 async for order in orders:
-                    if design == "upserts":
-                        TABLE[order.key] = order.value
-                    elif order.key not in SEEN:
+                    if order.key not in SEEN:
                         SEEN.add(order.key)
                         rows.append(order.key)
                     await orders.commit()
@@ -299,12 +286,12 @@ def test_global_that_hides_a_duplicate_is_inconclusive(write, design):
         async with AIOKafkaProducer() as shop:
             for key in keys:
                 await shop.send_and_wait("orders", b"tea", key)
-        start(sim, main=module.main, args=[rows, design])
+        start(sim, main="store.worker:main" if by_name else module.main, args=[rows])
         await asyncio.sleep(30)
-        assert [*rows, *module.TABLE] == keys
+        assert rows == keys, "a duplicate"
 
     write(store__worker=worker)
-    with pytest.raises(Inconclusive, match="did not pass") if design == "remembers" else nullcontext():
+    with pytest.raises(AssertionError, match="a duplicate" if by_name else "the test has no goal"):
         run(test, faults=[{"kill": "worker", "for": "1s", "on": "before-commit 2 of worker"}])
 
 
@@ -409,32 +396,34 @@ BEFORE_COMMIT = {"for": "1s", "on": "before-commit 1 of worker"}
 FOR_GOOD = {"on": "before-commit 1 of worker"}
 ONCE = {"guarantee": "exactly-once"}
 TOTAL = {"totals": {"output": "count"}}
-PASSES, PASSES_AGAIN, FAILS_BY_NAME, HAS_NO_NAME = (1, ""), (2, ""), (2, "did not pass"), (1, "cannot be started")
+PASSES, SKIPS, COMPARES, HAS_NO_NAME = "", "did not repeat its work", "compares values", "has no name to import"
 
 
 @pytest.mark.thorough
 @pytest.mark.filterwarnings("ignore::fencepost.PartialPass")
 @pytest.mark.parametrize(
-    ("design", "state", "moment", "goal", "outcome"),
+    ("design", "state", "moment", "goal", "doubt"),
     [
-        ("deduplicates", "global", BEFORE_COMMIT, ONCE, FAILS_BY_NAME),
-        ("deduplicates", "global", FOR_GOOD, ONCE, FAILS_BY_NAME),
+        ("deduplicates", "global", BEFORE_COMMIT, ONCE, SKIPS),
+        ("deduplicates", "global", FOR_GOOD, ONCE, SKIPS),
         ("deduplicates", "object", BEFORE_COMMIT, ONCE, HAS_NO_NAME),
         ("deduplicates", "closure", BEFORE_COMMIT, ONCE, HAS_NO_NAME),
-        ("deduplicates", "fixture", BEFORE_COMMIT, ONCE, PASSES_AGAIN),
+        ("deduplicates", "fixture", BEFORE_COMMIT, ONCE, SKIPS),
+        ("deduplicates", "named", BEFORE_COMMIT, ONCE, PASSES),
         ("deduplicates", "global", BEFORE_COMMIT, {}, PASSES),
         ("deduplicates", "object", AFTER_COMMIT, ONCE, PASSES),
-        ("counts", "global", AFTER_COMMIT, TOTAL, FAILS_BY_NAME),
+        ("counts", "global", AFTER_COMMIT, TOTAL, COMPARES),
         ("counts", "object", AFTER_COMMIT, TOTAL, HAS_NO_NAME),
-        ("counts", "fixture", AFTER_COMMIT, TOTAL, PASSES_AGAIN),
+        ("counts", "fixture", AFTER_COMMIT, TOTAL, COMPARES),
+        ("counts", "named", AFTER_COMMIT, TOTAL, PASSES),
         ("counts", "object", None, TOTAL, PASSES),
         ("retries", "closure", AFTER_COMMIT, {}, PASSES),
     ],
 )
 @pytest.mark.extended_except("global|object|closure")
-def test_seed_is_repeated_by_name_only_if_memory_can_have_mattered(write, *, design, state, moment, goal, outcome):
+def test_pass_is_inconclusive_only_if_memory_can_have_mattered(write, *, design, state, moment, goal, doubt):
     write(store__worker=BILLING)
-    module, runs, (run_count, doubt) = import_module("store.worker"), [], outcome
+    module, runs = import_module("store.worker"), []
     topics, faults = {"orders": 1, "retries": 1, "invoices": 1}, moment and [{"kill": "worker", **moment}]
 
     @simulated(1, topics, seeds=1, profile="fast", faults=faults, **SMALL)
@@ -443,6 +432,7 @@ def test_seed_is_repeated_by_name_only_if_memory_can_have_mattered(write, *, des
         main, args = {
             "global": (module.main, [design]),
             "fixture": (module.main, [design, database]),
+            "named": ("store.worker:main", [design, database]),
             "object": (module.Billing(design).run, []),
             "closure": (lambda: module.main(design), []),
         }[state]
@@ -457,96 +447,86 @@ def test_seed_is_repeated_by_name_only_if_memory_can_have_mattered(write, *, des
 
     with pytest.raises(Inconclusive, match=doubt) if doubt else nullcontext():
         test(database={})
-    assert len(runs) == run_count
-
-
-SQLITE_WORKER = """
-    import sqlite3
-    from aiokafka import AIOKafkaConsumer
-
-    HANDLED, BUFFER, DATABASE = 0, [], None
-
-    async def main(path, buffers):
-        global HANDLED, DATABASE
-        DATABASE = DATABASE or sqlite3.connect(path, isolation_level=None)
-        options = {"enable_auto_commit": False, "auto_offset_reset": "earliest", "session_timeout_ms": 6000}
-        async with AIOKafkaConsumer("orders", group_id="billing", **options) as orders:
-            async for order in orders:
-                HANDLED += 1
-                BUFFER.append([order.key])
-                if len(BUFFER) == 2 or not buffers:
-                    DATABASE.executemany("insert or ignore into orders values (?)", BUFFER)
-                    BUFFER.clear()
-                await orders.commit({key: order.offset + 1 for key in orders.assignment()})
-"""
+    assert runs == [1]
 
 
 @pytest.mark.thorough
-@pytest.mark.filterwarnings("ignore::fencepost.PartialPass", "ignore::ResourceWarning")
-@pytest.mark.parametrize("buffers", [False, True])
-@pytest.mark.extended_except("False")
-def test_rerun_starts_with_the_files_and_mocks_of_the_first_run(write, tmp_path, buffers):
-    write(store__worker=SQLITE_WORKER)
-    main, path, mock = import_module("store.worker").main, tmp_path / "data" / "shop.db", Mock()
+@pytest.mark.filterwarnings("ignore::fencepost.PartialPass")
+def test_function_never_runs_without_an_assignment_of_the_test(write, tmp_path):
+    real = tmp_path / "shop.db"
+    opens_database = f"""
+    DATABASE = {str(real)!r}
 
-    @simulated(1, {"orders": 1}, seeds=1, profile="fast", faults=[{"kill": "worker", **AFTER_COMMIT}], **SMALL)
-    async def test(sim, mail):
-        path.parent.mkdir()
-        with closing(sqlite3.connect(path)) as database:
-            database.execute("create table orders (id primary key)")
-            mail.connect()
-            start(sim, main=main, args=[path, buffers], restart=True)
-            async with AIOKafkaProducer() as shop:
-                for key in b"1", b"2", b"3", b"4":
-                    await shop.send_and_wait("orders", b"tea", key)
-            await asyncio.sleep(25)
-            assert len(database.execute("select * from orders").fetchall()) == 4
-        mail.connect.assert_called_once()
+    async def run():
+        open(DATABASE, "a").close()
+        await main("deduplicates")
+    """
+    write(store__worker=BILLING + opens_database)
+    module = import_module("store.worker")
 
-    test.fencepost_setup.folder = tmp_path
-    with pytest.raises(Inconclusive, match="did not pass") if buffers else nullcontext():
-        test(mail=mock)
-    with closing(sqlite3.connect(path)) as database:
-        assert len(database.execute("select * from orders").fetchall()) == 4
+    async def test(sim):
+        module.DATABASE = os.devnull
+        await sim.feed("orders", [("order-1", "tea"), ("order-2", "tea")])
+        start(sim, main=module.run)
+        await sim.verify(group="billing", input="orders", output="invoices", **ONCE)
+
+    with pytest.raises(Inconclusive, match="none of the test's plain assignments") as doubt:
+        run(test, faults=[{"kill": "worker", **BEFORE_COMMIT}])
+    assert 'sim.client("worker", "store.worker:run")' in str(doubt.value)
+    assert not real.exists()
 
 
-CONFIGURED_WORKER = """
-    from pathlib import Path
-    from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
+@pytest.mark.thorough
+@pytest.mark.filterwarnings("ignore::fencepost.PartialPass")
+def test_total_that_two_instances_share_is_inconclusive(write):
+    write(store__worker=BILLING)
 
-    PATH, CONFIG, SEEN, STARTS = "real", {"path": "real"}, None, 0
+    @simulated(1, {"orders": 2, "invoices": 1}, seeds=1, profile="fast", **SMALL)
+    async def test(sim):
+        for name in "worker", "other":
+            start(sim, name, import_module("store.worker").main, args=["counts"])
+        await asyncio.sleep(15)
+        async with AIOKafkaProducer() as shop:
+            for partition in 0, 1:
+                await shop.send_and_wait("orders", b"tea", b"order-%d" % partition, partition)
+                await asyncio.sleep(1)
+        await sim.verify(group="billing", input="orders", output="invoices", **TOTAL)
 
-    class Settings:
-        path = "real"
+    with pytest.raises(Inconclusive, match=r'sim\.client\("worker", "store\.worker:main"\)'):
+        test()
 
-    settings = Settings()
 
-    def notify():
-        raise RuntimeError("the real mail server")
+@pytest.mark.thorough
+@pytest.mark.filterwarnings("ignore::fencepost.PartialPass")
+@pytest.mark.parametrize("assertion", ["no-lost-acks", "acked == 3", "reads back"])
+def test_restarted_producer_passes_if_only_the_brokers_are_checked(write, assertion):
+    shop = """
+        from aiokafka import AIOKafkaProducer
 
-    def remembering():
-        seen = set()
-        return lambda: seen
+        UNSENT = [b"1", b"2", b"3"]
 
-    memory = remembering()
+        async def main():
+            async with AIOKafkaProducer() as producer:
+                while UNSENT:
+                    await producer.send_and_wait("orders", UNSENT.pop())
+                    await asyncio.sleep(2)
+    """
 
-    async def main(source):
-        global STARTS
-        STARTS += 1
-        assert STARTS < 3
-        path = Path(eval(source))
-        path.touch()
-        options = {"enable_auto_commit": False, "auto_offset_reset": "earliest", "session_timeout_ms": 6000}
-        async with AIOKafkaConsumer("orders", group_id="billing", **options) as orders, AIOKafkaProducer() as producer:
-            async for order in orders:
-                seen = memory() if path.name == "memory" else SEEN
-                if (order.key not in seen) if seen is not None else (order.key not in path.read_bytes()):
-                    await producer.send_and_wait("invoices", b"tea", order.key)
-                    path.write_bytes(path.read_bytes() + order.key)
-                    seen is None or seen.add(order.key)
-                    notify()
-                await orders.commit()
-"""
+    async def test(sim):
+        start(sim, main=import_module("store.worker").main)
+        await asyncio.sleep(1)
+        await sim.kill("worker", for_="1s")
+        await asyncio.sleep(10)
+        sim.check("no-lost-acks")
+        if assertion == "reads back":
+            async with AIOKafkaConsumer("orders", auto_offset_reset="earliest") as orders:
+                assert [(await orders.getone()).value for _ in range(3)] == [b"3", b"2", b"1"]
+        else:
+            sim.check(assertion)
+
+    write(store__worker=shop)
+    with nullcontext() if assertion == "no-lost-acks" else pytest.raises(Inconclusive, match="has no goal"):
+        run(test)
 
 
 @pytest.mark.thorough
@@ -569,115 +549,8 @@ def test_memory_that_hides_the_duplicate_of_an_earlier_stage_is_inconclusive(wri
             await asyncio.sleep(15)
         await sim.verify(group="router", input="orders", output="invoices", timeout="30s", **ONCE)
 
-    with pytest.raises(Inconclusive, match="cannot be started"):
+    with pytest.raises(Inconclusive, match=HAS_NO_NAME):
         test()
-
-
-@pytest.mark.thorough
-@pytest.mark.filterwarnings("ignore::fencepost.PartialPass")
-@pytest.mark.parametrize(
-    ("change", "doubt"),
-    [
-        ("global", ""),
-        ("assignment", ""),
-        ("attribute", ""),
-        ("item", ""),
-        ("reset", "did not pass"),
-        ("new closure", "replaces store.worker.memory"),
-        ("resource", "replaces store.worker.CONFIG"),
-    ],
-)
-@pytest.mark.extended_except("global|closure|resource")
-def test_rerun_keeps_the_patches_of_the_test_but_not_their_memory(write, tmp_path, monkeypatch, change, doubt):
-    write(store__worker=CONFIGURED_WORKER)
-    module, path, source, notify = import_module("store.worker"), tmp_path / "fake", "PATH", Mock()
-    monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(module, "STARTS", 0)
-    if change == "assignment":
-        module.PATH = str(path)
-    elif change == "attribute":
-        monkeypatch.setattr(module.settings, "path", "fake")
-        source = "settings.path"
-    elif change == "item":
-        monkeypatch.setitem(module.CONFIG, "path", "fake")
-        source = "CONFIG['path']"
-    else:
-        monkeypatch.setattr(module, "PATH", "memory" if change == "new closure" else "fake")
-    if change == "reset":
-        monkeypatch.setattr(module, "SEEN", set())
-    elif change == "new closure":
-        monkeypatch.setattr(module, "memory", module.remembering())
-    elif change == "resource":
-        monkeypatch.setattr(module, "CONFIG", {"lock": threading.Lock()})
-    topics, faults = {"orders": 1, "invoices": 1}, [{"kill": "worker", **BEFORE_COMMIT}]
-
-    @simulated(1, topics, seeds=1, profile="fast", faults=faults, **SMALL)
-    async def test(sim, mail):
-        async with AIOKafkaProducer() as shop:
-            await shop.send_and_wait("orders", b"tea", b"order-1")
-        start(sim, main=module.main, args=[source])
-        await asyncio.sleep(15)
-        await sim.verify(group="billing", input="orders", output="invoices", timeout="30s", **ONCE)
-        assert mail.call_count == 1
-        assert module.STARTS in (0, 2)
-
-    test.fencepost_setup.folder = tmp_path
-    with (
-        patch.object(module, "notify", notify),
-        patch.object(Path, "touch", autospec=True, side_effect=Path.touch) as touch,
-        pytest.raises(Inconclusive, match=doubt) if doubt else nullcontext(),
-    ):
-        test(mail=notify)
-    assert "real" not in [call.args[0].name for call in touch.call_args_list]
-    assert module.STARTS == 2
-
-
-def test_rerun_imports_a_module_that_was_loaded_from_outside_the_path(write, tmp_path):
-    (tmp_path / "checks.py").write_text("SEEN = []")
-    spec = spec_from_file_location("store.checks", tmp_path / "checks.py")
-    import_patched(module_from_spec(spec), [])
-    assert sys.modules["store.checks"].SEEN == []
-
-
-def test_rerun_starts_with_the_test_instance_and_the_database_of_the_first_run():
-    with closing(sqlite3.connect(":memory:")) as connection:
-        connection.execute("create table orders (id)")
-        instance = SimpleNamespace(rows=[], store=SimpleNamespace(connection=connection))
-        initial = InitialState({}, None, instance)
-        instance.rows.append("tea")
-        connection.execute("insert into orders values (1)")
-        connection.commit()
-        with initial.restored():
-            assert instance.rows == connection.execute("select * from orders").fetchall() == []
-        assert instance.rows == ["tea"]
-        assert connection.execute("select * from orders").fetchall() == [(1,)]
-
-
-def test_saved_files_rewrite_an_open_file_and_leave_links_alone(tmp_path):
-    folder, outside = tmp_path / "test", tmp_path / "outside"
-    for directory in folder, outside:
-        directory.mkdir()
-    (folder / "link").symlink_to(outside)
-    (folder / "rows").write_text("1")
-    saved = SavedFiles(folder)
-    for path in folder / "rows", folder / "new", outside / "kept":
-        path.write_text("2")
-    with (folder / "rows").open() as rows:
-        saved.restore()
-        assert rows.read() == "1"
-    assert sorted(path.name for path in folder.iterdir()) == ["link", "rows"]
-    assert (outside / "kept").exists()
-
-
-def test_rerun_gets_its_own_copy_of_fixtures_except_resources(monkeypatch):
-    rows = []
-    with closing(sqlite3.connect(":memory:")) as connection:
-        fixtures = {"rows": rows, "store": {"rows": rows}, "pool": [connection], "patch": monkeypatch}
-        initial = InitialState(fixtures, None)
-        rows.append("tea")
-        with initial.restored() as copies:
-            assert copies["rows"] == [] and copies["store"]["rows"] is copies["rows"] is rows
-            assert copies["pool"] is fixtures["pool"] and copies["patch"] is monkeypatch
 
 
 def test_program_continues_after_it_has_stopped_its_own_loop(write, capsys):

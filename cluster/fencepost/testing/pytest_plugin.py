@@ -14,7 +14,7 @@ import zlib
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from importlib.machinery import ModuleSpec, PathFinder
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
@@ -131,13 +131,6 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
         except fencepost.LabError:
             if "fencepost_cluster" in getattr(item, "fixturenames", ()):  # a dead cluster must not fail other tests
                 raise
-
-
-@pytest.hookimpl(tryfirst=True)
-def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> None:
-    """Tell a simulated test its `tmp_path`, even if only one of its fixtures uses that."""
-    if (setup := _simulated_setup(pyfuncitem)) is not None:
-        setup.folder = cast("Path | None", pyfuncitem.funcargs.get("tmp_path"))
 
 
 @pytest.hookimpl(trylast=True)  # runs after the test, and only if that passed

@@ -19,6 +19,7 @@ from fencepost.lab.selectors import SelectorError
 from fencepost.lab.targets.sim import SimTarget
 from fencepost.runtime.sim.loop import current_process
 from fencepost.scenario import Broken, Lab
+from fencepost.scenario.language.keys.scenario import CHECK_KINDS
 from fencepost.testing.expectations import CheckFailed, CheckKeys, GoalKeys, Inconclusive, expectations, require_pass
 from fencepost.testing.feeding.feeds import Feeds
 from fencepost.testing.feeding.records import GivenRecord
@@ -60,7 +61,8 @@ class Sim(FaultVerbs[PendingFault[Broken]]):
         self.bootstrap = lab.bootstrap
         self.report_paths: list[Path] = []
         self.goal_with_repeated_input: Goal | None = None
-        self.has_checks = False
+        self.checked: set[str] = set()
+        """The invariants and conditions that the test has passed to `check`."""
         self.undecided_counts = UndecidedCounts()
         self.verified_groups: set[str] = set()
         self._lab = lab
@@ -134,8 +136,8 @@ class Sim(FaultVerbs[PendingFault[Broken]]):
         With keywords it is an entry of a scenario's `expect:`: `check("led", always="all-partitions-led")`.
         """
         __tracebackhide__ = True
-        self.has_checks = True
         for entry in expectations(more if id is None else (id, *more), statement):
+            self.checked.update(str(entry[key]) for key in CHECK_KINDS if key in entry)
             if statement or not self._assert_now(entry["finally"]):
                 if entry not in self._checks:
                     self._lab.check(**entry)
@@ -241,7 +243,7 @@ class Sim(FaultVerbs[PendingFault[Broken]]):
         and is inconclusive by default. False omits the schedule.
 
         `main` can also be an async function, which shares its modules and its environment with the test. If that
-        memory can have mattered to a pass, the seed is repeated with the function started by name.
+        memory can have mattered to a pass, the test is inconclusive.
         """
         for option, value in {"args": args, "shared": shared, "fresh": fresh}.items():
             if not isinstance(value, list | tuple):

@@ -12,7 +12,6 @@ import os
 import sys
 from collections.abc import Callable, Coroutine, Mapping, Sequence
 from dataclasses import dataclass, field
-from pathlib import Path
 from typing import Any, Literal, cast
 
 import fencepost.server.node.node  # noqa: F401
@@ -20,9 +19,6 @@ from fencepost.lab.quantities import SEEDS_MAX
 from fencepost.runtime.collector import collection_postponed
 from fencepost.scenario import Document
 from fencepost.testing.expectations import Inconclusive, PartialPass, warn
-from fencepost.testing.processes.initial_state import InitialState
-from fencepost.testing.processes.rerun import memory_doubt
-from fencepost.testing.processes.supervisor import ByName
 from fencepost.testing.random_faults.argument import FaultChoice, FaultsArgument, read_faults
 from fencepost.testing.random_faults.hits import (
     FaultTally,
@@ -36,7 +32,7 @@ from fencepost.testing.random_faults.shrinking import shrunk_failure
 from fencepost.testing.schedules.coverage import omission_warnings
 from fencepost.testing.sim import Sim
 from fencepost.testing.simulated_cluster import cluster_section
-from fencepost.testing.simulated_run import SimulatedRun
+from fencepost.testing.simulated_run import SimulatedRun, Test
 
 __all__ = ["Setup", "Sim", "simulated"]
 
@@ -63,10 +59,6 @@ class Setup:
     has_report: bool = False
     case: str = ""
     """Which parameters pytest is running the test with."""
-    folder: Path | None = None
-    """The `tmp_path` that pytest has made for the test."""
-    instance: object = None
-    """The `self` of a test in a class."""
     tallies: dict[str, FaultTally] = field(default_factory=dict)
     """The hits of `faults=` in each case, over its seeds so far."""
 
@@ -123,27 +115,21 @@ def _conclude(tally: FaultTally, setup: Setup, new_run: NewRun, choice: FaultCho
 
 
 def _run_seed(
-    setup: Setup, test: functools.partial[Any], document: Document, seed: int, choice: FaultChoice | None
+    setup: Setup, test: Test, document: Document, seed: int, choice: FaultChoice | None
 ) -> Inconclusive | None:
     """Raise the failure of one seed. The last seed is also inconclusive if the faults hit nothing on any.
 
-    The keywords of `test` are its fixtures. A doubt about a discarded run or about a function's memory is returned, so
-    that it does not hide the failure of a later seed.
+    A doubt about a discarded run or about a function's memory is returned, so that it does not hide the failure of a
+    later seed.
     """
     __tracebackhide__ = True
-    initial = InitialState(test.keywords, setup.folder, setup.instance)
     new_run = functools.partial(SimulatedRun, test, document)
     run, error, doubt, warnings = execute_seed(new_run, seed, choice)
     if run.has_only_missed_violations and "timer-phases" not in document:
         # As in a scenario, an expected violation may need an exact race. A test states it only while it runs.
         return _run_seed(setup, test, document | {"timer-phases": "fixed"}, seed, choice)
-
-    def rerun(by_name: ByName) -> BaseException | None:
-        with initial.restored() as copies:
-            return run.repeat(functools.partial(test, **copies), by_name._replace(folder=setup.folder))
-
     if error is None and doubt is None:
-        doubt = memory_doubt(run.reliances(), rerun)
+        doubt = run.memory_doubt()
     for text in warnings if error is None else ():
         warn(text, PartialPass, stacklevel=1)
     if choice is not None and (player := run.faults) is not None:
@@ -223,19 +209,18 @@ def simulated(
 
         @functools.wraps(test)
         def run(*arguments: Any, fencepost_seed: int | None = None, **fixtures: Any) -> None:
-            def call(sim: Sim, /, **given: Any) -> Coroutine[Any, Any, None]:
+            def call(sim: Sim) -> Coroutine[Any, Any, None]:
                 if len(arguments) < position or receiver.kind is receiver.KEYWORD_ONLY:
-                    return test(*arguments, **given, **{receiver.name: sim})
-                return test(*arguments[:position], sim, *arguments[position:], **given)
+                    return test(*arguments, **fixtures, **{receiver.name: sim})
+                return test(*arguments[:position], sim, *arguments[position:], **fixtures)
 
             __tracebackhide__ = True
             if fencepost_seed is None:
                 setup.tallies.pop(setup.case, None)
-            setup.instance = arguments[0] if arguments and parameters[0].name == "self" else None
             doubt = None
             for seed in setup.numbers() if fencepost_seed is None else (fencepost_seed,):
                 with collection_postponed():
-                    doubt = _run_seed(setup, functools.partial(call, **fixtures), document, seed, choice) or doubt
+                    doubt = _run_seed(setup, call, document, seed, choice) or doubt
             if doubt is not None:
                 raise doubt
             if fencepost_seed is None and choice is not None and choice.listed is None:  # pytest has its own summary

@@ -41,8 +41,7 @@ from fencepost.testing.goals.in_simulation import commit_order_warnings
 from fencepost.testing.html_report import render_report, with_failure
 from fencepost.testing.processes.held_records import HeldRecords
 from fencepost.testing.processes.localhost import route_localhost
-from fencepost.testing.processes.reliance import Reliance
-from fencepost.testing.processes.supervisor import ByName, ClientSupervisor
+from fencepost.testing.processes.supervisor import ClientSupervisor
 from fencepost.testing.random_faults.argument import FaultChoice
 from fencepost.testing.random_faults.player import FaultPlayer
 from fencepost.testing.sim import APPLICATION, Sim
@@ -55,25 +54,13 @@ Test = Callable[[Sim], Coroutine[Any, Any, None]]
 
 _SENDS_WAIT_S = 130  # just over the default delivery.timeout.ms
 _CRASHES_SHOWN_MAX = 3
-_RERUN_MARGIN_S = 300
 
 
 class SimulatedRun:
     """One seed of one test. Once it has run, `headline` has the seed and the faults, and `summary` adds events."""
 
-    def __init__(
-        self,
-        test: Test,
-        document: Document,
-        seed: int,
-        faults: FaultChoice | None = None,
-        *,
-        by_name: ByName | None = None,
-        timeout_s: float | None = None,
-    ) -> None:
-        self._test, self._choice, self._by_name, self._timeout_s = test, faults, by_name, timeout_s
-        self._test_s = 0.0
-        """The virtual time that the test took."""
+    def __init__(self, test: Test, document: Document, seed: int, faults: FaultChoice | None = None) -> None:
+        self._test = test
         self._histories = SimulatedHistories(self._emit)
         self._work = WorkTracker(self._histories.options)
         self._winding_down = asyncio.Lock()
@@ -132,24 +119,23 @@ class SimulatedRun:
             *(remark.text for remark in remarks if not remark.duration),
         ]
 
-    def reliances(self) -> list[Reliance]:
-        """Return where the run, which has passed, can rest on memory that a kill would erase."""
+    def memory_doubt(self) -> Inconclusive | None:
+        """Return why the run, which has passed, can rest on memory that a kill would erase. None if it cannot."""
         assert self._supervisor is not None
+        assert self._sim is not None
         assert self._run is not None
         invariants = {check.statement for check in self._run.result.checks if check.outcome == "holds"}
-        return self._supervisor.activity.reliances(invariants)
-
-    def repeat(self, test: Test, by_name: ByName) -> BaseException | None:
-        """Run the same seed and faults with some functions started by name, and return the failure."""
-        timeout_s = 2 * self._test_s + _RERUN_MARGIN_S  # a test may wait forever for what a process has forgotten
-        rerun = SimulatedRun(test, self._document, self._seed, self._choice, by_name=by_name, timeout_s=timeout_s)
-        error = rerun.execute()
-        return error and next(iter(rerun.fatal_errors), error)  # a crash explains the missing output
+        reliances = self._supervisor.activity.reliances(invariants, self._sim.checked)
+        if not reliances:
+            return None
+        doubt = Inconclusive(reliances[0].message())
+        doubt.add_note(self.headline)
+        return doubt
 
     @property
     def has_checks(self) -> bool:
         """Whether the test has called `sim.check`."""
-        return self._sim is not None and self._sim.has_checks
+        return self._sim is not None and bool(self._sim.checked)
 
     @property
     def has_violated_check(self) -> bool:
@@ -223,7 +209,7 @@ class SimulatedRun:
         lab.target.subscribe(timeline.on_event)
         self._lab, self._began_us = lab, lab.target.now_us()
         feeds = Feeds(lab, self._work, self._seed, has_faults=self.faults is not None)
-        self._supervisor = ClientSupervisor(lab, self._held, self._by_name)
+        self._supervisor = ClientSupervisor(lab, self._held)
         if self.faults is not None:
             self.faults.start(lab, feeds, self._supervisor)
         self._work.start(lab)  # after the faults, which number a commit before a kill is aimed at it
@@ -237,8 +223,7 @@ class SimulatedRun:
         async def main() -> None:
             nonlocal outcome
             try:
-                async with asyncio.timeout(self._timeout_s):
-                    await self._test(sim)
+                await self._test(sim)
                 await asyncio.sleep(0)  # let newly created tasks start
                 await _await_undecided_counts(sim)
                 outcome = sim.unawaited.take_error()
@@ -248,7 +233,6 @@ class SimulatedRun:
                 outcome = error
 
         await lab.client(APPLICATION, main, controllable=False)
-        self._test_s = (lab.target.now_us() - self._began_us) / US_PER_SECOND
         await asyncio.sleep(0)  # a task may have crashed in the test's last step
         if unsent := feeds.close():
             if outcome is None:

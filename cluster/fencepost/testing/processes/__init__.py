@@ -11,11 +11,7 @@ They all run in the test's interpreter. These modules give each one what an oper
 
 `held_records` examines a process when it ends.
 
-A program that is given as a function shares its modules and objects with the test, so its memory survives a kill. These
-modules keep a test from passing because of that:
-
-    reliance       finds, in what each process read and wrote, whether memory can have mattered
-    rerun          repeats such a seed with the function started by name
-    patches        gives its fresh imports what the test has replaced with `monkeypatch` or `mock.patch`
-    initial_state  gives that run the files and fixtures with which the first one began
+A program that is given as a function shares its modules and objects with the test, so its memory survives a kill.
+`reliance` makes a pass inconclusive if it can rest on that memory. Never start such a function by name instead: a fresh
+import lacks what the test has changed, so the program could use its real database.
 """

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Mapping
 from functools import cache
 from importlib.machinery import EXTENSION_SUFFIXES
 from pathlib import Path
@@ -39,17 +38,6 @@ def is_own_module(name: str) -> bool:
         return is_own_path(str(path))
     folders = list(variables.get("__path__") or ())  # a namespace package
     return bool(folders) and all(map(is_own_path, folders))
-
-
-def attributes_of(value: object) -> Mapping[str, Any]:
-    """Return the attributes that an object stores, without running any of its code."""
-    if issubclass(type(value), type):
-        return vars(value)
-    try:
-        attributes: dict[str, Any] = object.__getattribute__(value, "__dict__")
-    except AttributeError:
-        return {}
-    return attributes
 
 
 def module_variables(name: str) -> dict[str, Any]:

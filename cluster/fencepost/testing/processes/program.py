@@ -6,7 +6,6 @@ import inspect
 import os
 import sys
 from collections.abc import Callable, Mapping, Sequence
-from functools import partial
 from importlib import import_module
 from importlib.util import find_spec, module_from_spec
 from operator import attrgetter
@@ -80,21 +79,19 @@ class Program:
         command_line = [] if self._function else self._args
         return Namespace(self._fresh, self._environment, [self._module, *command_line])
 
-    async def run(self, prepare: Callable[[], None] | None = None) -> None:
-        """Call `prepare`, import the program into the current namespace, and run it until it exits."""
-        result = await call_blocking(partial(self._start, prepare))
+    async def run(self) -> None:
+        """Import the program into the current namespace, and run it until it exits."""
+        result = await call_blocking(self._start)
         if inspect.isawaitable(result):
             await run_and_clean_up(result)
         elif type(result) is int:  # as in `sys.exit(main())`
             raise SystemExit(result)
 
-    def _start(self, prepare: Callable[[], None] | None) -> object:
+    def _start(self) -> object:
         for name in self._shared:  # Python binds a module to its package only when it loads the module
             package, _, module = name.rpartition(".")
             if package:
                 vars(import_module(package)).setdefault(module, sys.modules[name])
-        if prepare is not None:
-            prepare()
         if self._function:
             return self._call_function()
         self._run_module()

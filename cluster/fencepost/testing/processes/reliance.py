@@ -5,12 +5,16 @@ That is the case for a program that was given as a function, if one of these is 
     The verdict compares values, such as totals, and the program had several processes.
     A process read an input again and gave no second output, which the guarantee forbids.
     A process gave an output for an input that only another one had read.
+    The test has no goal, so its own assertions may compare anything, and the program had several processes.
+
+The last rule spares a closure or a bound method, whose variables a test may use as a fake database on purpose. It also
+spares a producer whose records the test only checks with `no-lost-acks`, which depends on the brokers alone.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -33,23 +37,39 @@ class FunctionProcess:
     """One process of a program that was given as a function. `name` starts that by name, and is None for a closure."""
 
     machine: str
+    client: str
+    """The name that the test gave to `sim.client`. A second instance has another `machine`."""
     name: str | None
-    has_ended: bool = False
     subscriptions: set[tuple[str, str]] = field(default_factory=set)
     """The group and the topic of the records that it has polled."""
     written_topics: set[str] = field(default_factory=set)
 
 
 class Reliance(NamedTuple):
-    """Why the memory of `processes` can have mattered.
-
-    It is `is_decisive` if a verdict of Fencepost spans the end of a process. It is not for instances that ran side by
-    side, and for the test's own assertions, because those may use a variable as a fake database on purpose.
-    """
+    """Why the memory of `processes` can have mattered."""
 
     reason: str
-    processes: Collection[FunctionProcess]
-    is_decisive: bool
+    processes: Sequence[FunctionProcess]
+
+    def message(self) -> str:
+        """Explain the doubt, and how to start the program without its memory."""
+        process = self.processes[0]
+        start = f'sim.client("{process.client}", "{process.name or "shop.worker:main"}")'
+        if process.name is None:
+            remedy = (
+                "A closure, a bound method or a function of the running script has no name to import. Write a "
+                "function at the top level of a module that creates the program's objects, and start that by name"
+            )
+        else:
+            remedy = "Start it by name, with the same other arguments"
+        return (
+            f"The pass may rest on memory that a kill would erase: {self.reason}. {process.client} was given as a "
+            f"function, so its processes share their memory. {remedy}:\n\n    {start}\n\n"
+            "Each process then imports the program afresh. A fresh import has none of the test's plain assignments, "
+            'such as worker.DATABASE = ":memory:", and none of its patches to your modules, so the program would use '
+            "its real files and services. Pass such settings with env={...} or args=[...] first. "
+            "Objects in args, such as a fake database, survive a kill."
+        )
 
 
 class _Client(NamedTuple):
@@ -71,6 +91,8 @@ class ProcessActivity:
         self._send_topics: dict[tuple[str, int], str] = {}
         self._senders_by_position: dict[_Position, FunctionProcess] = {}
         self._senders_by_checksum: defaultdict[tuple[str, int], set[FunctionProcess]] = defaultdict(set)
+        self._polled_topics: set[str] = set()
+        """By any client, the test's own included."""
         self._has_met_goal = False
         self._handlers: Handlers = {
             ClientOpened.kind: self._on_opened,
@@ -83,16 +105,14 @@ class ProcessActivity:
 
     # --- recording ---------------------------------------------------------------------------------
 
-    def on_start(self, machine: str, name: str | None) -> None:
+    def on_start(self, machine: str, client: str, name: str | None) -> None:
         """Note that a machine calls its function."""
-        self.on_exit(machine)
-        self._running[machine] = FunctionProcess(machine, name)
+        self._running[machine] = FunctionProcess(machine, client, name)
         self._processes.append(self._running[machine])
 
     def on_exit(self, machine: str) -> None:
         """Note that a machine's process has ended."""
-        if process := self._running.pop(machine, None):
-            process.has_ended = True
+        self._running.pop(machine, None)
 
     def on_event(self, traced: Traced) -> None:
         """Apply a trace event."""
@@ -104,6 +124,7 @@ class ProcessActivity:
             self._clients[traced.node] = _Client(process, event.group)
 
     def _on_polled(self, traced: Traced, event: RecordsPolled) -> None:
+        self._polled_topics.add(event.topic)
         if client := self._clients.get(traced.node):
             client.process.subscriptions.add((client.group, event.topic))
             for offset in event.offsets:
@@ -149,16 +170,29 @@ class ProcessActivity:
                 sources = [position for position in positions if position[0] != output.topic]
                 self._in_goals += self._in_output(sources, self._senders(output), forbids_repeats, forbids_losses)
 
-    def reliances(self, invariants: Collection[str]) -> list[Reliance]:
-        """Return where the goals, the `invariants` that hold, or the test's own assertions can rest on memory."""
+    def reliances(self, invariants: Collection[str], checked: set[str]) -> list[Reliance]:
+        """Return where the goals, the `invariants` that hold, or the test's own assertions can rest on memory.
+
+        `checked` has everything that the test passed to `sim.check`.
+        """
         forbids_repeats, forbids_losses = "worked-at-most-once" in invariants, "worked-at-least-once" in invariants
         topics = {topic for topic, _, _ in self._reporters}
         found = [*self._in_goals, *self._in_reports(topics, forbids_repeats, forbids_losses)]
         if not self._has_met_goal:
-            active = [process for process in self._processes if process.subscriptions or process.written_topics]
-            reason = "the test asserts on the results itself"
-            found += [Reliance(reason, processes, is_decisive=False) for processes in self._with_counterparts(active)]
+            found += self._in_assertions(checked)
         return found
+
+    def _in_assertions(self, checked: set[str]) -> Iterator[Reliance]:
+        def can_affect_test(process: FunctionProcess) -> bool:
+            if process.subscriptions:
+                return True
+            is_read_back = not self._polled_topics.isdisjoint(process.written_topics)
+            is_only_checked_for_loss = checked == {"no-lost-acks"} and not is_read_back
+            return bool(process.written_topics) and not is_only_checked_for_loss
+
+        named = [process for process in self._processes if process.name is not None and can_affect_test(process)]
+        for processes in self._with_counterparts(named):
+            yield Reliance("the test has no goal, and its assertions span several processes", processes)
 
     def _in_values(self, goal: Goal) -> Iterator[Reliance]:
         if not _compares_values(goal):
@@ -170,7 +204,7 @@ class ProcessActivity:
             if process.subscriptions & inputs or process.written_topics.intersection(goal.output_topics)
         ]
         for processes in self._with_counterparts(workers):
-            yield Reliance("the goal compares values", processes, is_decisive=processes[0].has_ended)
+            yield Reliance("the goal compares values across several processes", processes)
 
     def _with_counterparts(self, processes: Sequence[FunctionProcess]) -> Iterator[list[FunctionProcess]]:
         """Yield each process, followed by the later ones that ran on its machine or shared its input, if any did."""
@@ -195,7 +229,7 @@ class ProcessActivity:
         readers = [client.process for source in sources for client in self._readers.get(source, ())]
         if forbids_losses and writers and readers and writers.isdisjoint(readers):
             reason = f"a process finished {_place(sources[0])}, which only another one had read"
-            yield Reliance(reason, [*readers, *writers], is_decisive=_has_ended(readers))
+            yield Reliance(reason, [*readers, *writers])
         # An earlier stage may have written the input twice, and only one of the copies led to the output.
         subscriptions = {
             (client.group, source[0])
@@ -208,7 +242,7 @@ class ProcessActivity:
             last_readers = {client.group: client.process for client in clients}
             if skipping := [process for process in last_readers.values() if process not in writers]:
                 reason = f"a process read {_place(source)} again, and did not repeat its work"
-                yield Reliance(reason, [*writers, *skipping], is_decisive=_has_ended(writers))
+                yield Reliance(reason, [*skipping, *writers])
 
     def _senders(self, output: ServiceRecord) -> set[FunctionProcess]:
         """Return the process that wrote a record. Without an acknowledgement, it is one that sent that content."""
@@ -221,10 +255,6 @@ def _compares_values(goal: Goal) -> bool:
     """Whether an output's value, or the lack of an output, may depend on earlier records."""
     requires_added_fields = any(clause.present for clause in goal.require)
     return bool(goal.totals or goal.latest or goal.first_per or requires_added_fields)
-
-
-def _has_ended(processes: Iterable[FunctionProcess]) -> bool:
-    return any(process.has_ended for process in processes)
 
 
 def _place(position: _Position) -> str:

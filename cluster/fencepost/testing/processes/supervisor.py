@@ -4,15 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import signal
-import sys
 from collections import Counter
 from collections.abc import Coroutine
 from contextvars import copy_context
 from dataclasses import dataclass
 from functools import partial
-from pathlib import Path
 from traceback import format_exception, walk_tb
-from typing import Any, Literal, NamedTuple, NoReturn
+from typing import Any, Literal, NoReturn
 
 from fencepost.analysis.cluster.wording import count
 from fencepost.base.own_clients import LAB
@@ -24,26 +22,14 @@ from fencepost.runtime.sim.loop import SimLoop, current_process
 from fencepost.runtime.sim.machines import Process
 from fencepost.scenario import Lab
 from fencepost.testing.processes.held_records import HeldRecords
-from fencepost.testing.processes.namespace import Namespace, Namespaces
+from fencepost.testing.processes.namespace import Namespaces
 from fencepost.testing.processes.own_code import package_of
-from fencepost.testing.processes.patches import active_patches, import_patched
 from fencepost.testing.processes.program import InvalidProgram, Program, name_of
 from fencepost.testing.processes.reliance import ProcessActivity
 
 Restart = bool | Literal["always"]
 
 RESTART_DELAY_S = 1
-
-
-class ByName(NamedTuple):
-    """The functions that a run starts by name. With `shares_modules`, their processes use one import.
-
-    `folder` is the test's `tmp_path`.
-    """
-
-    names: frozenset[str] = frozenset()
-    shares_modules: bool = False
-    folder: Path | None = None
 
 
 @dataclass(slots=True)
@@ -54,6 +40,8 @@ class Service:
     main: Program | partial[Coroutine[Any, Any, None]]
     restart: Restart
     scale_out: bool | None = None
+    copy_of: str | None = None
+    """For an instance that a schedule has added: the machine that the test started."""
     process: Process | None = None
     is_restarting: bool = False
 
@@ -61,13 +49,11 @@ class Service:
 class ClientSupervisor:
     """The processes of one run. Create it on the lab's machine."""
 
-    def __init__(self, lab: Lab, held: HeldRecords | None = None, by_name: ByName | None = None) -> None:
+    def __init__(self, lab: Lab, held: HeldRecords | None = None) -> None:
         loop = asyncio.get_running_loop()
         assert isinstance(loop, SimLoop)
         self._lab, self._loop, self._context = lab, loop, copy_context()
         self._held = held or HeldRecords()
-        self._by_name = by_name or ByName()
-        self._shared_namespace: Namespace | None = None
         self._services: dict[str, Service] = {}
         self._added_instances: list[asyncio.Task[None]] = []
         self.activity = ProcessActivity()
@@ -91,7 +77,8 @@ class ClientSupervisor:
             if isinstance(service.main, Program):
                 await self._run_program(service, service.main)
             else:
-                await self._run_function(service, service.main)
+                self.activity.on_start(service.name, service.copy_of or service.name, name_of(service.main.func))
+                await service.main()
         except (asyncio.CancelledError, GeneratorExit):
             raise
         except BaseException as error:  # noqa: BLE001  # raised, unless a restart is the response
@@ -112,7 +99,7 @@ class ClientSupervisor:
         """Run a machine's program on a new machine too, with the same arguments. Return that machine's name."""
         first = self._services[name]
         other = f"{name}-second-instance"
-        service = Service(other, first.main, first.restart, first.scale_out)
+        service = Service(other, first.main, first.restart, first.scale_out, copy_of=name)
         self._added_instances.append(asyncio.create_task(self._lab.client(other, partial(self.run, service))))
         return other
 
@@ -126,28 +113,6 @@ class ClientSupervisor:
         self.unhandled_crashes.append((f"client {service.name}", error))
         raise error
 
-    async def _run_function(self, service: Service, call: partial[Coroutine[Any, Any, None]]) -> None:
-        name = name_of(call.func)
-        if name is None or name not in self._by_name.names:
-            self.activity.on_start(service.name, name)
-            await call()
-            return
-        program = Program(name, args=call.args, kwargs=call.keywords, env={}, fresh=(), shared=())
-        namespace = self._shared_namespace or program.new_namespace()
-        module = sys.modules[call.func.__module__]
-        patches = [] if self._shared_namespace else active_patches(self._by_name.folder)
-        if self._by_name.shares_modules:
-            self._shared_namespace = namespace
-        # Only its memory may differ from the first run, so SIGTERM still cancels it.
-        self._enter(namespace)
-        await program.run(partial(import_patched, module, patches))
-
-    def _enter(self, namespace: Namespace) -> None:
-        """Let the current process run in a namespace."""
-        current_process().before_step = partial(self.namespaces.switch, namespace)
-        self._loop.looks_up_processes = True
-        self.namespaces.switch(namespace)
-
     async def _run_program(self, service: Service, program: Program) -> None:
         process = current_process()
         exits: list[SystemExit] = []
@@ -159,7 +124,10 @@ class ClientSupervisor:
 
         process.on_system_exit = on_system_exit
         process.on_unhandled_signal = partial(self._on_unhandled_signal, service, process)
-        self._enter(program.new_namespace())
+        namespace = program.new_namespace()
+        process.before_step = partial(self.namespaces.switch, namespace)
+        self._loop.looks_up_processes = True
+        self.namespaces.switch(namespace)
         try:
             await program.run()
         except asyncio.CancelledError:
