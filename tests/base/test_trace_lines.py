@@ -8,6 +8,7 @@ from typing import Any, get_args, get_type_hints
 
 import pytest
 
+from fencepost.base.trace.cuts import Cut
 from fencepost.base.trace.event import Traced, TraceEvent, event_class
 from fencepost.base.trace.events import BatchAppended, LogStartMoved, RecordConsumed, RecordSent
 from fencepost.base.trace_lines import decode_line, decode_lines, encode_lines
@@ -16,6 +17,8 @@ KINDS = sorted({each.kind for each in TraceEvent.__subclasses__() if each.__modu
 
 
 def example(annotation: Any, text: str) -> Any:
+    if annotation is Cut:
+        return Cut((text,), (text, text), apis=(text,))
     inner = get_args(annotation)
     if inner:
         return (example(inner[0], text),) if ... in inner else example(inner[0], text)

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Iterable
 from functools import partial
-from typing import Any
+from typing import Any, NamedTuple
 
 from fencepost.analysis.cluster import quorum_values
 from fencepost.analysis.views.frames import Frame, Frames
@@ -21,9 +21,25 @@ from fencepost.scenario.language.planning.plan import Plan
 
 _RUNNING = (None, "running", "started", "resumed")
 _CRASHED = ("killed", "crashed", "powered-off")
-_NETWORK_VERBS = ("partition", "isolate", "slow")
 
 Names = tuple[str, ...]
+
+
+class _Fault(NamedTuple):
+    """A row of the state key `faults`."""
+
+    id: str
+    verb: str
+    targets: list[str]
+    since_us: int
+    sides: list[list[str]]
+    cuts: list[Any]
+    text: str
+
+
+def _affected(faults: Iterable[_Fault]) -> Names:
+    """Return the targets of some faults. Of a split, that is the first side, which was cut off."""
+    return tuple(name for fault in faults for name in (fault.sides[0] if fault.sides else fault.targets))
 
 
 class MissionValues:
@@ -116,7 +132,7 @@ class MissionValues:
 
     def broken(self) -> Names:
         """Return the nodes and clients that are down, cut off or slow."""
-        return tuple(dict.fromkeys([*self._down(self._everyone), *self._affected(_NETWORK_VERBS)]))
+        return tuple(dict.fromkeys([*self._down(self._everyone), *_affected(self._network_faults())]))
 
     def repair(self) -> tuple[str, list[str]] | None:
         """Return a description of one active fault, and the playground action that ends it."""
@@ -124,9 +140,9 @@ class MissionValues:
             if self._process_state(name) == "paused":
                 return f"{name} is paused", ["resume", name]
             return f"{name} is down", ["start", name]
-        for fault_id, verb, targets, *_ in self._faults(_NETWORK_VERBS):
+        for fault_id, verb, targets, *_ in self._network_faults():
             what = {"partition": "The network is split", "isolate": f"{targets[0]} is isolated"}
-            return what.get(verb, f"{targets[0]} is slow"), ["heal", fault_id]
+            return what.get(verb, f"{targets[0]} is {'slow' if verb == 'slow' else 'cut off'}"), ["heal", fault_id]
         return None
 
     def _process_state(self, name: str) -> str | None:
@@ -140,21 +156,18 @@ class MissionValues:
         unavailable = (*self._down(names), *self._cut_off())
         return tuple(name for name in names if name not in unavailable)
 
-    def _faults(self, verbs: Names) -> list[Any]:
-        return [row for row in self._state.get("faults") or () if row[1] in verbs]
+    def _faults(self) -> list[_Fault]:
+        return [_Fault(*row) for row in self._state.get("faults") or ()]
 
-    def _affected(self, verbs: Names) -> Names:
-        """Return the targets of the active faults. Of a split, that is the first side, which was cut off."""
-        return tuple(
-            name for _, _, targets, _, sides, _ in self._faults(verbs) for name in (sides[0] if sides else targets)
-        )
+    def _network_faults(self) -> list[_Fault]:
+        return [fault for fault in self._faults() if fault.cuts or fault.verb == "slow"]
 
     def _cut_off(self) -> Names:
-        return self._affected(("partition", "isolate"))
+        return _affected(fault for fault in self._faults() if fault.cuts)
 
     def _stopping(self) -> Names:
         """Return those that have begun a clean shutdown and are still running."""
-        stopped = self._affected(("stop",))
+        stopped = _affected(fault for fault in self._faults() if fault.verb == "stop")
         return tuple(name for name in self._everyone if name in stopped and self._process_state(name) in _RUNNING)
 
     def _sole_holders(self) -> Names:

@@ -160,7 +160,7 @@ def test_fault_is_active_until_healed_and_wait_step_is_never_active():
     story.emit("lab", StepFired("lag", "slow", ("b1",)))
     since_us = story.now_us
     story.emit("lab", StepFired("elected", "when", ()))
-    assert story["faults"] == [["lag", "slow", ["b1"], since_us, [], "slow b1"]]
+    assert story["faults"] == [["lag", "slow", ["b1"], since_us, [], [], "slow b1"]]
     story.emit("lab", StepEnded("lag", "healed"))
     assert story["faults"] == []
 
@@ -285,7 +285,8 @@ def test_note_step_is_shown_by_its_text():
 def test_a_network_partition_of_an_earlier_release_has_sides():
     story = Story()
     story.emit("lab", StepFired("split", "partition", ("cut:b1", "main:b2", "main:b3")))
-    assert story["faults"][0][4:] == [[["b1"], ["b2", "b3"]], "partition b1 | b2, b3"]
+    cuts = [[["b1"], ["b2", "b3"], []], [["b2", "b3"], ["b1"], []]]
+    assert story["faults"][0][4:] == [[["b1"], ["b2", "b3"]], cuts, "partition b1 | b2, b3"]
 
 
 def test_external_client_state_has_connections_errors_retries_and_losses():

@@ -59,6 +59,7 @@ def test_reader_is_timed_after_it_has_read_a_replaced_log(acks, pause, expected)
         (SHOP, "drop: shop -> b1, rate: 100%", True),
         (SHOP, "hold: b1 -> clients", True),
         (SHOP, "hold: clients -> brokers", True),
+        (SHOP, "isolate: clients", True),
         ("", "hold: clients -> b1", True),
         (SHOP, "drop: clients -> b1, rate: 10%", False),
         (SHOP, "drop: clients -> b1, apis: [Fetch]", False),
@@ -84,7 +85,7 @@ def test_leader_is_offline_if_no_client_reaches_it(clients, fault, is_offline):
         (StepFired("cut", "partition", (), sides=("b1,shop", "b2,c1"), open_sides=(1,)), set()),
         (StepFired("cut", "partition", (), sides=("b1", "b2,c1"), open_sides=(1,), spared=("app",)), set()),
         (StepFired("cut", "partition", (), sides=("b1", "b2,c1")), set()),
-        (StepFired("cut", "isolate", (), open_sides=(0,)), set()),
+        (StepFired("cut", "isolate", (), open_sides=(0,)), {"b1", "b2"}),
     ],
 )
 def test_unnamed_client_is_on_the_side_that_has_the_rest(fault, without_clients):

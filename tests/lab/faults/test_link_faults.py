@@ -9,19 +9,29 @@ import pytest
 
 from fencepost.lab import LabError, numbered_cluster
 from fencepost.lab.faults import links as link_faults
+from fencepost.lab.faults.resolved_fault import ResolvedFault
 from fencepost.lab.faults.rules import RuleBuilder
 from fencepost.runtime.links import LinkRule, verdict_for
 
 
+def cut_links(order: ResolvedFault, client_ids=None) -> list[tuple[str, str]]:
+    rules = RuleBuilder(numbered_cluster(3, 1), client_ids or {}).build("f1", order).links
+    return sorted((rule.source, rule.target) for rule in rules if rule.cut)
+
+
 def test_bridge_node_reaches_both_sides_of_a_partition() -> None:
-    rules = link_faults.partition((("b1", "b2"), ("b2", "b3")))
-    assert rules == (LinkRule("b1", "b3", cut=True), LinkRule("b3", "b1", cut=True))
+    assert cut_links(ResolvedFault("partition", sides=(("b1", "b2"), ("b2", "b3")))) == [("b1", "b3"), ("b3", "b1")]
+
+
+def test_client_id_that_two_sides_share_is_cut_from_neither() -> None:
+    order = ResolvedFault("partition", sides=(("b1", "app-1"), ("b2", "app-2")))
+    assert cut_links(order, {"app-1": ["app"], "app-2": ["app"]}) == [("b1", "b2"), ("b2", "b1")]
 
 
 def test_isolated_nodes_are_also_cut_off_from_each_other() -> None:
-    rules = link_faults.isolate(("b1", "b2"), ("b1", "b2", "b3"))
-    assert sorted((rule.source, rule.target) for rule in rules if rule.cut) == [
-        (one, other) for one in ("b1", "b2", "b3") for other in ("b1", "b2", "b3") if one != other
+    brokers = "b1", "b2", "b3"
+    assert [link for link in cut_links(ResolvedFault("isolate", ("b1", "b2"))) if {*link} <= {*brokers}] == [
+        (one, other) for one in brokers for other in brokers if one != other
     ]
 
 

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from itertools import permutations
+from itertools import combinations, permutations
 from typing import Any
 
 from fencepost.analysis.account.reason import Events, Now, Reason, between, last_by
 from fencepost.analysis.account.run import Run
 from fencepost.analysis.cluster.event_text import step_text
 from fencepost.analysis.cluster.faults import sides_of
+from fencepost.analysis.cluster.network import Network, whole_cuts
 from fencepost.analysis.cluster.processes import BACK, exit_reason, process_name
 from fencepost.analysis.cluster.steps import StepExecution
 from fencepost.base.fault_catalogue import kind_of
@@ -27,7 +28,6 @@ from fencepost.base.trace.waits import OperationRequested
 PLAIN_ACTIONS = ("kill", "stop", "start", "restart", "pause", "resume", "power-off")
 """The change of the process says all about these."""
 _PROMPT_US = 250_000
-_SEPARATING = ("isolate", "partition", "ring")
 
 
 def processes(run: Run, name: str) -> Events:
@@ -143,11 +143,14 @@ def operations(run: Run, time_us: int, action: str, subject: str = "") -> list[R
 
 def cuts(run: Run, now: Now, one: str, other: str) -> list[Reason]:
     """Return the active faults that stop all traffic between two nodes or clients."""
+    return _active(run, now, lambda fault: not Network([fault], run.names.values()).can_call(one, other))
 
-    def is_cut(fault: StepFired) -> bool:
-        return (fault.blocks_link or fault.action in _SEPARATING) and _is_between(run, fault, one, other)
 
-    return _active(run, now, is_cut)
+def network(run: Run, now: Now, names: Iterable[str]) -> Network:
+    """Return the network under the active faults that affect a link between some nodes."""
+    pairs = list(combinations(names, 2))
+    among = (step for step in run.lasting_faults if any(_is_between(run, step.event, *pair) for pair in pairs))
+    return Network([step.event for step in among if now.is_within(step.fired_us, step.ended_us)], run.names.values())
 
 
 def link_faults(run: Run, now: Now, one: str, other: str) -> list[Reason]:
@@ -202,6 +205,8 @@ def _is_between(run: Run, fault: StepFired, one: str, other: str) -> bool:
     group = kind_of(fault.action).group
     if one == other or group not in ("network", "requests"):
         return False
+    if whole_cuts(fault):
+        return not Network([fault], run.names.values()).can_call(one, other)
     sides = sides_of(fault) or [list(fault.targets)]
     named = {name for side in sides for name in side}.union(fault.spared, run.names.values())
 
@@ -213,6 +218,4 @@ def _is_between(run: Run, fault: StepFired, one: str, other: str) -> bool:
         is_only_for_clients = group == "requests" and fault.action != "limit"
         is_spared = is_only_for_clients and is_between_nodes
         return not is_spared and (is_on(0, one) or is_on(0, other))
-    share_a_side = fault.action in ("partition", "ring") and any(one in side and other in side for side in sides)
-    pairs = permutations(range(len(sides)), 2)
-    return not share_a_side and any(is_on(first, one) and is_on(second, other) for first, second in pairs)
+    return any(is_on(first, one) and is_on(second, other) for first, second in permutations(range(len(sides)), 2))

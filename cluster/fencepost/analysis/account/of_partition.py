@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from functools import cached_property
-from itertools import pairwise
+from itertools import pairwise, permutations
 from typing import Any
 
 from msgspec.structs import replace
@@ -39,20 +39,19 @@ def quorum_wait(run: Run, now: Now) -> Reason | None:
     known = now.last(run.all(events.RaftVotersChanged))
     voters = run.named(known.event.voters) if known and known.event.voters else run.voters
     running = [name for name in voters if not faults.absence(run, now, name)]
-
-    def reaches_majority(name: str) -> bool:
-        return sum(not faults.cuts(run, now, name, other) for other in running) > len(voters) // 2
-
+    absent, network = {*voters} - {*running}, faults.network(run, now, running)
+    with_majority = [name for name in running if network.reaches_majority(name, voters, absent)]
     successor = now.next(run.all(events.ControllerActivated))
     ending = [Reason("controller", successor.node, evidence=(successor,))] if successor else []
-    if not any(map(reaches_majority, running)):
+    if not with_majority:
         absences = [event for name in voters for event in faults.absence(run, now, name)]
-        cuts = [cut for name in running for other in running for cut in faults.cuts(run, now, name, other)]
+        broken = [pair for pair in permutations(running, 2) if not network.replicates(*pair)]
+        cuts = [cut for pair in broken for cut in faults.link_faults(run, now, *pair)]
         return Reason("no-quorum", evidence=(active,)).because(absences, cuts, ending)
     has_resigned = any(change.node == active.node for change in now.past(changes, active.time_us + 1))
     interruptions = faults.last_absence(run, now, active.node, active.time_us)
     has_restarted = any(event.kind not in ("paused", "resumed") for event in interruptions)
-    if active.node in running and reaches_majority(active.node) and not (has_resigned or has_restarted):
+    if active.node in with_majority and not (has_resigned or has_restarted):
         to_brokers = [faults.cuts(run, now, active.node, name) for name in run.names.values() if name not in voters]
         if len(to_brokers) < 2 or not all(to_brokers):  # with one broker, it may be the one that is cut off
             return None

@@ -12,6 +12,7 @@ from fencepost.analysis.account.link import Config
 from fencepost.analysis.account.of_partition import Partition, capacity_wait, coordinator_of
 from fencepost.analysis.account.reason import Now, Reason, between, time_of, where
 from fencepost.analysis.account.run import Run, reported_configs
+from fencepost.analysis.cluster.stored_cuts import with_cuts
 from fencepost.analysis.outages.outage import OFFSETS_TOPIC
 from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.base.trace.clients import ProduceCompleted, RecordsFetched, RequestFailed, RequestThrottled
@@ -175,8 +176,8 @@ class Requests:
         """Return the faults on the way to the leader. A blackhole takes only the connections that were open."""
 
         def is_escaped(cause: Reason) -> bool:
-            is_blackhole = cause.kind == "fault" and cause.evidence[0].event.action == "blackhole"
-            return is_blackhole and self.has_failed(now, leader, cause.time_us)
+            only_silences = cause.kind == "fault" and bool(with_cuts(cause.evidence[0].event).silenced)
+            return only_silences and self.has_failed(now, leader, cause.time_us)
 
         causes = [cause for cause in faults.obstacles(self._run, now, leader, self._client) if not is_escaped(cause)]
         if not (leader and causes):

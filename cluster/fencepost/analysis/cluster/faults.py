@@ -1,4 +1,4 @@
-"""Reads the targets of a traced network fault, and tells which nodes and clients it separates."""
+"""Reads the targets of a traced network fault. `network` tells which links it cuts."""
 
 from __future__ import annotations
 
@@ -18,11 +18,6 @@ def sides_of(event: StepFired) -> list[list[str]]:
     return list(sides.values())
 
 
-def are_separated(faults: Iterable[StepFired], party: str, other: str) -> bool:
-    """Whether a network partition or an isolation blocks all requests between two nodes or clients."""
-    return party != other and any(_separates(fault, party, other) for fault in faults)
-
-
 def affects_traffic_of(faults: Iterable[StepFired], name: str) -> bool:
     """Whether a network fault names a node or client."""
     for fault in faults:
@@ -30,13 +25,3 @@ def affects_traffic_of(faults: Iterable[StepFired], name: str) -> bool:
         if kind_of(fault.action).group == "network" and any(name in group for group in groups):
             return True
     return False
-
-
-def _separates(fault: StepFired, party: str, other: str) -> bool:
-    if fault.action in ("isolate", "disconnect"):
-        return party in fault.targets or other in fault.targets
-    if fault.action != "partition":
-        return False
-    sides = sides_of(fault)
-    are_placed = any(party in side for side in sides) and any(other in side for side in sides)
-    return are_placed and not any(party in side and other in side for side in sides)

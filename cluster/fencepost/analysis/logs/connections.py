@@ -10,6 +10,8 @@ from typing import Any, NamedTuple
 
 from msgspec import Struct, field
 
+from fencepost.analysis.cluster.network import whole_cuts
+from fencepost.analysis.cluster.stored_cuts import with_cuts
 from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.base.ids import TopicPartition, partition_key
 from fencepost.base.trace.clients import (
@@ -26,9 +28,6 @@ from fencepost.base.units import US_PER_SECOND
 
 _WITH_ONE_CONNECTION = ("librdkafka", "confluent-kafka-", "apache-kafka-java")
 """These libraries send ListOffsets and Fetch on the same connection. Some others keep one just for fetches."""
-
-_WHOLE_LINK_FAULTS = ("partition", "ring", "isolate", "blackhole")
-"""If a client's new connection gets past one of these, so does the close of its old one."""
 
 _CLOSE_US = 2 * US_PER_SECOND
 """A broker that has served a client for this long has also seen which of its connections it closed before."""
@@ -198,7 +197,9 @@ class Connections:
         if event.action == "disconnect":
             self._orphan(event.targets)
         elif kind is not None and kind.group == "network":
-            self._network_faults[event.step] = not (event.action in _WHOLE_LINK_FAULTS or event.blocks_link)
+            # If a client's new connection gets past such a fault, so does the close of its old one.
+            is_of_whole_link = bool(whole_cuts(event) or with_cuts(event).silenced)
+            self._network_faults[event.step] = not is_of_whole_link
             self._delay_closes(self._latest.values())
 
     def _on_step_ended(self, _traced: Traced, event: StepEnded) -> None:

@@ -41,6 +41,10 @@ class TraceEvent(Struct, frozen=True, gc=False, tag_field="kind"):
         cls.kind = cls.__name__
         _REGISTRY[cls.__name__] = cls
 
+    def with_nested_types(self) -> TraceEvent:
+        """Return an event that was read from plain JSON, with the lists inside its tuples converted."""
+        return self
+
 
 if TYPE_CHECKING:
     import typing_extensions
@@ -79,7 +83,7 @@ class Traced(Struct, Generic[_Event_co], frozen=True, gc=False, rename={"time_us
             if value is NODEFAULT:
                 raise KeyError(name)
             values.append(tuple(value) if type(value) is list else value)
-        return Traced(row["t"], row["node"], _REGISTRY[kind](*values))
+        return Traced(row["t"], row["node"], _REGISTRY[kind](*values).with_nested_types())
 
 
 def event_classes() -> list[type[TraceEvent]]:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
+from fencepost.base.trace.cuts import Cut
 from fencepost.base.trace.event import Traced, TraceEvent
 
 __all__ = ["TraceEvent", "Traced"]  # re-exported; the names defined here need no entry
@@ -539,8 +540,19 @@ class StepFired(TraceEvent, frozen=True):
     """
     spared: tuple[str, ...] = ()
     """The clients that `open_sides` leave out, as in `rest - p1`."""
-    blocks_link: bool = False
-    """Whether a `drop` or `hold` stops every message between its two `sides`, in at least one direction."""
+    blocks_link: bool | None = None
+    """Only in traces without `cuts`: whether a `drop` or `hold` stopped every message between its two `sides`."""
+    cuts: tuple[Cut, ...] | None = None
+    """What the fault blocks. None up to release 0.13.0, so read it through `analysis.cluster.network`."""
+    silenced: tuple[Cut, ...] = ()
+    """The links whose open connections fall silent, while new ones work."""
+
+    def with_nested_types(self) -> StepFired:
+        """Convert the lists of each cut."""
+        if self.cuts is None:
+            return self
+        cuts, silenced = (tuple(Cut(*map(tuple, row)) for row in rows) for rows in (self.cuts, self.silenced))
+        return replace(self, cuts=cuts, silenced=silenced)
 
 
 class StepEnded(TraceEvent, frozen=True):

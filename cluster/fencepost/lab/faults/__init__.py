@@ -17,7 +17,8 @@ To add a fault:
    (`loses_responses`). Set `signals_clients` if the fault also applies to a client's process. Scenario files, the CLI,
    the HTTP API and the analysis all learn of the fault from this entry.
 2. Implement a fault that affects connections or a node's behavior in `lab/faults/rules.py`. One that signals a process
-   goes in `lab/faults/processes.py`, and one that sends an admin request in `lab/operations/`.
+   goes in `lab/faults/processes.py`, and one that sends an admin request in `lab/operations/`. If it blocks links, list
+   them in `ResolvedFault.cuts`: its rules and the whole analysis follow from that.
 3. A fault on connections or on a node's behavior reaches the node as a rule, such as `DiskRule`. If you add a field to
    a rule, add a field of the same name to its message in `proto/fencepost/rpc/lab.proto`. The simulator works without
    it, but real processes do not.

@@ -1,4 +1,4 @@
-"""Turn the shape of a network fault into rules, one for each direction of each link.
+"""Turn the options of a network fault into rules, one for each direction of each link.
 
 A client connection is a byte stream, so a fault that picks requests by API or count becomes a request rule.
 """
@@ -15,42 +15,6 @@ from fencepost.server.request_faults import RequestRule
 
 _LOSS_MS = 200.0
 """The delay that a lost message causes on a stream: TCP's minimum retransmission timeout."""
-
-
-def isolate(names: Sequence[str], everyone: Sequence[str]) -> tuple[LinkRule, ...]:
-    """Cut each named member off from all others, including the other isolated ones."""
-    pairs = [(party, other) for party in names for other in everyone if party != other]
-    return _cut(pairs)
-
-
-def partition(sides: Sequence[Sequence[str]], *, one_way: bool = False) -> tuple[LinkRule, ...]:
-    """Cut every link between members that share no side. Sides may overlap, and a member of two sides bridges them.
-
-    With `one_way`, only traffic from an earlier side to a later one is cut.
-    """
-    everyone = list(dict.fromkeys(name for side in sides for name in side))
-    pairs = [
-        (party, other)
-        for party in everyone
-        for other in everyone
-        if party != other and not any(party in side and other in side for side in sides)
-    ]
-    if not one_way:
-        return _cut(pairs)
-    first = {name: min(number for number, side in enumerate(sides) if name in side) for name in everyone}
-    return tuple(LinkRule(party, other, cut=True) for party, other in pairs if first[party] < first[other])
-
-
-def ring(names: Sequence[str]) -> tuple[LinkRule, ...]:
-    """Cut every link except those between neighbours. The last and first members are neighbours too."""
-    count = len(names)
-    apart = [
-        (names[index], names[other])
-        for index in range(count)
-        for other in range(count)
-        if index != other and (index - other) % count not in (1, count - 1)
-    ]
-    return _cut(apart)
 
 
 def ways(sources: Sequence[str], targets: Sequence[str], direction: str = "forward") -> tuple[tuple[str, str], ...]:
@@ -141,8 +105,3 @@ def _delay(settings: Mapping[str, Any]) -> dict[str, Any]:
         "jitter_ms": settings.get("jitter", 0) / 1000,
         "distribution": settings.get("distribution", "uniform"),
     }
-
-
-def _cut(pairs: Iterable[tuple[str, str]]) -> tuple[LinkRule, ...]:
-    both_ways = [way for party, other in pairs for way in ((party, other), (other, party))]
-    return degrade(both_ways, cut=True)

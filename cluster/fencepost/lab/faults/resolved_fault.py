@@ -9,6 +9,9 @@ from typing import Any
 from fencepost.base.fault_catalogue import OPTIONS
 from fencepost.base.fault_hits import ANY_CLIENT
 from fencepost.base.log_dirs import absolute
+from fencepost.base.trace import cuts
+from fencepost.base.trace.cuts import Cut
+from fencepost.base.trace.events import StepFired
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.quantities import parse_duration_us
 
@@ -40,28 +43,48 @@ class ResolvedFault:
         return named(name for group in self.groups for name in group)
 
     @property
-    def traced_sides(self) -> tuple[str, ...]:
-        """The sides or link ends in the form of `StepFired.sides`."""
-        return tuple(",".join(named(group)) for group in self.groups) if len(self.groups) > 1 else ()
+    def cuts(self) -> tuple[Cut, ...]:
+        """What the fault blocks. Its link rules and its trace event are both built from this."""
+        return cuts.sparing(self._cuts(), self.clients)
+
+    def _cuts(self) -> tuple[Cut, ...]:
+        direction = self.setting("direction")
+        match self.verb:
+            case "isolate" | "disconnect":
+                return cuts.isolation(self.names)
+            case "partition":
+                return cuts.split(self.sides, direction or "both")
+            case "ring":
+                return cuts.ring(self.names)
+            case "drop" | "hold" if self._hits_every_message:
+                return cuts.link(self.names, self.towards, direction or "forward", tuple(self.setting("apis") or ()))
+        return ()
 
     @property
-    def open_sides(self) -> tuple[int, ...]:
-        """The indexes of the groups that have ANY_CLIENT."""
-        return tuple(index for index, group in enumerate(self.groups) if ANY_CLIENT in group)
+    def _hits_every_message(self) -> bool:
+        is_limited_in_number = "count" in self.settings or "nth" in self.settings
+        return self.settings.get("rate", 1) >= 1 and not is_limited_in_number
 
     @property
-    def spared(self) -> tuple[str, ...]:
-        """The known clients that are in no group, although one has ANY_CLIENT."""
-        return named(name for name in self.clients if name not in self.targets) if self.open_sides else ()
+    def silenced(self) -> tuple[Cut, ...]:
+        """The links on which every open connection falls silent. That is no cut, because new connections work."""
+        links = cuts.link(self.names, self.towards, "both") if self.verb == "blackhole" else ()
+        return cuts.sparing(links, self.clients)
 
-    @property
-    def blocks_link(self) -> bool:
-        """Whether the fault stops every message on its links, in at least one direction."""
-        if self.verb not in ("drop", "hold"):
-            return False
-        is_selective = any(self.setting(name) for name in ("apis", "count", "nth"))
-        is_certain = self.settings.get("rate", 1) >= 1
-        return is_certain and not is_selective
+    def fired(self, fault_id: str) -> StepFired:
+        """Return the trace event of the fault's start."""
+        open_sides = tuple(index for index, group in enumerate(self.groups) if ANY_CLIENT in group)
+        return StepFired(
+            fault_id,
+            self.verb,
+            self.targets,
+            sides=tuple(",".join(named(group)) for group in self.groups) if len(self.groups) > 1 else (),
+            directory=self.directory,
+            open_sides=open_sides,
+            spared=named(name for name in self.clients if name not in self.targets) if open_sides else (),
+            cuts=self.cuts,
+            silenced=self.silenced,
+        )
 
     @property
     def directory(self) -> str:

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
+from itertools import product
 from typing import NamedTuple
 
 from fencepost.base.capacity import CapacityRule
+from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.base.fault_hits import ANY_CLIENT
 from fencepost.base.own_clients import OPERATOR
+from fencepost.base.trace.cuts import EVERYONE
 from fencepost.lab.faults import links
 from fencepost.lab.faults.resolved_fault import ResolvedFault, named
 from fencepost.lab.faults.topic_scope import topic_scope
@@ -71,34 +74,39 @@ class RuleBuilder:
     def _ids(self, names: Iterable[str]) -> tuple[str, ...]:
         return tuple(dict.fromkeys(client_id for name in names for client_id in self._client_ids.get(name, (name,))))
 
-    def _groups(self, order: ResolvedFault) -> list[tuple[str, ...]]:
+    def _ids_by_name(self, order: ResolvedFault) -> dict[str, tuple[str, ...]]:
         """Names can share a client ID, as a program and its instances do. An explicit name then overrides `rest`."""
-        explicit = [self._ids(name for name in group if name not in order.rest) for group in order.groups]
-        taken = [client_id for group in explicit for client_id in group]
-        return [
-            tuple(client_id for client_id in self._ids(group) if client_id in own or client_id not in taken)
-            for group, own in zip(order.groups, explicit, strict=True)
-        ]
+        ids = {name: self._ids([name]) for group in order.groups for name in group}
+        taken = self._ids(name for name in ids if name not in order.rest)
+        for name in ids.keys() & {*order.rest}:
+            ids[name] = tuple(client_id for client_id in ids[name] if client_id not in taken)
+        return ids | {EVERYONE: (*self._nodes, *self._clients)}
+
+    def _ways(self, order: ResolvedFault) -> list[tuple[str, str]]:
+        """Return the sender and the receiver of each link that a fault acts on, as nodes and client IDs."""
+        ids = self._ids_by_name(order)
+
+        def expand(names: Iterable[str]) -> list[str]:
+            return [client_id for name in names for client_id in ids[name]]
+
+        if not (cuts := order.cuts):
+            return [*links.ways(expand(order.names), expand(order.towards), order.setting("direction") or "forward")]
+        sides = [set(expand(side)) for side in order.sides]  # an ID that clients on two sides share bridges them
+        ways = (way for cut in cuts for way in product(expand(cut.sources), expand(cut.targets)))
+        return [way for way in dict.fromkeys(ways) if way[0] != way[1] and not any({*way} <= side for side in sides)]
 
     def _traffic_rules(self, order: ResolvedFault) -> tuple[Sequence[LinkRule], Sequence[RequestRule]]:
-        groups, direction = self._groups(order), order.setting("direction")
-        match order.verb:
-            case "fail" | "lose-reply":
-                clients = self._ids(order.setting("clients") or ())
-                if order.setting("clients") and not clients:
-                    return (), ()  # no ID is known yet, and an empty list would match every client
-                return (), [_request_rule(name, clients, order) for name in order.names]
-            case "partition":
-                sides = groups[::-1] if direction == "backward" else groups
-                return links.partition(sides, one_way=direction in ("forward", "backward")), ()
-            case "ring":
-                return links.ring(groups[0]), ()
-            case "isolate":
-                return links.isolate(groups[0], (*self._nodes, *self._clients)), ()
-        ways = links.ways(groups[0], groups[1] if order.towards else (), direction or "forward")
+        if order.verb in ("fail", "lose-reply"):
+            clients = self._ids(order.setting("clients") or ())
+            if order.setting("clients") and not clients:
+                return (), ()  # no ID is known yet, and an empty list would match every client
+            return (), [_request_rule(name, clients, order) for name in order.names]
+        ways = self._ways(order)
+        if BY_VERB[order.verb].takes != "link":
+            return links.degrade(ways, cut=True), ()
         names_client = any(name not in self._nodes for name in (*order.names, *order.towards))
         if order.verb == "blackhole" and names_client:
-            ways = tuple(way for way in ways if not self._is_between_nodes(way))
+            ways = [way for way in ways if not self._is_between_nodes(way)]
         return links.link_rules(order.verb, [*filter(self._is_link, ways)], order.settings, self._clients)
 
     def _is_link(self, ends: tuple[str, str]) -> bool:

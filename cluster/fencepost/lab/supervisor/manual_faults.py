@@ -108,17 +108,7 @@ class ManualFault:
     @property
     def fired(self) -> StepFired:
         """The step's `StepFired` event."""
-        order = self.fault.order
-        return StepFired(
-            self.fault_id,
-            self.request.verb,
-            self.targets,
-            sides=order.traced_sides,
-            directory=order.directory,
-            open_sides=order.open_sides,
-            spared=order.spared,
-            blocks_link=order.blocks_link,
-        )
+        return msgspec.structs.replace(self.fault.order.fired(self.fault_id), targets=self.targets)
 
     @property
     def step(self) -> dict[str, Any]:

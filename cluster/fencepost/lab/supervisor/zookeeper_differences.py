@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from fencepost.analysis.cluster.network import Network
 from fencepost.base.config.quorum import FAULT_TOLERANT_VOTERS
 from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.lab.faults.resolved_fault import ResolvedFault
 from fencepost.lab.targets.local.node_status import Observation
 
-_SILENCING_VERBS = ("pause", "isolate", "disconnect")
 _UNLIKE = "Unlike Kafka with ZooKeeper, this cluster"
 
 
@@ -27,16 +27,13 @@ def quorum_weakness(cluster: Observation) -> list[str]:
 def quorum_loss(cluster: Observation, faults: Sequence[ResolvedFault]) -> list[str]:
     """Return a warning if no majority of the voters runs and is connected under these faults."""
     voters = _broker_voters(cluster)
-    connected = [{name for name in voters if name in cluster.replies}]
+    absent = {name for name in voters if name not in cluster.replies}
     for fault in faults:
-        if fault.sides:
-            elsewhere = [{*fault.targets} - {*side} for side in fault.sides]
-            connected = [group - others for group in connected for others in elsewhere]
-        elif fault.verb == "rolling-restart" and len(voters) >= FAULT_TOLERANT_VOTERS:
-            continue  # one at a time
-        elif can_lose_quorum(fault):
-            connected = [group - {*fault.names} for group in connected]
-    if not voters or any(2 * len(group) > len(voters) for group in connected):
+        leaves_majority = fault.verb == "rolling-restart" and len(voters) >= FAULT_TOLERANT_VOTERS  # one at a time
+        if BY_VERB[fault.verb].interrupts_process and not leaves_majority:
+            absent.update(fault.names)
+    network = Network([fault.fired("") for fault in faults], cluster.spec.node_names)
+    if not voters or any(network.reaches_majority(name, voters, absent) for name in voters if name not in absent):
         return []
     needed = voters[0] if len(voters) == 1 else f"a majority of {', '.join(voters)}"
     warning = f"{_UNLIKE} elects no leader and changes no ISR without {needed}, where its metadata is."
@@ -47,7 +44,7 @@ def quorum_loss(cluster: Observation, faults: Sequence[ResolvedFault]) -> list[s
 
 def can_lose_quorum(fault: ResolvedFault) -> bool:
     """Whether a fault stops nodes or separates them."""
-    return bool(fault.sides) or fault.verb in _SILENCING_VERBS or BY_VERB[fault.verb].ends_process != "no"
+    return bool(fault.cuts) or BY_VERB[fault.verb].interrupts_process
 
 
 def _broker_voters(cluster: Observation) -> Sequence[str]:

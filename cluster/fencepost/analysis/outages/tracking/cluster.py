@@ -14,10 +14,12 @@ from typing import NamedTuple
 from fencepost.analysis.cluster.cluster_view import ClusterView
 from fencepost.analysis.cluster.faults import sides_of
 from fencepost.analysis.cluster.handlers import Handlers, LeaderOnly
+from fencepost.analysis.cluster.network import Network, whole_cuts
 from fencepost.analysis.cluster.reachability import Reachability
 from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.outages.periods import Period, Reason, union
 from fencepost.analysis.outages.thresholds import OUTAGE_US
+from fencepost.base.fault_catalogue import kind_of
 from fencepost.base.ids import NO_NODE, TopicPartition, partition_key
 from fencepost.base.trace import events
 from fencepost.base.trace.clients import ProduceCompleted
@@ -33,7 +35,6 @@ _CLUSTER_WIDE = (
     events.BrokerConfigApplied,
 )
 _ACKS_ALL = -1
-_STOPPING_VERBS = ("hold", "drop", "blackhole", "lose-reply", "fail")
 _DELAYING_VERBS = ("slow", "throttle")
 _OF_NODES = (events.BrokerStateChanged, events.ControllerActivated, events.ControllerResigned)
 
@@ -139,7 +140,7 @@ class ClusterOutages:
         self._past_commit_waits: defaultdict[TopicPartition, list[Period]] = defaultdict(list)
         self._absent_nodes: dict[str, str] = {}
         """The nodes that no other can reach, and whether each is down, paused or isolated."""
-        self._network = Reachability(state)
+        self._reachability = Reachability(state)
         self._unreachable_brokers: dict[str, str] = {}
         """The absent nodes, and the brokers that only clients cannot reach, each with its condition."""
         self._restarting: set[str] = set()
@@ -190,12 +191,12 @@ class ClusterOutages:
         self._refreshed_us = state.now_us
         self._proven.clear()
         steps = state.active_steps.values()
-        self._network = Reachability(state)
-        self._absent_nodes = dict.fromkeys(self._network.isolated, "isolated")
+        self._reachability = Reachability(state)
+        self._absent_nodes = dict.fromkeys(self._reachability.isolated, "isolated")
         self._absent_nodes |= {name: "paused" for name, node in state.nodes.items() if node.state == "paused"}
         self._absent_nodes |= {name: "down" for name, node in state.nodes.items() if not node.is_running}
         self._restarting = {name for name, node in state.nodes.items() if node.is_restarting}
-        cut_off = dict.fromkeys(self._network.without_clients, "cut off from every client")
+        cut_off = dict.fromkeys(self._reachability.without_clients, "cut off from every client")
         self._unreachable_brokers = cut_off | self._absent_nodes
         self._fails_requests = any(step.action == "fail" for step in steps)
         if not self._fails_requests:
@@ -257,7 +258,7 @@ class ClusterOutages:
             unchanged_since_us = max(self._refreshed_us, self._doubted_us.get(key, 0))
             may_have_been_replicated_before = traced.time_us - event.latency_us < unchanged_since_us
             is_deleted = self._state.metadata(key) is None
-            is_unanswered = self._network.answers_in_vain(traced.node, event.client)
+            is_unanswered = self._reachability.answers_in_vain(traced.node, event.client)
             if not (may_have_been_replicated_before or is_deleted or is_unanswered):
                 self._proven.add(key)
                 self._unwritable[key].end_at(unchanged_since_us)
@@ -339,9 +340,8 @@ class ClusterOutages:
         state, now_us = self._state, self._state.now_us
         for key in keys:
             leader = self._reachable_leader(key)
-            for tracks, verbs in (self.stopping_faults, _STOPPING_VERBS), (self.delaying_faults, _DELAYING_VERBS):
-                faults = (step for step in state.active_steps.values() if step.action in verbs)
-                fault = next((step for step in faults if self._may_affect_writes(step, key, leader)), None)
+            for tracks, affects in (self.stopping_faults, self._may_stop), (self.delaying_faults, self._may_delay):
+                fault = next((step for step in state.active_steps.values() if affects(step, key, leader)), None)
                 tracks[key].update(now_us, None if fault is None else Reason(fault.step))
             if key in self._current_commit_waits and self._current_commit_waits[key].leader != leader:
                 # The leader is gone. Its wait ends a microsecond later, to overlap the time without a leader.
@@ -361,6 +361,21 @@ class ClusterOutages:
             self.unreadable[key].update(now_us, None, recovery, isr)
             reason = None if key in self._proven else self._why_unwritable(key, leader, isr)
             self._unwritable[key].update(now_us, reason, recovery, isr)
+
+    def _may_stop(self, fault: events.StepFired, key: TopicPartition, leader: str) -> bool:
+        """Whether a fault may stop writes unseen. The state shows a cut, but not an external client behind it."""
+        if whole_cuts(fault):
+            external = self._reachability.clients - self._state.declared
+            if not (leader and external):
+                return False
+            network = Network([fault], self._state.node_names())
+            return not all(network.can_call(client, leader) for client in external)
+        kind = kind_of(fault.action)
+        loses_messages = kind.counts_hits and kind.loses_responses
+        return (loses_messages or fault.action == "fail") and self._may_affect_writes(fault, key, leader)
+
+    def _may_delay(self, fault: events.StepFired, key: TopicPartition, leader: str) -> bool:
+        return fault.action in _DELAYING_VERBS and self._may_affect_writes(fault, key, leader)
 
     def _may_affect_writes(self, fault: events.StepFired, key: TopicPartition, leader: str) -> bool:
         """Whether a fault is on a leader, or between that and its ISR or a client that is not built in."""
@@ -423,8 +438,9 @@ class ClusterOutages:
         return None
 
     def _unreachable_from(self, source: str, names: Iterable[str]) -> tuple[str, ...]:
-        """Return those of some nodes that are away, or on another side of a network partition than `source`."""
-        return tuple(name for name in names if name in self._absent_nodes or self._network.are_separated(source, name))
+        """Return those of some nodes that are away, or that `source` cannot call."""
+        network = self._reachability.network
+        return tuple(name for name in names if name in self._absent_nodes or not network.can_call(source, name))
 
     def _update_nodes(self) -> None:
         """Record whether the quorum has an active controller now, and whether each broker serves clients."""
@@ -464,6 +480,6 @@ class ClusterOutages:
             return Reason(text + (f"; {listed(replaced)} cannot vote with a new disk" if replaced else ""), missing)
         if active is None or active in self._absent_nodes:
             return Reason("the voters have not elected a new controller", voters)
-        if voters and len(voters) - len(self._unreachable_from(active, voters)) < needed:
+        if voters and not self._reachability.network.reaches_majority(active, voters, missing):
             return Reason(f"the controller {active} cannot reach a majority of the voters", voters)
         return None

@@ -2,7 +2,8 @@
 
 writeback            the time in which the operating system writes unsynced data to disk; in the simulator only
 phase                start, faults, heal, recover, read-back or end
-faults               the active ones: [[id, verb, targets, since, sides, text], ...]
+faults               the active ones: [[id, verb, targets, since, sides, cuts, text], ...]
+                     A cut is [sources, targets, spared], as in `Cut`. Those with APIs are left out
 nodes, controller    all names, and the active controller
 voters, observers    of a dynamic quorum; a controller with a new disk is in both until it is removed
 node/b1/...          state, roles, rack, ready, fenced, and the phase of a slow restart: [name, until]
@@ -26,6 +27,7 @@ from fencepost.analysis.cluster.deleted_names import DeletedNames, drop_keys
 from fencepost.analysis.cluster.event_text import entry_text, shown_state, step_text
 from fencepost.analysis.cluster.faults import sides_of
 from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.cluster.network import whole_cuts
 from fencepost.analysis.cluster.processes import BACK
 from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.views.folds.frame import FrameBuilder
@@ -240,6 +242,7 @@ class NodeFold:
                 list(event.targets),
                 traced.time_us,
                 sides_of(event),
+                [[list(cut.sources), list(cut.targets), list(cut.spared)] for cut in whole_cuts(event)],
                 text,
             ]
             self._out.put("faults", list(self._faults.values()))

@@ -13,7 +13,6 @@ from typing import Any
 from fencepost.analysis.clients.trace_model import TraceModel
 from fencepost.analysis.cluster.entities import ObservedPartition, ObservedReplica
 from fencepost.analysis.cluster.epoch_runs import EpochRuns
-from fencepost.analysis.cluster.faults import are_separated
 from fencepost.analysis.outages.write_waits import NO_WAITS, ProduceErrors, Waits, WriteWaits
 from fencepost.analysis.views.headline.losses import NO_LOSS, PartitionLoss, missing_from
 from fencepost.analysis.views.headline.status import PartitionStatus
@@ -141,7 +140,7 @@ class PartitionMonitor:
             stale_leader = None
         has_old_isr = len(isr) < min_isr and leader in serving and len(serving[str(leader)].isr) >= min_isr
         has_old_metadata = stale_leader is not None or has_old_isr
-        faults = cluster.active_steps.values()
+        network = cluster.network()
         waits, loss = self.waits.measure(key, now_us), self.loss(key)
         return PartitionStatus(
             partition=str(key),
@@ -155,7 +154,7 @@ class PartitionMonitor:
             paused=[node.name for node in nodes if node.state == "paused"],
             unobserved=[node.name for node in nodes if node.state == "unreachable"],
             cut_off=[name for name in replicas if name in self.quorum.cut_off],
-            apart=[name for name in replicas if faults and leader and are_separated(faults, name, leader)],
+            apart=[name for name in replicas if leader and not network.can_call(name, leader)],
             can_elect=self.quorum.can_elect,
             stale_leader=stale_leader,
             diverged=self._diverged(key, [replica for name, replica in serving.items() if name in isr]),
@@ -230,15 +229,12 @@ class PartitionMonitor:
                 self._last_fault_us = traced.time_us
 
     def _current_quorum(self) -> QuorumStatus:
-        cluster, faults = self._cluster, self._cluster.active_steps.values()
+        cluster, network = self._cluster, self._cluster.network()
         voters = [node.name for node in cluster.nodes.values() if "controller" in node.roles]
         if cluster.voter_set is not None:
             voters = list(cluster.voters())
-
-        def is_cut_off(name: str) -> bool:
-            return 2 * sum(are_separated(faults, name, voter) for voter in voters) >= len(voters)
-
-        cut_off = tuple(filter(is_cut_off, cluster.nodes)) if voters and faults else ()
+        nodes = cluster.nodes if voters and network.cuts else ()
+        cut_off = tuple(name for name in nodes if not network.reaches_majority(name, voters))
         unable = (*cut_off, *cluster.observers())
         available = [voter for voter in voters if cluster.node(voter).is_up and voter not in unable]
         return QuorumStatus(len(voters), len(available), cluster.active_controller() in available, cut_off)

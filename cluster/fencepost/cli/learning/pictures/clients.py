@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from fencepost.base.fault_catalogue import kind_of
+from fencepost.base.trace.cuts import EVERYONE
 from fencepost.base.trace.events import base_step
 from fencepost.cli.learning.pictures.layout import table
 from fencepost.cli.learning.pictures.scene import Scene
 
 _CLIENTS_MAX = 4
 _WAIT_SHOWN_US = 100_000
-_TROUBLES = {"kill": "killed", "stop": "stopped", "pause": "paused", "isolate": "disconnected"}
+_TROUBLES = {"kill": "killed", "stop": "stopped", "pause": "paused"}
 
 
 def client_lines(scene: Scene, clients: Sequence[str], point: str) -> list[str]:
@@ -57,7 +58,9 @@ def _writes(scene: Scene, client: str) -> list[str]:
 
 def _trouble(scene: Scene, client: str) -> str:
     """Return why a client does not work, such as `killed`, or an empty string."""
-    for _, verb, targets, *_ in scene.state.get("faults") or ():
+    for _, verb, targets, _, _, cuts, _ in scene.state.get("faults") or ():
+        if any(client in sources and EVERYONE in others for sources, others, _ in cuts):
+            return "disconnected"
         if client in targets and verb in _TROUBLES:
             return _TROUBLES[verb]
     return ""

@@ -8,11 +8,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from fnmatch import fnmatchcase
+from itertools import combinations
 from math import inf
 
 from msgspec import Struct
 
 from fencepost.analysis.cluster.incarnations import with_incarnations
+from fencepost.analysis.cluster.network import Network
 from fencepost.analysis.report.remarks import Remark, remarks_of
 from fencepost.base.capacity import HANDLER_COUNT, QUEUE_LIMIT
 from fencepost.base.config.configs import DEFINITIONS, GROUP_DEFINITIONS, SAFEGUARDS, TOPIC_DEFINITIONS, configs_by_name
@@ -176,8 +178,8 @@ def _raft_push(run: _Run) -> Iterator[str]:
 
 
 def _silences_controllers(run: _Run, step: StepFired) -> bool:
-    sides = (set(side.split(",")) for side in step.sides)
-    return step.action == "blackhole" and not any(side.isdisjoint(run.controllers) for side in sides)
+    network = Network([step], run.controllers)
+    return any(network.is_silenced(*pair) for pair in combinations(run.controllers, 2))
 
 
 def _metadata_in_memory(run: _Run) -> Iterator[str]:

@@ -23,6 +23,7 @@ from dataclasses import dataclass, field, replace
 from random import Random
 from typing import Any
 
+import msgspec
 from pydantic import ValidationError
 
 from fencepost.analysis.cluster.state import ClusterState
@@ -322,7 +323,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
     def note(self, text: str) -> None:
         """Add a note to the trace."""
         self._count += 1
-        self._target.emit(LAB, StepFired(f"note-{self._count}", "note", (), text))
+        self._target.emit(LAB, StepFired(f"note-{self._count}", "note", (), text, cuts=()))
 
     # --- clients -----------------------------------------------------------------------------------
 
@@ -550,19 +551,15 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
             self._observer.catch_up()  # earlier events must not see the new name
             self.bindings.update(bindings_of(step.remember, action, order))
         labelled = tuple(f"{side}:{name}" for side, members in sides.items() for name in members)
-        files = tuple(order.setting("files") or ())
-        self._fire(
-            step,
-            fault_id,
-            labelled or (*targets, *named(order.towards)),
-            order.traced_sides,
-            files,
-            directory=order.directory,
+        fired = msgspec.structs.replace(
+            self.faults.prepare(fault_id, order).order.fired(fault_id),
+            targets=labelled or (*targets, *named(order.towards)),
+            note=step.note,
+            files=tuple(order.setting("files") or ()),
             options=_options_text(order),
-            open_sides=order.open_sides,
-            spared=order.spared,
-            blocks_link=order.blocks_link,
         )
+        self.fired[fault_id] = step
+        self._target.emit(LAB, fired)
         if order.setting("drain"):
             with self._reporting_outcome(step.id, fault_id):
                 async with self._operator.decommissioning(fault_id, order.names):
@@ -579,28 +576,13 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
                 self._unattended.append(client)
         return targets
 
-    def _fire(
-        self,
-        step: PlannedStep,
-        fault_id: str,
-        targets: tuple[str, ...],
-        sides: tuple[str, ...] = (),
-        files: tuple[str, ...] = (),
-        *,
-        directory: str = "",
-        options: str = "",
-        open_sides: tuple[int, ...] = (),
-        spared: tuple[str, ...] = (),
-        blocks_link: bool = False,
-    ) -> None:
+    def _fire(self, step: PlannedStep, fault_id: str, targets: tuple[str, ...], *, options: str = "") -> None:
+        """Trace a step that is no fault."""
         self.fired[fault_id] = step
         action = step.verb or ("when" if step.when else "note")
         if step.when and not step.verb and not step.note:
             options = step.when.text
-        fired = StepFired(
-            fault_id, action, targets, step.note, sides, files, directory, options, open_sides, spared, blocks_link
-        )
-        self._target.emit(LAB, fired)
+        self._target.emit(LAB, StepFired(fault_id, action, targets, step.note, options=options, cuts=()))
 
     # --- helpers -----------------------------------------------------------------------------------
 

@@ -365,24 +365,29 @@ export function busySubject(player, subjects, preferred) {
 
 /** The active faults. @param {Get} get */
 export function faultsOf(get) {
-  /** @type {[string, string, string[], number, string[][], string][]} */ const rows = get("faults") ?? [];
-  return rows.map(([id, verb, targets, since, sides, text]) => ({ id, verb, targets, since, sides, text }));
+  /** @type {[string, string, string[], number, string[][], string[][][], string][]} */
+  const rows = get("faults") ?? [];
+  /** Whether one end of a cut has a name. `**` is everyone, and `*` any client. @param {string[]} end @param {string[]} spared @param {string} name */
+  const has = (end, spared, name) =>
+    end.includes(name) ||
+    end.includes("**") ||
+    (end.includes("*") && !spared.includes(name) && !names(get, "nodes").includes(name));
+  return rows.map(([id, verb, targets, since, sides, cuts, text]) => {
+    /** @param {string} a @param {string} b */
+    const blocks = (a, b) => cuts.some(([from, to, spared]) => has(from, spared, a) && has(to, spared, b));
+    return { id, verb, targets, since, sides, text, blocks, isCut: cuts.length > 0 };
+  });
 }
 
-/** The fault that blocks all traffic between two nodes or clients. @param {Fault[]} faults @param {string} a @param {string} b */
+/** The fault that blocks all calls between two nodes or clients. @param {Fault[]} faults @param {string} a @param {string} b */
 export function blockingFault(faults, a, b) {
-  return faults.find(({ verb, targets, sides }) => {
-    if (a === b) return false;
-    if (verb === "isolate") return targets.includes(a) || targets.includes(b);
-    const isPlaced = [a, b].every((end) => sides.some((side) => side.includes(end)));
-    return verb === "partition" && isPlaced && !sides.some((side) => side.includes(a) && side.includes(b));
-  });
+  return faults.find(({ blocks }) => a !== b && (blocks(a, b) || blocks(b, a)));
 }
 
 /** A fault that delays or drops some traffic on a link. @param {Fault[]} faults @param {string} a @param {string} b */
 export function degradingFault(faults, a, b) {
   return faults.find(
-    ({ verb, sides: [from = [], to = []] }) =>
-      verb !== "partition" && ((from.includes(a) && to.includes(b)) || (from.includes(b) && to.includes(a))),
+    ({ isCut, sides: [from = [], to = []] }) =>
+      !isCut && ((from.includes(a) && to.includes(b)) || (from.includes(b) && to.includes(a))),
   );
 }

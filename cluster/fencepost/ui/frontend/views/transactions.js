@@ -6,11 +6,13 @@ import { clamp } from "../model/arrays.js";
 import { consumersOf, hasSeveralConsumers, hasSeveralProducers } from "../model/parties.js";
 import {
   absenceAt,
+  blockingFault,
   clientOf,
   faultsOf,
   finalEnd,
   knownFrom,
   names,
+  nodesWith,
   partitionNames,
   partitionOf,
   placeIn,
@@ -94,7 +96,7 @@ function drawProducer(d, { player, session, narrow, get, focus }, axis, spans, c
   const client = clientOf(player, name);
   const target = last.is_found && !names(get, "clients").includes(name) ? {} : session.target(name);
   const width = d.client({ x: 0, y }, name || "?", client.up && !client.isGone, target, narrow ? 3 : 8);
-  const isIsolated = faultsOf(player.get).some((fault) => fault.verb === "isolate" && fault.targets.includes(name));
+  const isIsolated = nodesWith(get, "broker").every((broker) => blockingFault(faultsOf(get), name, broker));
   const isFenced =
     successorOf(spansOf(get, focus), last) ||
     (FENCING_ERRORS.includes(client.error?.name ?? "") &&
