@@ -12,6 +12,7 @@ import shutil
 from pathlib import Path
 
 from fencepost.lab.output_files import own_files, remove_own, require_own, safe_name, writing
+from fencepost.lab.schemas.message_names import split_message, with_message
 from fencepost.scenario.language.document import Document, patched
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.workloads.topic_files import read_topic_schema
@@ -57,6 +58,7 @@ def _copies(plan: Plan, place: Path, subfolder: str) -> tuple[dict[Path, Path], 
                 folder = Path(subfolder, safe_name(f"{name}-{key}"))
                 files = {Path(file).name: Path(file)} if key == "records" else read_topic_schema(name, file).tree.files
                 sources |= {place / folder / relative: source for relative, source in files.items()}
-                saved_paths[file] = (folder / next(iter(files))).as_posix()
+                _, message = split_message(file)
+                saved_paths[file] = with_message((folder / next(iter(files))).as_posix(), message)
             topics.setdefault(name, {})[key] = saved_paths[file]
     return sources, topics
