@@ -536,6 +536,13 @@ def test_read_only_folder_is_rejected_before_the_run(project, monkeypatch, optio
     assert done.stdout == ""
 
 
+@pytest.mark.thorough
+def test_unwritable_default_folder_does_not_change_the_verdict_of_a_sweep(project):
+    (project / "runs").write_text("my own work\n")
+    done = run(project, "run mine.yaml --vary acks=1,all --jobs 1")
+    assert done.returncode == 0 and "was not saved" in done.stderr
+
+
 def test_link_is_never_followed(tmp_path):
     write_own(tmp_path / "out" / "report.html", "page")
     (tmp_path / "out" / "report.html").rename(tmp_path / "kept.html")

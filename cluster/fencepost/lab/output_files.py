@@ -69,7 +69,7 @@ def require_folder(folder: Path, patterns: Collection[str]) -> None:
 def require_own(folder: Path, patterns: Iterable[str]) -> None:
     """Check that the files which match some glob patterns may be replaced. The patterns may name subfolders."""
     patterns = list(patterns)
-    for parent in (*folder.parents, folder, *_matches(folder, _parents(patterns))):
+    for parent in (folder, *_matches(folder, _parents(patterns))):
         if os.path.lexists(parent) and not parent.is_dir():
             raise LabError(f"{shown(str(parent))} is not a folder.", "Move it, or choose another folder.", USAGE)
     paths = _matches(folder, patterns)

@@ -15,7 +15,7 @@ from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.analysis.report.figures.text import time_legend
 from fencepost.analysis.report.html.templates import environment
 from fencepost.analysis.report.player import report_page
-from fencepost.lab.output_files import free_path, require_folder, write_own, writing
+from fencepost.lab.output_files import free_path, require_own, write_own, writing
 from fencepost.scenario.language.programs.secret_values import without_secrets
 from fencepost.scenario.run.output.run_folder import REPORT, SUMMARY_FILE, save_summary
 from fencepost.scenario.sweep import plots
@@ -33,8 +33,8 @@ _STYLESHEETS = ("drawing.css", "page.css", "result.css")
 
 
 def save_sweep(results: SweepResults, folder: Path) -> Path:
-    """Write the page, its plots and the runs as CSV, and return the path of the page. Raises as `require_folder`."""
-    require_folder(folder, SWEEP_FILES)
+    """Write the page, its plots and the runs as CSV, and return the path of the page. Raises OSError and LabError."""
+    require_own(folder, SWEEP_FILES)
     with writing(folder, [_ROWS_FILE]):
         save_csv(results.rows(), folder / _ROWS_FILE)
     names: list[str] = []
