@@ -10,7 +10,7 @@ import typer
 
 from fencepost.base.plain_text import shown
 from fencepost.lab.errors import USAGE, LabError
-from fencepost.lab.output_files import free_path, write_named
+from fencepost.lab.output_files import free_path, require_folder_of, write_named
 
 if TYPE_CHECKING:
     from fencepost.course.submissions import Submission
@@ -30,6 +30,7 @@ def progress(
     if not name.strip():
         raise LabError("--name is blank.", "Give your name, as your teacher knows it.", USAGE)
     submission = own_submission(name.strip())
+    require_folder_of(file)  # before a copy of the earlier answers is made
     if file.exists():
         _keep_earlier_answers(file, submission)
     write_named(file, submission.model_dump_json(indent=2) + "\n")
