@@ -37,3 +37,21 @@ def test_report_names_a_config_without_effect():
     verify = Verify.model_validate(CLIENT["verify"])
     report = SuiteReport("app", verify, (), (), [], 1.0, ignored_configs=service.ignored_configs)
     assert report.omissions.startswith("replica.fetch.min.bytes=9 is ignored") and "insync" not in report.omissions
+
+
+@pytest.mark.parametrize(
+    ("configs", "is_paused"),
+    [
+        ({"log.retention.ms": "200", "log.initial.task.delay.ms": "0"}, True),
+        ({"log.retention.minutes": "1"}, True),
+        ({"log.retention.bytes": "1"}, True),
+        ({"log.cleanup.policy": "compact", "log.cleaner.enable": "true"}, True),
+        ({"offsets.retention.minutes": "1"}, False),
+    ],
+)
+def test_retention_in_broker_configs_is_paused_as_in_a_project_file(configs, is_paused):
+    service = make_service(CLIENT, [], broker_configs=configs)
+    config = load_suite()[0].bind(service)["cluster"]["config"]
+    pause = {"log.cleaner.enable": "false", "log.initial.task.delay.ms": "86400000"}
+    assert (pause.items() <= config.items()) == is_paused
+    assert any("Retention and compaction are paused" in note for note in service.ignored_configs) == is_paused

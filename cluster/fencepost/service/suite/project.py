@@ -25,11 +25,6 @@ _MIN_ISR = "min.insync.replicas"
 _SCHEDULE_CONFIGS = {_MIN_ISR: "2", "offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1"}
 """With other values, a schedule would reject no write, or kill a broker that is not the service's coordinator."""
 
-_DELETING_PREFIXES = ("retention.", "cleanup.policy")
-_NO_DELETION = {"log.cleaner.enable": "false", "log.initial.task.delay.ms": str(24 * 3_600_000)}
-"""The verdict reads the topics back, so a deleted record would count as lost, and a compacted duplicate would not
-count. These configs leave the topics' own as they are, which a service may check."""
-
 
 def tested_topics(verify: Document) -> set[str]:
     """Return the topics in which a test accounts for every record."""
@@ -74,15 +69,7 @@ class Project:
     @property
     def broker_configs(self) -> dict[str, str]:
         """The broker configs, without those that the schedules depend on."""
-        stated = {name: value for name, value in self.cluster.config.items() if _schedule_value(name) is None}
-        return stated | (_NO_DELETION if self._may_delete_records else {})
-
-    @property
-    def _may_delete_records(self) -> bool:
-        of_topics = (name for topic in self.cluster.topics.values() for name in topic.config)
-        return any(
-            name.removeprefix("log.").startswith(_DELETING_PREFIXES) for name in (*self.cluster.config, *of_topics)
-        )
+        return {name: value for name, value in self.cluster.config.items() if _schedule_value(name) is None}
 
     def records_file(self, topic: str) -> Path | None:
         """Return a topic's records file, if it has one."""
@@ -109,8 +96,6 @@ class Project:
         if replaced := ", ".join(self._replaced_keys("kafka" if verify.get("recovery") else "fast")):
             reason = f"the schedules have their own nodes, network and timing, and {_REPLICAS} replicas"
             notes.append(f"Not applied from {self.file.name}, because {reason}: {replaced}")
-        if self._may_delete_records:
-            notes.append("Retention and compaction are paused, because the test must read every input and output")
         used = {name for name, file in templates.items() if file.resolve() == self.records_file(name)}
         emptied = tested_topics(verify) - used
         if unused := [name for name, topic in self.cluster.topics.items() if topic.records and name in emptied]:

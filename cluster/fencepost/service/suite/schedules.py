@@ -85,6 +85,12 @@ LACKING: dict[Capability, str] = {
     "dead-letters": "no input of the baseline went to that dead-letter topic",
 }
 
+_DELETING_PREFIXES = ("retention.", "cleanup.policy")
+_NO_DELETION = {"log.cleaner.enable": "false", "log.initial.task.delay.ms": str(24 * 3_600_000)}
+"""The verdict reads the topics back, so a deleted record would count as lost, and a compacted duplicate would not
+count. These configs leave the topics' own as they are, which a service may check."""
+_DELETION_PAUSED = "Retention and compaction are paused, because the test must read every input and output"
+
 
 @dataclass(frozen=True, slots=True)
 class ServiceUnderTest:
@@ -111,7 +117,15 @@ class ServiceUnderTest:
         configs = [] if self.kafka else ignored_configs(DEFINITIONS, self.broker_configs, release)
         for topic in () if self.kafka else self.project.cluster.topics.values():
             configs += ignored_configs(TOPIC_DEFINITIONS, topic.config, release)
-        return list(dict.fromkeys([*configs, *self.unused]))
+        paused = [_DELETION_PAUSED] if self.may_delete_records else []
+        return list(dict.fromkeys([*configs, *self.unused, *paused]))
+
+    @property
+    def may_delete_records(self) -> bool:
+        """Whether the options or the project file state a retention or a cleanup policy."""
+        of_topics = (name for topic in self.project.cluster.topics.values() for name in topic.config)
+        names = (name.removeprefix("log.") for name in (*self.broker_configs, *of_topics))
+        return any(name.startswith(_DELETING_PREFIXES) for name in names)
 
     @property
     def has_one_address(self) -> bool:
@@ -228,6 +242,8 @@ class FaultSchedule:
         if service.kafka_version:
             document["cluster"]["version"] = service.kafka_version
         document["cluster"].setdefault("config", {}).update(service.broker_configs)
+        if service.may_delete_records:
+            document["cluster"]["config"] |= _NO_DELETION
         if "event-time" in verify:  # event time may run ahead of the clock, by more than Kafka 4 accepts by default
             document["cluster"]["config"].setdefault("log.message.timestamp.after.max.ms", str(2**63 - 1))
         inputs = [verify["input"], *verify.get("inputs", ())] if "input" in verify else []
