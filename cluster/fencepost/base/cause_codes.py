@@ -29,7 +29,7 @@ CauseCode = Literal[
     "consumer-closed", "held-for-input", "not-processed", "paused", "still-working", "stopped-polling",
     "commits-out-of-order", "group-changed", "unread-partition", "replication-factor",
     # What a service's recovery waited for
-    "broker-session", "initial-delay", "member-timeout", "slow-start",
+    "broker-session", "initial-delay", "member-timeout", "slow-shutdown", "slow-start",
     # Moves of a consumer, which are explained further before they are reported
     "lookup-failed", "refetch",
 ]  # fmt: skip

@@ -47,7 +47,8 @@ def test_stop_reaches_the_child_of_a_wrapper_script(tmp_path, setup, grace_s, lo
     fifo = tmp_path / "fifo"
     os.mkfifo(fifo)
     command = ["sh", "-c", '"$@"; true', "sh", sys.executable, "-c", CHILD.format(setup=setup), str(fifo)]
-    instance = Instance("a-1", tmp_path / "log", grace_s, lambda _: None)
+    events = []
+    instance = Instance("a-1", tmp_path / "log", grace_s, events.append)
 
     async def main():
         instance.launch(Launch(command, os.environ))
@@ -57,6 +58,7 @@ def test_stop_reaches_the_child_of_a_wrapper_script(tmp_path, setup, grace_s, lo
 
     asyncio.run(main())
     assert instance.log_tail() == log
+    assert events[-1].expired_grace_s == (None if log else grace_s)
 
 
 def test_a_program_ends_when_fencepost_is_killed():

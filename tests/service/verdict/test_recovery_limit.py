@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 
 from fencepost.base.trace.clients import ClientConnected, RequestFailed, ShareRecordsFetched
-from fencepost.base.trace.events import BrokerStateChanged, NodeConfigured, NodeFaulted
+from fencepost.base.trace.events import BrokerStateChanged, NodeConfigured, NodeFaulted, StepFired
 from fencepost.base.trace.groups import GroupStateChanged, JoinRequested, MemberRemoved, RebalanceAwaited
 from fencepost.base.trace.programs import ProgramExited, ProgramStarted
 from fencepost.scenario.language.programs.program import Verify
@@ -194,3 +194,57 @@ def test_waits_that_follow_each_other_are_both_named():
 def test_session_that_did_not_decide_the_recovery_is_not_blamed(events):
     cause = cause_of(events)
     assert (cause.code, cause.fix) == ("unknown", "")
+
+
+def shutdown(exit_s, start_s, verb="stop", expired_grace_s=None):
+    """The events of SIGTERM at 10 s."""
+    return [
+        (1, ProgramStarted("service-1")),
+        (10, StepFired("signal", verb, ("service",))),
+        (exit_s, ProgramExited("service-1", 0, True, expired_grace_s=expired_grace_s)),
+        (start_s, ProgramStarted("service-1")),
+        (100.5, ProgramExited("service-1", 0, True)),
+    ]
+
+
+@pytest.mark.parametrize(
+    ("verb", "end_s", "silent", "recovery_s"),
+    [
+        pytest.param("stop", 18, (10, 20), 10, id="stops-working-at-the-signal"),
+        pytest.param("stop", 18, (12, 20), 8.5, id="works-for-a-while"),
+        pytest.param("stop", 18, (18, 20), 2, id="works-until-its-exit"),
+        pytest.param("stop", 50, (10, 52), 10, id="kept-down-on-purpose"),
+        pytest.param("stop", 50, (10, 13), 3, id="another-instance-takes-over"),
+        pytest.param("restart", 10, (10, 20), 10, id="restart"),
+        pytest.param("restart", 10, (12, 20), 8.5, id="restart-after-some-work"),
+    ],
+)
+def test_recovery_includes_the_shutdown_since_the_service_stopped_working(verb, end_s, silent, recovery_s):
+    recording = run([(f"{verb} service", 10, end_s)], silent, events=shutdown(18, max(18, end_s), verb))
+    result = result_of(recording, "7s")
+    assert (result.status, result.recovery_s) == ("fail" if recovery_s > 7 else "pass", recovery_s)
+
+
+def test_failure_names_a_slow_shutdown():
+    (finding,) = result_of(run([("stop service", 10, 18)], (10, 20), events=shutdown(18, 18)), "7s").findings
+    assert (finding.cause.code, finding.cause.text) == ("slow-shutdown", "for 8.0 s, the service was shutting down.")
+    assert finding.evidence.endswith("Before that, it had processed none for 8.0 s of its shutdown.")
+
+
+@pytest.mark.parametrize("silent_from_s", [10, 20])
+def test_shutdown_that_outlasts_the_grace_is_blamed_for_the_session_wait(silent_from_s):
+    events = [JOIN, *shutdown(20, 20, expired_grace_s=10), removed(at_s=48)]
+    cause = result_of(run([("stop service", 10, 20)], (silent_from_s, 49), events=events)).findings[0].cause
+    assert cause.code == "slow-shutdown"
+    assert cause.text.startswith("the shutdown outlasted the grace period of 10 s, so the service got SIGKILL. For 28")
+    assert "SIGTERM" in cause.fix and "session" not in cause.fix
+
+
+@pytest.mark.parametrize(
+    ("affects_traffic", "silent_from_s", "status"), [(True, 10, "pass"), (False, 5, "pass"), (False, 10, "fail")]
+)
+def test_shutdown_that_another_fault_may_hold_up_does_not_count(affects_traffic, silent_from_s, status):
+    recording = run([("other", 5, 18), ("stop service", 10, 18)], (silent_from_s, 20), events=shutdown(18, 18))
+    other, stop = recording.faults
+    recording = replace(recording, faults=[other._replace(affects_traffic=affects_traffic), stop])
+    assert result_of(recording, "7s").status == status

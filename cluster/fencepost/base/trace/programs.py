@@ -15,12 +15,16 @@ class ProgramStarted(TraceEvent, frozen=True):
 
 
 class ProgramExited(TraceEvent, frozen=True):
-    """An instance ended. `status` is its exit code or negated signal; `requested` means that the run ended it."""
+    """An instance ended. `status` is its exit code or negated signal; `requested` means that the run ended it.
+
+    `expired_grace_s` is set if it got SIGKILL because it was still running that long after SIGTERM.
+    """
 
     instance: str
     status: int
     requested: bool
     last_line: str = ""
+    expired_grace_s: float | None = None
 
 
 class RecordsHeld(TraceEvent, frozen=True):

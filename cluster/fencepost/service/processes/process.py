@@ -120,12 +120,14 @@ class ProcessTree:
         self.send(signal.SIGTERM)
         self.send(signal.SIGCONT)
 
-    async def wait(self, timeout_s: float | None = None, *, for_all: bool = False) -> None:
-        """Wait for the command to exit, or for its descendants too, or until the timeout."""
+    async def wait(self, timeout_s: float | None = None, *, for_all: bool = False) -> bool:
+        """Wait for the command to exit, or for its descendants too. Return False if the timeout came first."""
         with suppress(TimeoutError):
             async with asyncio.timeout(timeout_s):
                 while self._root.poll() is None or (for_all and self.processes()):  # noqa: ASYNC110
                     await asyncio.sleep(_POLL_S)
+                return True
+        return False
 
     async def signals_sent(self) -> None:
         """Wait until the earlier signals have been sent. Only a container's take time. Raises LabError."""
@@ -232,6 +234,8 @@ class Instance:
         self._log_starts: dict[str, int] = {}
         """Where the output of each part's current process begins in its log."""
         self._trees: dict[str, ProcessTree] = {}
+        self._expired_graces_s: dict[str, float] = {}
+        """The grace period of each part that has outlasted it, until that part is killed."""
         self._supervisors: list[asyncio.Task[None]] = []
         self._turn = asyncio.Lock()
 
@@ -321,7 +325,9 @@ class Instance:
     async def _wait_for_exit(self, launch: Launch) -> None:
         if tree := self._trees.get(launch.part):
             grace_s = self._grace_s if launch.grace_s is None else launch.grace_s
-            await tree.wait(grace_s, for_all=True)  # a wrapper script exits before its child
+            has_exited = await tree.wait(grace_s, for_all=True)  # a wrapper script exits before its child
+            if not has_exited:
+                self._expired_graces_s[launch.part] = grace_s
             if isinstance(tree, ContainerTree):  # others may have longer grace periods
                 await tree.kill()
                 if self._trees.get(launch.part) is tree:
@@ -379,7 +385,8 @@ class Instance:
     def _reap(self, part: str, *, requested: bool) -> None:
         status = self._trees.pop(part).close()
         last_words = exit_quotation(_tail(self.logs[part], self.mask, self._log_starts[part]))
-        self._emit(ProgramExited(self.name, status, requested, _labelled(part, last_words)))
+        expired_grace_s = self._expired_graces_s.pop(part, None)
+        self._emit(ProgramExited(self.name, status, requested, _labelled(part, last_words), expired_grace_s))
 
 
 def exit_quotation(lines: Sequence[str]) -> str:

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from itertools import pairwise
 from typing import NamedTuple
 
@@ -15,6 +16,7 @@ from fencepost.base.trace.programs import ProgramExited, ProgramStarted
 from fencepost.base.units import US_PER_SECOND
 from fencepost.service.recording.activity import Activity
 from fencepost.service.result import Cause
+from fencepost.service.verdict.evidence.shutdowns import Shutdown
 
 _SIGKILL_STATUSES = (-9, 137)
 """The exit status of a killed process, and of a killed container."""
@@ -28,6 +30,7 @@ _OVERLAP_US = 250_000
 _STATIC_MEMBER = (
     "set group.instance.id, so that a restart skips that wait. Brokers reject a shorter session by default."
 )
+_EXIT_SOONER = "make the service close its clients and exit sooner after SIGTERM."
 _PRODUCTION_VALUE = "if your brokers have a lower {0}, state it with --broker-config {0}=MS."
 
 
@@ -43,15 +46,35 @@ class _Wait(NamedTuple):
         return (self.end_us - self.start_us) / US_PER_SECOND
 
 
-def explain_slow_recovery(activity: Activity, start_us: int, end_us: int, limit_s: float) -> Cause:
-    """Return the main waits in a recovery. They are its cause only if the rest is shorter, or within the limit."""
-    waits = _main_waits(activity, start_us, end_us)
+def explain_slow_recovery(
+    activity: Activity, start_us: int, end_us: int, limit_s: float, shutdown: Shutdown | None
+) -> Cause:
+    """Explain a recovery that consists of a period and, if there is one, of the `shutdown` before it."""
+    waits, length_us = _main_waits(activity, start_us, end_us), end_us - start_us
+    if shutdown is None:
+        return _cause_of(waits, length_us, limit_s)
+    length_us += shutdown.length_us
+    if shutdown.length_us >= _MAJOR_SHARE * length_us:
+        wait = _Wait("slow-shutdown", shutdown.start_us, shutdown.end_us, "the service was shutting down", _EXIT_SOONER)
+        waits = sorted([wait, *waits], key=lambda wait: wait.length_s, reverse=True)
+    cause = _cause_of(waits, length_us, limit_s)
+    if shutdown.expired_grace_s is None:
+        return cause
+    killed = f"shutdown outlasted the grace period of {shutdown.expired_grace_s:g} s, so the service got SIGKILL"
+    is_due_to_shutdown = cause.code in ("slow-shutdown", "member-timeout")  # a killed member cannot leave its group
+    if is_due_to_shutdown:
+        return Cause("slow-shutdown", f"the {killed}. {cause.text[0].upper()}{cause.text[1:]}", _EXIT_SOONER)
+    return replace(cause, text=f"{cause.text} Its {killed}.")
+
+
+def _cause_of(waits: Sequence[_Wait], length_us: int, limit_s: float) -> Cause:
+    """The main waits are the cause of a recovery only if the rest of it is shorter, or within the limit."""
     if not waits:
         return Cause("unknown", "unknown. No timeout of the brokers explains that time; see the service's log.")
     known = ", and ".join(f"for {wait.length_s:.1f} s, {wait.text}" for wait in waits) + "."
     fix = " Or ".join(dict.fromkeys(wait.fix for wait in waits if wait.fix))
     known_s = sum(wait.length_s for wait in waits)
-    rest_s = (end_us - start_us) / US_PER_SECOND - known_s
+    rest_s = length_us / US_PER_SECOND - known_s
     if rest_s <= limit_s:
         return Cause(waits[0].code, known, fix)
     rest = f"The other {rest_s:.1f} s also exceed the limit; see the service's log."
