@@ -3,13 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, field, fields
 from random import Random
-from typing import Any, Self
+from typing import Any, Self, TypeVar
 
 from fencepost.base.config.client_configs import validation_error
+from fencepost.client.rules import JAVA, Rules
+from fencepost.client.timing import NEVER
 
 _JITTER = 0.2
+_Value = TypeVar("_Value")
+
+
+def not_in_java(default: _Value) -> _Value:
+    """Declare a field for which the Java client has no config. Only other rules read it."""
+    return field(default=default, metadata={"is_java_config": False})
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -29,15 +37,21 @@ class ClientConfig:
     socket_connection_setup_timeout_max_ms: int = 30_000
     socket_connection_setup_timeout_ms: int = 10_000
 
+    rules: Rules = not_in_java(JAVA)  # noqa: RUF009  # it returns a `field`
+    spellings: tuple[tuple[str, str], ...] = not_in_java(())
+    """For a field's name, the user's config that set it, as `name=value`."""
+    handshake_timeout_ms: int = not_in_java(NEVER)
+    metadata_expiry_ms: int = not_in_java(NEVER)
+
     @classmethod
     def names(cls) -> list[str]:
         """Return the names of the configs, as Kafka spells them."""
-        return [field.name.replace("_", ".") for field in fields(cls)]
+        return [each.name.replace("_", ".") for each in fields(cls) if each.metadata.get("is_java_config", True)]
 
     @classmethod
     def from_properties(cls, properties: Mapping[str, str]) -> Self:
         """Parse Java properties. Raises ValueError for an unknown name, or a value that the Java client rejects."""
-        defaults = {field.name.replace("_", "."): field.default for field in fields(cls)}
+        defaults = {name: getattr(cls, name.replace(".", "_")) for name in cls.names()}
         values: dict[str, Any] = {}
         for name, text in properties.items():
             if name not in defaults:
@@ -58,7 +72,11 @@ class ClientConfig:
 
     def limit(self, name: str) -> str:
         """Return a config as `name=value`, for a report that it has expired."""
-        return f"{name}={getattr(self, name.replace('.', '_'))}"
+        return dict(self.spellings).get(name) or f"{name}={getattr(self, name.replace('.', '_'))}"
+
+    def timeout(self, name: str, margin_ms: int = 0) -> dict[str, Any]:
+        """Return the options of a request whose timeout is a config plus a margin."""
+        return {"timeout_ms": getattr(self, name.replace(".", "_")) + margin_ms, "limit": self.limit(name)}
 
     def retry_backoff(self, attempts: int, rng: Random) -> int:
         """Return the delay in milliseconds before a retry, after `attempts` earlier retries (KIP-580)."""

@@ -7,6 +7,7 @@ import ssl
 from collections import deque
 from collections.abc import Callable
 from math import ceil
+from typing import Any
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -16,6 +17,7 @@ from fencepost.base.addresses import (
 )
 from fencepost.base.errors import ErrorCode
 from fencepost.client.errors import ClientError, Disconnect, SslAuthentication, UnsupportedVersion
+from fencepost.client.rules import JAVA, Rules
 from fencepost.client.security import Security, log_in
 from fencepost.client.timing import NEVER, Alarm, now_ms
 from fencepost.protocol.wire import (
@@ -61,7 +63,9 @@ class Expiry(Struct, frozen=True):
 class Connection(asyncio.Protocol):
     """Closes itself when a request times out or it has been idle for too long. It is never reopened."""
 
-    def __init__(self, client_id: str, timeout_ms: int = NEVER, max_idle_ms: int = NEVER) -> None:
+    def __init__(
+        self, client_id: str, timeout_ms: int = NEVER, max_idle_ms: int = NEVER, limit: str = "", rules: Rules = JAVA
+    ) -> None:
         self.on_close: Callable[[], None] = lambda: None
         self.on_timeout: Callable[[Expiry], None] = lambda _: None
         self.expiry: Expiry | None = None
@@ -77,6 +81,8 @@ class Connection(asyncio.Protocol):
         self.renew_login_at_ms = NEVER
         """From then on, `authenticate` must precede other requests, or the broker may close the connection."""
         self.is_writable = True
+        self.last_sent_ms = 0
+        self._rules = rules
         self._client_id = client_id
         self._timeout_ms = timeout_ms
         self._max_idle_ms = max_idle_ms
@@ -90,7 +96,8 @@ class Connection(asyncio.Protocol):
         self._correlation_id = 0
         self._received = bytearray()
         self._last_used_ms = 0
-        self._request_limit = f"request.timeout.ms={timeout_ms}"
+        self._created_ms = now_ms(self._loop)
+        self._request_limit = limit or f"request.timeout.ms={timeout_ms}"
         self._alarm = Alarm(self._check_deadlines)
 
     @property
@@ -110,13 +117,13 @@ class Connection(asyncio.Protocol):
         self._last_used_ms = now_ms()
         self._alarm.set(self._last_used_ms + self._max_idle_ms)  # each check schedules the next
 
-    async def set_up(self, security: Security, api_versions_version: int = NEWEST) -> None:
-        """Negotiate versions and log in. Raises Disconnect or Authentication."""
+    async def set_up(self, security: Security, api_versions_version: int = NEWEST, **timeout: Any) -> None:
+        """Negotiate versions, with the `timeout` options of `send`. Log in. Raises Disconnect or Authentication."""
         version = min(api_versions_version, version_range(ApiKey.API_VERSIONS)[1])
-        response = await self.send(ApiKey.API_VERSIONS, version, _SOFTWARE)
+        response = await self.send(ApiKey.API_VERSIONS, version, _SOFTWARE, **timeout)
         if response.error_code == ErrorCode.UNSUPPORTED_VERSION and version > 0:
             version = next((api.max_version for api in response.api_keys if api.api_key == ApiKey.API_VERSIONS), 0)
-            response = await self.send(ApiKey.API_VERSIONS, version, _SOFTWARE)
+            response = await self.send(ApiKey.API_VERSIONS, version, _SOFTWARE, **timeout)
         if response.error_code != ErrorCode.NONE:
             raise Disconnect(ConnectionError(f"ApiVersions failed with {response.error_code.name}"))
         self._versions = {api.api_key: (api.min_version, api.max_version) for api in response.api_keys}
@@ -174,7 +181,7 @@ class Connection(asyncio.Protocol):
             return response
         self._correlation_id += 1
         request = encode_request(api, version, self._correlation_id, self._client_id, fields)
-        self._last_used_ms = now_ms(self._loop)
+        self._last_used_ms = self.last_sent_ms = now_ms(self._loop)
         if has_response:
             deadline_ms = self._last_used_ms + (self._timeout_ms if timeout_ms is None else timeout_ms)
             limit = limit or self._request_limit
@@ -276,13 +283,14 @@ class Connection(asyncio.Protocol):
         deadline_ms = min(
             [self._last_used_ms + self._max_idle_ms, *(request.deadline_ms for request in self.in_flight)]
         )
-        if now_ms() >= deadline_ms:
+        noticed_ms = self._rules.next_scan_ms(deadline_ms, self._created_ms)
+        if now_ms() >= noticed_ms:
             if self.in_flight:
                 self.expiry = self._expiry(deadline_ms)
                 self.on_timeout(self.expiry)
             self.close(TimeoutError("timed out"))
         else:
-            self._alarm.set(deadline_ms)
+            self._alarm.set(noticed_ms)
 
     def _expiry(self, deadline_ms: int) -> Expiry:
         api = self.in_flight[0].api

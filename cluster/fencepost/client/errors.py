@@ -158,6 +158,24 @@ class BrokerError(ClientError):
         return f"{_IRREGULAR_NAMES.get(self.code, regular)}Exception"
 
 
+class NamedError(ClientError):
+    """An error of a library that has a name for each error, instead of a class."""
+
+    def __init__(self, name: str, code: ErrorCode = ErrorCode.NONE) -> None:
+        super().__init__(name)
+        self.code = code
+
+    @classmethod
+    def of(cls, code: ErrorCode) -> Self:
+        """Return the error for one of Kafka's codes."""
+        return cls(code.name, code)
+
+    @property
+    def name(self) -> str:
+        """The library's name for the error."""
+        return str(self.args[0])
+
+
 class Timeout(ClientError):
     """A call or a record ran out of time. It may still take effect."""
 

@@ -42,7 +42,7 @@ class CoordinatorType(IntEnum):
     TRANSACTION = 1
 
 
-class _NodeConnectionState(Struct):
+class NodeConnectionState(Struct):
     """The state of one node: connected if it has `connection`. `attempt` connects, or renews the login."""
 
     attempt: asyncio.Task[None] | None = None
@@ -53,6 +53,17 @@ class _NodeConnectionState(Struct):
     setup_failures: int = 0
     last_attempt_ms: int = -1
     backoff_until_ms: int = 0
+    # Only `SparseNetwork` uses the rest.
+    is_wanted: bool = False
+    """Whether it is being connected to, or will be after its backoff."""
+    is_handshaking: bool = False
+    is_down: bool = False
+    """Whether it has failed since the client last reached any broker."""
+
+
+def broker_id(node_id: int) -> int:
+    """Return the broker behind a node. A coordinator with its own connection has a mirrored ID."""
+    return min(node_id, _NODE_ID_MAX - node_id)
 
 
 def _connect_failure(error: BaseException) -> str:
@@ -86,7 +97,7 @@ class NetworkClient:
         self._config = config
         self._security = security
         self._max_in_flight = max_in_flight
-        self._links: defaultdict[int, _NodeConnectionState] = defaultdict(_NodeConnectionState)
+        self._links: defaultdict[int, NodeConnectionState] = defaultdict(NodeConnectionState)
         self._is_closed = False
         self._retry = Alarm(self._on_change)
         self._updater = Alarm(self._update_metadata)
@@ -111,6 +122,19 @@ class NetworkClient:
             return False
         self._retry.set(link.backoff_until_ms)
         return True
+
+    @property
+    def is_closed(self) -> bool:
+        """Whether `close` was called."""
+        return self._is_closed
+
+    def is_connected(self, node: BrokerEndpoint) -> bool:
+        """Return whether a node's connection is set up."""
+        return self._links[node.id].connection is not None
+
+    def is_listed(self, node: BrokerEndpoint) -> bool:
+        """Return whether the metadata has a node's broker."""
+        return broker_id(node.id) in self.metadata.nodes
 
     def in_flight(self, node: BrokerEndpoint) -> int:
         """Return the number of requests that a node has not responded to."""
@@ -243,10 +267,11 @@ class NetworkClient:
                 candidates.append(((2, link.last_attempt_ms), node))
         return min(candidates, key=lambda candidate: candidate[0])[1] if candidates else None
 
-    async def _connect(self, node: BrokerEndpoint, link: _NodeConnectionState) -> None:
+    async def _connect(self, node: BrokerEndpoint, link: NodeConnectionState) -> None:
         config = self._config
         max_idle_ms = config.connections_max_idle_ms if config.connections_max_idle_ms >= 0 else NEVER
-        connection = Connection(config.client_id, config.request_timeout_ms, max_idle_ms)
+        limit = config.limit("request.timeout.ms")
+        connection = Connection(config.client_id, config.request_timeout_ms, max_idle_ms, limit, config.rules)
         limits_ms = (config.socket_connection_setup_timeout_ms, config.socket_connection_setup_timeout_max_ms)
         timeout_ms = exponential_backoff(*limits_ms, link.setup_failures, self.rng)
         phase, started_ms = CONNECT, now_ms()
@@ -255,11 +280,11 @@ class NetworkClient:
                 link.setup_failures += 1
                 await connection.open(node.host, node.port, self._security)
                 phase = HANDSHAKE
-                if self._security.mechanism:  # Java's channel is ready only after the login
-                    await connection.set_up(self._security)
+                if self._is_setup_timed():
+                    await self._set_up(connection, link)
             link.setup_failures = 0
-            if not self._security.mechanism:
-                await connection.set_up(self._security)
+            if not self._is_setup_timed():
+                await self._set_up(connection, link)
         except (TimeoutError, ClientError) as error:
             connection.close()
             if connection.expiry is not None:
@@ -284,6 +309,13 @@ class NetworkClient:
             else:  # it closed directly after its last response
                 self._on_close(link)
 
+    def _is_setup_timed(self) -> bool:
+        """Return whether the timeout for connecting covers the handshake. Java's channel is ready after any login."""
+        return bool(self._security.mechanism)
+
+    async def _set_up(self, connection: Connection, link: NodeConnectionState) -> None:
+        await connection.set_up(self._security)
+
     def _setup_limit(self, timeout_ms: int) -> str:
         """The timeout of an attempt to connect doubles with each failure, up to its maximum."""
         is_capped = timeout_ms >= self._config.socket_connection_setup_timeout_max_ms
@@ -300,11 +332,11 @@ class NetworkClient:
         limit: str = "",
         started_ms: int = 0,
     ) -> None:
-        broker = min(node.id, _NODE_ID_MAX - node.id)  # a coordinator's ID is mirrored
+        broker = broker_id(node.id)
         waited_us = 1000 * (now_ms() - started_ms) if limit else 0
         self.emit(ConnectionFailed(broker, reason, timed_out, phase, limit, waited_us, broker != node.id))
 
-    async def _renew_login(self, link: _NodeConnectionState, connection: Connection) -> None:
+    async def _renew_login(self, link: NodeConnectionState, connection: Connection) -> None:
         try:
             await connection.authenticate(self._security)
         except ClientError as error:
@@ -315,17 +347,17 @@ class NetworkClient:
             link.attempt = None
             self._retry.set_now()
 
-    def _disconnect(self, link: _NodeConnectionState) -> None:
+    def _disconnect(self, link: NodeConnectionState) -> None:
         if link.connection is not None:
             link.connection.close()
         elif link.attempt is not None:
             link.attempt.cancel()
             self._on_disconnect(link, Disconnect(ConnectionAbortedError("the client closed the connection")))
 
-    def _on_close(self, link: _NodeConnectionState) -> None:
+    def _on_close(self, link: NodeConnectionState) -> None:
         self._on_disconnect(link, Disconnect(EOFError("the connection closed")))
 
-    def _on_disconnect(self, link: _NodeConnectionState, error: ClientError) -> None:
+    def _on_disconnect(self, link: NodeConnectionState, error: ClientError) -> None:
         limits_ms = (self._config.reconnect_backoff_ms, self._config.reconnect_backoff_max_ms)
         link.attempt, link.connection, link.error = None, None, error
         link.last_attempt_ms = now_ms()

@@ -217,11 +217,6 @@ def test_automatic_commit_of_a_member_that_exits_at_a_poison_record_is_permitted
     assert {one.cause for one in run.result.anomalies} == {"committed-offset"}
 
 
-def test_librdkafka_is_rejected_in_the_simulator() -> None:
-    with pytest.raises(LabError, match="cannot run in the simulator"):
-        passing("clients: {p1: {produce: orders, library: librdkafka}}")
-
-
 @pytest.mark.live
 @pytest.mark.thorough
 def test_every_kind_of_workload_runs_on_librdkafka_and_can_be_killed() -> None:
@@ -232,13 +227,15 @@ clients:
   p1: {produce: orders, library: librdkafka, rate: 5/s, config: {enable.idempotence: true}}
   p2: {produce: orders, library: librdkafka, rate: 5/s, transactional-id: job, transaction: 500ms, abort-every: 2}
   t1: {transact: orders, to: copies, library: librdkafka, rate: 5/s}
-  r1: {consume: copies, library: librdkafka, config: {isolation.level: read_committed}}
-  w1: {consume: orders, group: new, library: librdkafka, config: {group.protocol: consumer}}
+  r1: {consume: copies, library: librdkafka, config: {auto.offset.reset: earliest}}
+  w1: {consume: orders, group: new, library: librdkafka, commit: after, config: {group.protocol: consumer}}
   w2:
     consume: orders
     group: classic
     library: librdkafka
-    config: {partition.assignment.strategy: cooperative-sticky, session.timeout.ms: 4000, heartbeat.interval.ms: 500}
+    config:
+      {partition.assignment.strategy: cooperative-sticky, session.timeout.ms: 4000, heartbeat.interval.ms: 500,
+       auto.commit.interval.ms: 500, enable.auto.offset.store: false}
 expect:
   - {id: once, finally: copied-exactly-once}
   - {id: durable, finally: no-lost-acks}
@@ -269,7 +266,7 @@ def test_librdkafka_consumer_without_a_group_waits_for_a_topic_that_a_step_creat
     text = """
 clients:
   p1: {produce: late, rate: 10/s}
-  r1: {consume: late, library: librdkafka}
+  r1: {consume: late, library: librdkafka, config: {auto.offset.reset: earliest}}
 steps: [{id: create, at: 1s, create-topic: {topic: late, partitions: 2}}]
 """
     document = read_document(CLUSTER + text)
@@ -339,5 +336,9 @@ def test_librdkafka_producer_names_its_timeout_and_reports_the_exit_of_its_proce
 
     with socket.create_server(("127.0.0.1", 0)) as silent:
         asyncio.run(
-            use_producer(SimpleNamespace(spec=planned("").cluster, bootstrap=f"127.0.0.1:{silent.getsockname()[1]}"))
+            use_producer(
+                SimpleNamespace(
+                    kind="local", spec=planned("").cluster, bootstrap=f"127.0.0.1:{silent.getsockname()[1]}"
+                )
+            )
         )

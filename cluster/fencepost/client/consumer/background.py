@@ -14,8 +14,9 @@ from fencepost.client.connection import Expiry
 from fencepost.client.consumer.config import FetchConfig
 from fencepost.client.errors import COORDINATOR_MOVED, BrokerError, ClientError, Disconnect, Timeout
 from fencepost.client.metadata import BrokerEndpoint
-from fencepost.client.network import CoordinatorType, NetworkClient, Request
+from fencepost.client.network import CoordinatorType, Request
 from fencepost.client.security import Security
+from fencepost.client.sparse_network import new_network
 from fencepost.client.timing import NEVER, now_ms
 from fencepost.protocol.wire import ApiKey, Message
 
@@ -27,7 +28,7 @@ class Background:
     """Runs what continues between calls of `poll`. A task's exception is raised by the next `poll`."""
 
     def __init__(self, config: FetchConfig, bootstrap: Sequence[tuple[str, int]], security: Security) -> None:
-        self.network = NetworkClient(config, bootstrap, security)
+        self.network = new_network(config, bootstrap, security)
         self.metadata = self.network.metadata
         self.metadata.allow_auto_create_topics = config.allow_auto_create_topics
         self.changed = self.network.changed

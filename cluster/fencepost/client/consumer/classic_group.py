@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Sequence
 from contextlib import suppress
+from typing import Any
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
@@ -20,7 +21,7 @@ from fencepost.client.consumer.group import Membership, RebalanceCallbacks
 from fencepost.client.consumer.positions import Positions
 from fencepost.client.errors import ClientError, Kafka
 from fencepost.client.timing import Signal, now_ms
-from fencepost.protocol.wire import ApiKey, Fields, MalformedMessage
+from fencepost.protocol.wire import ApiKey, Fields, MalformedMessage, Message
 
 _JOIN_TIMEOUT_MARGIN_MS = 5_000
 
@@ -62,6 +63,13 @@ class ClassicMembership(Membership):
         """Advance a rebalance. Without a coordinator, `poll` waits for one before it returns any records."""
         if not await self.coordinator.wait(deadline_ms):
             return
+        await self._advance_rebalance()
+        if self.is_stable:
+            await super().on_poll(deadline_ms)
+        else:
+            self.next_auto_commit_ms = max(self.next_auto_commit_ms, deadline_ms)
+
+    async def _advance_rebalance(self) -> None:
         member, counts = self._member, self._background.metadata.partition_counts
         if self._joining is not None and self._joining.done():
             joined, self._joining = self._joining, None
@@ -71,17 +79,27 @@ class ClassicMembership(Membership):
         if any(counts.get(topic) != count for topic, count in self._assigned_counts.items()):
             member.request_rejoin("metadata")
         if self._joining is None and member.needs_rejoin and await self._prepare_rebalance():
-            self._joining = self._background.spawn(self._join(member.join_request(list(self._positions.states))))
-        if self.is_stable:
-            await super().on_poll(deadline_ms)
-        else:
-            self.next_auto_commit_ms = max(self.next_auto_commit_ms, deadline_ms)
+            self._start_join()
+
+    def _start_join(self) -> None:
+        self._joining = self._background.spawn(self._join(self._member.join_request(list(self._positions.states))))
+
+    def _timeout(self, api: ApiKey) -> dict[str, Any]:
+        """Return the options of a request that does not have the usual timeout."""
+        config = self._config
+        is_longer = config.max_poll_interval_ms + _JOIN_TIMEOUT_MARGIN_MS > config.request_timeout_ms
+        if api is ApiKey.JOIN_GROUP and is_longer:
+            return config.timeout("max.poll.interval.ms", _JOIN_TIMEOUT_MARGIN_MS)
+        return {}
 
     async def leave(self) -> None:
         """Release the partitions, and send LeaveGroup."""
         is_member = self._member.state is ClassicMemberState.STABLE
         await self._release("revoked" if is_member else "lost", self._positions.states)
         await self._send_leave()
+
+    async def _request(self, api: ApiKey, request: Fields) -> Message:
+        return await self.coordinator.request(api, request, **self._timeout(api))
 
     async def _prepare_rebalance(self) -> bool:
         member, owned = self._member, self._positions.states
@@ -97,12 +115,8 @@ class ClassicMembership(Membership):
     async def _join(self, request: Fields) -> Sequence[TopicPartition] | None:
         """Join and sync once. Return None if another attempt is needed."""
         member, config, metadata = self._member, self._config, self._background.metadata
-        timeout_ms = max(config.request_timeout_ms, config.max_poll_interval_ms + _JOIN_TIMEOUT_MARGIN_MS)
-        limit = config.limit(
-            "request.timeout.ms" if timeout_ms == config.request_timeout_ms else "max.poll.interval.ms"
-        )
         try:
-            joined = await self.coordinator.request(ApiKey.JOIN_GROUP, request, timeout_ms=timeout_ms, limit=limit)
+            joined = await self._request(ApiKey.JOIN_GROUP, request)
             if (members := member.on_join(joined)) is None:
                 return None
             self._start_heartbeats()
@@ -113,7 +127,7 @@ class ClassicMembership(Membership):
                     await self._background.refresh_metadata()
                 self._assigned_counts = {topic: metadata.partition_counts.get(topic) for topic in topics}
             sync = member.sync_request(joined, members, metadata.partition_counts)
-            return member.on_sync(await self.coordinator.request(ApiKey.SYNC_GROUP, sync))
+            return member.on_sync(await self._request(ApiKey.SYNC_GROUP, sync))
         except MalformedMessage as error:
             raise Kafka(f"cannot read a subscription or an assignment: {error}") from error
         except ClientError as error:
@@ -172,7 +186,7 @@ class ClassicMembership(Membership):
             return
         sent, request = self._member.generation, self._member.heartbeat_request()
         try:
-            code = (await self.coordinator.request(ApiKey.HEARTBEAT, request)).error_code
+            code = (await self._request(ApiKey.HEARTBEAT, request)).error_code
         except ClientError as error:
             code = error.code
         if self._member.on_heartbeat(sent, code):

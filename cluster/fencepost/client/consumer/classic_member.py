@@ -144,6 +144,10 @@ class ClassicProtocol:
                 raise BrokerError(code)
         return code in (ErrorCode.NONE, ErrorCode.REBALANCE_IN_PROGRESS)
 
+    def expire_session(self) -> None:
+        """Assume that the coordinator has removed the member."""
+        self._on_removed(ErrorCode.UNKNOWN_MEMBER_ID)
+
     def commit_generation(self) -> Generation:
         """Return the generation for a commit. Only a stable member may commit."""
         if self.state is ClassicMemberState.UNJOINED:

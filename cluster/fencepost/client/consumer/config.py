@@ -7,7 +7,7 @@ from typing import Any
 
 from fencepost.base.config.types import reset_duration_ms
 from fencepost.base.ids import is_legal_topic_name
-from fencepost.client.config import ClientConfig
+from fencepost.client.config import ClientConfig, not_in_java
 from fencepost.client.consumer.assignors import ASSIGNORS, COOPERATIVE_STICKY
 
 _CLASSIC_ONLY = ("heartbeat_interval_ms", "partition_assignment_strategy", "session_timeout_ms")
@@ -51,6 +51,12 @@ class ConsumerConfig(FetchConfig):
     isolation_level: str = "read_uncommitted"
     partition_assignment_strategy: str = "range,cooperative-sticky"
     session_timeout_ms: int = 45_000
+
+    fetch_error_backoff_ms: int = not_in_java(0)
+    prefetch_backoff_ms: int = not_in_java(0)
+    prefetch_bytes: int = not_in_java(0)
+    prefetch_records: int = not_in_java(0)
+    stores_offsets_automatically: bool = not_in_java(default=True)
 
     @classmethod
     def resolve(cls, given: dict[str, Any]) -> dict[str, Any]:

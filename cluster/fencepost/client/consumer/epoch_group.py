@@ -62,7 +62,7 @@ class Heartbeats:
 
     async def _heartbeat(self, request: Fields) -> None:
         try:
-            response = await self._coordinator.request(self._api, request)
+            response = await self._coordinator.request(self._api, request, **self._member.heartbeat_timeout())
         except ClientError as error:
             self._member.on_failure(now_ms(), is_fatal=not error.is_retriable)
             if not error.is_retriable:

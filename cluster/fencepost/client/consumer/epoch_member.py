@@ -17,6 +17,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from enum import Enum, auto
 from random import Random
+from typing import Any
 from uuid import UUID
 
 from fencepost.base.errors import ErrorCode
@@ -67,7 +68,7 @@ class EpochMember:
         self._topic_names: dict[TopicId, str] = {}
         self._sent: Fields = {}
         self._is_in_flight = False
-        self._interval_ms = self._sent_ms = self._retry_ms = self._failures = 0
+        self._stated_interval_ms = self._interval_ms = self._sent_ms = self._retry_ms = self._failures = 0
 
     @property
     def is_in_group(self) -> bool:
@@ -81,6 +82,14 @@ class EpochMember:
         if self.state is EpochMemberState.ACKNOWLEDGING or self._failures or not self._sent:
             return self._retry_ms
         return self._sent_ms + self._interval_ms
+
+    def heartbeat_timeout(self) -> dict[str, Any]:
+        """Return the options of a heartbeat that does not have the usual timeout."""
+        is_shorter = 0 < self._stated_interval_ms < self._config.request_timeout_ms
+        if not (is_shorter and self._config.rules.heartbeat_expires_with_interval):
+            return {}
+        limit = f"group.consumer.heartbeat.interval.ms={self._stated_interval_ms}"
+        return {"timeout_ms": self._stated_interval_ms, "limit": limit}
 
     def heartbeat_request(self, now_ms: int) -> Fields:
         """Return a heartbeat. It omits the fields that the coordinator already has."""
@@ -108,6 +117,7 @@ class EpochMember:
             raise BrokerError(code, response.error_message)
         elif not code:
             self.epoch, self._interval_ms = response.member_epoch, response.heartbeat_interval // ms(1)
+            self._stated_interval_ms = self._interval_ms
             self.last_epoch = self.epoch if self.epoch > 0 else self.last_epoch
             self._failures = self._retry_ms = 0
             if response.assignment is not None:

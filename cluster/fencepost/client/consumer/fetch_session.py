@@ -79,6 +79,7 @@ class FetchSessionHandler:
         }
         self._id = _NO_SESSION
         self._epoch = INITIAL_EPOCH
+        self._uses_session = config.rules.uses_fetch_sessions
         self._changed: dict[TopicPartition, None] = {}
         self._has_ids = False  # whether the last request, and so its response, has topic IDs instead of names
         self._topic_names: dict[int, str] = {}  # by the ID's integer, because hashing a UUID is slow
@@ -124,7 +125,8 @@ class FetchSessionHandler:
                 topics[key]["partitions"].append(fields)
         self._changed = {}
         self.is_in_flight = True
-        return self._request(self._epoch, list(topics.values()), by_topic(forgotten, field) if forgotten else [])
+        epoch = self._epoch if self._uses_session else FINAL_EPOCH
+        return self._request(epoch, list(topics.values()), by_topic(forgotten, field) if forgotten else [])
 
     def build_close_request(self) -> Fields:
         """Return the request that ends the session."""

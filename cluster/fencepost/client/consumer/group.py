@@ -206,10 +206,10 @@ class Membership:
             elif error.code is ErrorCode.FENCED_INSTANCE_ID:
                 raise
 
-    async def _commit_once(self, offsets: Offsets) -> None:
+    async def _commit_once(self, offsets: Offsets, sent: Generation | None = None) -> None:
         if not offsets:
             return
-        sent = self._commit_generation()
+        sent = sent or self._commit_generation()
         entries = (
             (
                 topic,

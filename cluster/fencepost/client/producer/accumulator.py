@@ -52,6 +52,9 @@ class Accumulator:
         """Return whether a partition's last batch has room."""
         return partition in self.queues and not self.queues[partition][-1].is_full
 
+    def admit(self, partition: TopicPartition, record: PendingRecord) -> None:
+        """Raise ClientError if a record cannot be queued. Java's producer waits for room instead."""
+
     def append(self, partition: TopicPartition, record: PendingRecord, capacity_bytes: int, now_ms: int) -> int:
         """Add a record and return its size, or 0 if it needs a new batch and the buffer is full."""
         queue = self.queues.get(partition)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec import Struct, field
@@ -9,6 +10,7 @@ from msgspec import Struct, field
 from fencepost.base.ids import NO_EPOCH, NO_OFFSET, TopicPartition
 from fencepost.base.limits import RECORD_OVERHEAD_BYTES_MAX
 from fencepost.client.errors import ClientError
+from fencepost.client.timing import NEVER
 from fencepost.protocol.records import Compression, HeaderFields, advance_sequence, compress
 from fencepost.protocol.records.header import HEADER, MAGIC, TRANSACTIONAL_FLAG
 from fencepost.protocol.records.record import RecordHeaders, encode_record, pack_batch
@@ -42,6 +44,15 @@ class PendingRecord(Struct, frozen=True):
     value: bytes | None
     headers: RecordHeaders
     outcome: Future[RecordMetadata]
+    queued_ms: int = 0
+
+
+def fail_records(records: Iterable[PendingRecord], error: ClientError) -> None:
+    """Report an error for each record that has no outcome yet."""
+    for record in records:
+        if not record.outcome.done():
+            record.outcome.set_exception(error)
+            record.outcome.exception()  # as in Java, an application may ignore it
 
 
 def record_size_upper_bound(key: bytes | None, value: bytes | None, headers: RecordHeaders) -> int:
@@ -87,6 +98,8 @@ class ProducerBatch(Struct, eq=False):
     size_bytes: int = HEADER.size
     """The size on the wire, estimated until the batch is compressed."""
     record_count: int = 0
+    number: int = 0
+    """Its place among the producer's batches, in a `RecordQueue`."""
     _body: bytearray = field(default_factory=bytearray)
     _body_bytes: int = 0
     _max_timestamp_ms: int = 0
@@ -155,6 +168,16 @@ class ProducerBatch(Struct, eq=False):
             sequence = part.next_sequence
         return parts
 
+    def drop_first(self, count: int) -> None:
+        """Remove some records, but not all. The batch is then as old as the first of the others."""
+        kept, was_full = self.records[count:], self.is_full
+        self.records, self._body, self._compressed, self.is_full = [], bytearray(), None, False
+        self.record_count, self._body_bytes, self.size_bytes = 0, 0, HEADER.size
+        self.created_ms, self.capacity_bytes, capacity_bytes = kept[0].queued_ms, NEVER, self.capacity_bytes
+        for record in kept:
+            self.try_append(record)
+        self.is_full, self.capacity_bytes = was_full, capacity_bytes
+
     def succeed(self, base_offset: int) -> None:
         """Report each record's offset."""
         for index, record in enumerate(self.records):
@@ -164,7 +187,4 @@ class ProducerBatch(Struct, eq=False):
 
     def fail(self, error: ClientError) -> None:
         """Report an error for each record."""
-        for record in self.records:
-            if not record.outcome.done():
-                record.outcome.set_exception(error)
-                record.outcome.exception()  # as in Java, an application may ignore it
+        fail_records(self.records, error)

@@ -5,7 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
-from fencepost.client.config import ClientConfig
+from fencepost.client.config import ClientConfig, not_in_java
+from fencepost.client.timing import NEVER
 
 IDEMPOTENT_IN_FLIGHT_MAX = 5  # a broker remembers a producer's last five batches
 
@@ -33,6 +34,15 @@ class ProducerConfig(ClientConfig):
     transaction_timeout_ms: int = 60_000
     transactional_id: str | None = None
 
+    batch_records_max: int = not_in_java(NEVER)
+    creates_topics: bool = not_in_java(default=True)
+    produce_timeout_ms: int | None = not_in_java(None)
+    """How long a leader may wait for its replicas, if that is not `request.timeout.ms`."""
+    queue_records_max: int = not_in_java(NEVER)
+    sticky_ms: int | None = not_in_java(None)
+    """If set, records without a key stay with one partition for this long, instead of for one batch."""
+    topic_propagation_ms: int = not_in_java(0)
+
     @classmethod
     def resolve(cls, given: dict[str, Any]) -> dict[str, Any]:
         """Silently turn idempotence off if `acks` or `retries` rule it out, and extend the delivery timeout."""
@@ -48,7 +58,7 @@ class ProducerConfig(ClientConfig):
 
     def __post_init__(self) -> None:
         attempt_ms = self.linger_ms + self.request_timeout_ms
-        if self.delivery_timeout_ms < attempt_ms:
+        if self.delivery_timeout_ms < attempt_ms and not self.rules.queues_records:
             raise ValueError(f"delivery.timeout.ms: must be at least linger.ms + request.timeout.ms, {attempt_ms}")
         if self.compression_gzip_level == 0:
             raise ValueError("compression.gzip.level: must be from 1 to 9, or -1 for the default")

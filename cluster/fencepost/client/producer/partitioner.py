@@ -8,6 +8,7 @@ from random import Random
 from fencepost.base.ids import TopicPartition
 from fencepost.client.metadata import Metadata
 from fencepost.client.producer.config import ProducerConfig
+from fencepost.client.timing import now_ms
 
 _SEED, _MULTIPLIER, _MASK = 0x9747B28C, 0x5BD1E995, 0xFFFFFFFF
 
@@ -68,3 +69,18 @@ class StickyPartitioner:
         backlogs = [self._backlog(partition) for partition in candidates]
         longest = max(backlogs)
         return self._rng.choices(candidates, [longest + 1 - backlog for backlog in backlogs])[0]
+
+
+class TimedPartitioner(StickyPartitioner):
+    """Stays with a partition for `sticky_ms`, or until it has no leader (librdkafka's sticky partitioner)."""
+
+    _chosen_ms = -1
+
+    def partition(self, has_open_batch: Callable[[TopicPartition], bool]) -> TopicPartition:
+        """Return the partition for the next record."""
+        now = now_ms()
+        has_leader = self._current is not None and self._metadata.leader(self._current) is not None
+        lasts_ms = max(1, (self._config.sticky_ms or 0) if has_leader else 0)  # a workload asks before it sends
+        if self._current is None or now >= self._chosen_ms + lasts_ms:
+            self._current, self._chosen_ms = self._choose(), now
+        return self._current

@@ -14,10 +14,12 @@ from fencepost.client.network import NetworkClient
 from fencepost.client.producer.accumulator import Accumulator
 from fencepost.client.producer.batch import PendingRecord, RecordMetadata, record_size_upper_bound
 from fencepost.client.producer.config import ProducerConfig
-from fencepost.client.producer.partitioner import StickyPartitioner, key_hash
+from fencepost.client.producer.partitioner import StickyPartitioner, TimedPartitioner, key_hash
+from fencepost.client.producer.record_queue import QueueSender, RecordQueue
 from fencepost.client.producer.sender import Sender
 from fencepost.client.producer.transactions import Result, TransactionManagerState, Transactions
 from fencepost.client.security import UNSECURED, Security
+from fencepost.client.sparse_network import new_network
 from fencepost.client.timing import NEVER, now_ms
 from fencepost.protocol.records.record import RecordHeaders
 
@@ -30,15 +32,20 @@ class Producer:
         config: ProducerConfig,
         bootstrap: Sequence[tuple[str, int]],
         security: Security = UNSECURED,
-        new_network: Callable[..., NetworkClient] = NetworkClient,
+        network_factory: Callable[..., NetworkClient] = new_network,
     ) -> None:
         self._config = config
         self._batch_bytes = min(config.batch_size, config.buffer_memory)
         self._loop = asyncio.get_running_loop()
-        self._network = new_network(config, bootstrap, security, config.max_in_flight_requests_per_connection)
+        self._network = network_factory(config, bootstrap, security, config.max_in_flight_requests_per_connection)
         self._metadata = self._network.metadata
-        self._accumulator = Accumulator(config, self._metadata, self._network.rng)
-        self._sender = Sender(config, self._network, self._accumulator)
+        if config.rules.queues_records:
+            queue = RecordQueue(config, self._metadata, self._network.rng)
+            self._accumulator: Accumulator = queue
+            self._sender: Sender = QueueSender(config, self._network, queue)
+        else:
+            self._accumulator = Accumulator(config, self._metadata, self._network.rng)
+            self._sender = Sender(config, self._network, self._accumulator)
         self._partitioners: dict[str, StickyPartitioner] = {}
         self._unfinished_call: tuple[str, Result] | None = None
         self._is_closed = False
@@ -47,6 +54,12 @@ class Producer:
         """Return the partitions of a topic. Raises ClientError."""
         count = self._metadata.partition_counts.get(topic)
         return range(count or await self._wait_for_metadata(topic, 0, now_ms() + self._config.max_block_ms))
+
+    def known_partitions(self, topic: str) -> range:
+        """Return the partitions of a topic without waiting. If there are none yet, request them."""
+        if topic not in self._metadata.partition_counts:
+            self._metadata.add_topics([topic])
+        return range(self._metadata.partition_counts.get(topic, 0))
 
     def sticky_partition(self, topic: str) -> int:
         """Return the partition of the next record without a key. The topic must be in the metadata."""
@@ -71,13 +84,14 @@ class Producer:
             transactions.raise_error()
         try:
             count = self._metadata.partition_counts.get(topic, 0)
-            if count <= (partition or 0):
+            needs_no_metadata = self._config.rules.queues_records and partition is not None
+            if count <= (partition or 0) and not needs_no_metadata:
                 count = await self._wait_for_metadata(topic, partition or 0, deadline_ms)
                 now = now_ms()
             if partition is None and key is not None and not self._config.partitioner_ignore_keys:
                 partition = key_hash(key) % count
             timestamp_ms = int(time.time() * 1000) if timestamp_ms is None else timestamp_ms
-            record = PendingRecord(timestamp_ms, key, value, headers, self._loop.create_future())
+            record = PendingRecord(timestamp_ms, key, value, headers, self._loop.create_future(), now)
             await self._append(topic, partition, record, now, deadline_ms)
         except (BrokerError, Timeout) as error:
             if transactions is not None and transactions.error is None:
@@ -179,6 +193,7 @@ class Producer:
             raise BrokerError(ErrorCode.MESSAGE_TOO_LARGE, cause).due_to(config.limit(exceeded))
         capacity_bytes = max(self._batch_bytes, size_bytes)
         partition = partition_key(topic, self.sticky_partition(topic) if number is None else number)
+        accumulator.admit(partition, record)
         while True:
             if accumulator.transactions is not None and accumulator.transactions.add_partition(partition):
                 self._sender.alarm.set_now()
@@ -195,10 +210,9 @@ class Producer:
 
     def _partitioner(self, topic: str) -> StickyPartitioner:
         if topic not in self._partitioners:
+            kind = StickyPartitioner if self._config.sticky_ms is None else TimedPartitioner
             backlog = self._accumulator.backlog
-            self._partitioners[topic] = StickyPartitioner(
-                topic, self._config, self._metadata, self._network.rng, backlog
-            )
+            self._partitioners[topic] = kind(topic, self._config, self._metadata, self._network.rng, backlog)
         return self._partitioners[topic]
 
     async def _wait_without_linger(self, condition: Callable[[], bool], deadline_ms: int) -> bool:

@@ -45,7 +45,7 @@ class Sender:
         self._config = config
         self._loop = asyncio.get_running_loop()
         self._acks = config.required_acks
-        self._timeout = timedelta(milliseconds=config.request_timeout_ms)
+        self._timeout = timedelta(milliseconds=config.produce_timeout_ms or config.request_timeout_ms)
         self._network = network
         self._accumulator = accumulator
         self._transactions = accumulator.transactions
@@ -88,16 +88,18 @@ class Sender:
 
     def _produce(self, leader: BrokerEndpoint, batches: list[ProducerBatch]) -> None:
         sent: _Sent = {}
-        max_version = NEWEST if self._transactions is None else self._transactions.max_produce_version
         request = partial(self._build_request, batches, sent)
         try:
             response = self._network.send(
-                leader, ApiKey.PRODUCE, request, max_version=max_version, has_response=self._acks != 0
+                leader, ApiKey.PRODUCE, request, has_response=self._acks != 0, **self._send_options(batches)
             )
         except UnsupportedVersion as error:
             response = self._loop.create_future()
             response.set_exception(error)
         response.add_done_callback(partial(self._on_produce_response, batches, sent))
+
+    def _send_options(self, batches: list[ProducerBatch]) -> dict[str, Any]:
+        return {"max_version": NEWEST if self._transactions is None else self._transactions.max_produce_version}
 
     def _build_request(self, batches: list[ProducerBatch], sent: _Sent, version: int) -> Fields:
         config, by_id = self._config, version >= TOPIC_IDS_FROM
@@ -142,7 +144,8 @@ class Sender:
     def _on_partition_error(self, batch: ProducerBatch, response: Message, endpoints: Any) -> None:
         error = BrokerError(response.error_code, getattr(response, "error_message", None))
         if error.code is ErrorCode.REQUEST_TIMED_OUT:  # the request carries the client's timeout
-            error.due_to(self._config.limit("request.timeout.ms"))
+            has_own_config = self._config.produce_timeout_ms is not None
+            error.due_to(self._config.limit("produce.timeout.ms" if has_own_config else "request.timeout.ms"))
         batch.may_be_stored |= response.base_offset >= 0
         self._accumulator.on_error(batch, error, getattr(response, "log_start_offset", NO_OFFSET), now_ms())
         if error.code in LEADER_MOVED and hasattr(response, "current_leader"):
@@ -197,4 +200,6 @@ def _as_produce_error(error: ClientError) -> ClientError:
         return error
     is_timeout = isinstance(error.reason, TimeoutError)
     code = ErrorCode.REQUEST_TIMED_OUT if is_timeout else ErrorCode.NETWORK_EXCEPTION
-    return BrokerError(code, str(error)).due_to(*error.limits)
+    result = BrokerError(code, str(error)).due_to(*error.limits)
+    result.__cause__ = error.reason
+    return result

@@ -93,7 +93,7 @@ class Sequences:
         partition, state = batch.partition, self._partitions[batch.partition]
         if error == ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER:
             gap_ends_at = self._unresolved.get(partition)
-            if gap_ends_at is None and (batch.was_renumbered or batch.sequence != state.acknowledged_sequence):
+            if gap_ends_at is None and not self.follows_acknowledged(batch):
                 return True  # an earlier batch is still being retried
             if not self._is_transactional and gap_ends_at in (None, batch.sequence):
                 self._to_renumber[partition] = None  # the leader has lost records, or never got the expired ones
@@ -125,6 +125,15 @@ class Sequences:
                 if later.sequence >= batch.sequence:
                     later.set_sequence(later.producer, later.sequence - batch.record_count)
                     later.was_renumbered = True
+
+    def follows_acknowledged(self, batch: ProducerBatch) -> bool:
+        """Return whether a batch was sent with the sequence number after the last acknowledged one."""
+        is_next = batch.sequence == self._partitions[batch.partition].acknowledged_sequence
+        return is_next and not batch.was_renumbered
+
+    def renumber_later(self, partition: TopicPartition) -> None:
+        """Arrange for a new epoch, because some of a partition's numbered records will never be sent."""
+        self._to_renumber[partition] = None
 
     def mark_unresolved(self, batch: ProducerBatch) -> None:
         """Hold back new batches until it is known whether one that expired during its retries was written."""

@@ -291,7 +291,7 @@ class Workload(CoroutineClient, ABC):
             self._children.pop().kill()
 
     def _adopt(self, client: Any) -> Any:
-        if self.client.library == "librdkafka":
+        if hasattr(client, "process"):
             self._children.append(client)
         return client
 

@@ -92,6 +92,8 @@ class GroupConsumer(ConsumerWorkload):
             if not is_complete:
                 is_lifetime_over = loop.time() >= exit_s
                 return "" if is_lifetime_over else self.problem
+            if records and client.stores_after_work and client.commits_automatically:
+                consumer.store_offset()
             if loop.time() >= eviction_s:
                 self.emit(
                     WorkloadFailed(f"takes longer for a batch than max.poll.interval.ms={poll_interval_s * 1000:.0f}")
@@ -158,7 +160,8 @@ def batch_exceeds_poll_interval(client: Client) -> bool:
 
 
 def _full_batch_s(client: Client) -> float:
-    return client.work * int(client.config.get("max.poll.records", ConsumerConfig.max_poll_records)) / US_PER_SECOND
+    records = int(client.config.get("max.poll.records", ConsumerConfig.max_poll_records))
+    return client.work * (1 if client.library == "librdkafka" else records) / US_PER_SECOND
 
 
 def _poll_interval_s(client: Client) -> float:

@@ -213,7 +213,7 @@ class ProducerWorkload(Workload):
             self._complete(RecordAcknowledged(*record, -1 if metadata is None else metadata.offset), None)
 
     def _is_never_stored(self, error: BaseException) -> bool:
-        """Only the model of the Java client tells how its earlier attempts ended."""
+        """aiokafka does not tell how its earlier attempts ended."""
         code = self.library.code_of(error)
         if code in REJECTIONS:
             return True

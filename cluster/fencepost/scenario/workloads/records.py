@@ -5,8 +5,10 @@ from __future__ import annotations
 import json
 import math
 import time
+from collections.abc import Callable
 from random import Random
 from typing import Any
+from zlib import crc32
 
 from msgspec import Struct
 
@@ -58,6 +60,8 @@ class RecordSource:
     def reconfigure(self, client: Client) -> None:
         """Use new settings for the following records."""
         self._client = client
+        uses_crc = client.library == "librdkafka" and "murmur2" not in (client.librdkafka.text("partitioner") or "")
+        self._hash: Callable[[bytes], int] = crc32 if uses_crc else key_hash
         self.topic = client.topic
         self.remaining = math.inf if client.count is None else client.count - self._number
         """How many more records the client's `count` allows. Probes at the end of a run can make it negative."""
@@ -112,11 +116,11 @@ class RecordSource:
         return self._key_at(number)
 
     def _key_at(self, index: int) -> tuple[str, int]:
-        """Return a key and its hash. Named keys are hashed as in the Java client."""
+        """Return a key and its hash. Named keys are hashed as the client's library does."""
         keys = self._client.keys
         if isinstance(keys, list):
             key = keys[index % len(keys)]
-            return key, key_hash(key.encode())
+            return key, self._hash(key.encode())
         return "" if keys is None else f"k{index:03d}", index
 
     def _value(self, name: str, key: str, number: int) -> tuple[bytes | None, str]:

@@ -12,7 +12,9 @@ from fencepost.base.trace.waits import WorkloadBlocked, WorkloadStarted
 from fencepost.base.units import US_PER_SECOND
 from fencepost.client.consumer.config import ConsumerConfig
 from fencepost.client.producer.config import ProducerConfig
+from fencepost.scenario.language.keys.client_configs import accepted_configs
 from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.language.keys.library_configs import counterpart, spelling
 
 BLOCKED_US = 250_000
 """A shorter wait is the ordinary setup of a connection."""
@@ -33,8 +35,8 @@ _Result = TypeVar("_Result")
 def started(name: str, client: Client) -> WorkloadStarted:
     """Describe a workload. A copier's default group is its name. It may abort between two commits."""
     config, copier = client.config, name if client.transact else ""
-    fetch_wait_ms = int(config.get("fetch.max.wait.ms", 500)) if int(config.get("fetch.min.bytes", 1)) > 1 else 0
-    linger_us = round(float(config.get("linger.ms", 0)) * 1000)
+    fetch_wait_ms = int(_stated(client, "fetch.max.wait.ms") or 500) if int(config.get("fetch.min.bytes", 1)) > 1 else 0
+    linger_us = round(float(_stated(client, "linger.ms") or 0) * 1000)
     copy_us = 2 * (round(US_PER_SECOND / client.rate) + linger_us) if copier else 0
     return WorkloadStarted(
         writes=client.writes or "",
@@ -53,8 +55,22 @@ def started(name: str, client: Client) -> WorkloadStarted:
     )
 
 
+def _stated(client: Client, java_name: str) -> str | None:
+    name = counterpart(client.library, java_name)
+    return None if name is None else client.config.get(spelling(client, name))
+
+
+def _librdkafka_timing_configs(client: Client) -> dict[str, object]:
+    """Return the counterparts of Java's configs, in the user's spelling."""
+    settings, accepted = client.librdkafka, accepted_configs(client, client.library)
+    names = [name for java in _TIMING_CONFIGS if (name := counterpart(client.library, java)) in accepted]
+    return {settings.spelling(name): settings.text(name) for name in names if name and settings.text(name)}
+
+
 def _timing_configs(client: Client) -> dict[str, object]:
     stated: dict[str, object] = {name: value for name, value in client.config.items() if name in _TIMING_CONFIGS}
+    if client.library == "librdkafka":
+        stated = _librdkafka_timing_configs(client)
     if client.transaction:
         stated["transaction"] = f"{client.transaction / US_PER_SECOND:g}s"
     if client.library != "java":

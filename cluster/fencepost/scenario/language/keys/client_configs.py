@@ -1,6 +1,7 @@
 """The Kafka client configs that workloads accept, and their validation.
 
-A config that the chosen library cannot apply is rejected. Only those of newer Java clients are ignored, with a warning.
+A config that the chosen library cannot apply is rejected. Only those of newer Java clients, and those of librdkafka
+that cannot affect a run, are ignored, with a warning.
 The lists are closed because a scenario must not be able to set addresses, credentials or librdkafka's plugin paths.
 """
 
@@ -16,6 +17,7 @@ from fencepost.client.consumer.config import ConsumerConfig, ShareConsumerConfig
 from fencepost.client.producer.config import ProducerConfig
 from fencepost.lab.selectors import did_you_mean
 from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.language.keys.librdkafka_configs import COUNTERPARTS, PROPERTIES, is_set_by_the_run, names_for
 
 ConfigTable = Mapping[str, tuple[str, type]]
 """Maps Kafka's config names to aiokafka's argument names and types."""
@@ -64,14 +66,8 @@ CONSUMER_CONFIGS: ConfigTable = {
 DELIVERY_TIMEOUT = "delivery.timeout.ms"
 """aiokafka lacks it and retries for `request.timeout.ms`. The transactional workload enforces it itself."""
 
-_AIOKAFKA_ONLY = {"exclude.internal.topics", "rebalance.timeout.ms"}
-_LIBRDKAFKA_COMMON = {"reconnect.backoff.ms", "reconnect.backoff.max.ms", "retry.backoff.max.ms"}
-LIBRDKAFKA_PRODUCER = frozenset(
-    {*PRODUCER_CONFIGS, *_LIBRDKAFKA_COMMON, DELIVERY_TIMEOUT, "max.in.flight.requests.per.connection", "retries"}
-)
-LIBRDKAFKA_CONSUMER = frozenset(
-    {*CONSUMER_CONFIGS, *_LIBRDKAFKA_COMMON, "group.protocol", "group.remote.assignor"} - _AIOKAFKA_ONLY
-)
+LIBRDKAFKA_PRODUCER = names_for("producer")
+LIBRDKAFKA_CONSUMER = names_for("consumer")
 
 JAVA_PRODUCER = frozenset(ProducerConfig.names()) - {"acks", "client.id", "transactional.id", "partitioner.ignore.keys"}
 JAVA_CONSUMER = frozenset(ConsumerConfig.names()) - {"client.id", "group.id"}
@@ -84,15 +80,20 @@ _NEWER_PRODUCER = _NEWER_COMMON | {"buffer.memory.allocation.strategy", "client.
 _PRODUCERS = {"java": JAVA_PRODUCER, "aiokafka": frozenset(PRODUCER_CONFIGS), "librdkafka": LIBRDKAFKA_PRODUCER}
 _CONSUMERS = {"java": JAVA_CONSUMER, "aiokafka": frozenset(CONSUMER_CONFIGS), "librdkafka": LIBRDKAFKA_CONSUMER}
 
-_ANY_PRODUCER = _NEWER_PRODUCER.union(*_PRODUCERS.values())
-_ANY_CONSUMER = SHARE_CONSUMER.union(_NEWER_COMMON, *_CONSUMERS.values())
-CLIENT_CONFIGS = _ANY_PRODUCER | _ANY_CONSUMER
-"""The configs that any built-in client accepts."""
+_ANY_PRODUCER = _NEWER_PRODUCER.union(JAVA_PRODUCER, PRODUCER_CONFIGS)
+_ANY_CONSUMER = SHARE_CONSUMER.union(_NEWER_COMMON, JAVA_CONSUMER, CONSUMER_CONFIGS)
+CLIENT_CONFIGS = _ANY_PRODUCER | _ANY_CONSUMER | (PROPERTIES.keys() - {"message.max.bytes", "partitioner"})
+"""The configs that any built-in client accepts, except two that are more often meant for brokers, or as a key."""
 
 _MEMBERSHIP = {ASSIGNORS, "auto.commit.interval.ms", "group.instance.id", "group.protocol", "group.remote.assignor"}
 _FIXED_IN_A_COPY = {"auto.commit.interval.ms", "enable.auto.commit", "enable.idempotence"}
 CLASSIC_ONLY = ("session.timeout.ms", "heartbeat.interval.ms", ASSIGNORS)
-_SCENARIO_KEYS = {"acks": "acks", "group.id": "group", "transactional.id": "transactional-id"}
+_SCENARIO_KEYS = {
+    "acks": "acks",
+    "request.required.acks": "acks",
+    "group.id": "group",
+    "transactional.id": "transactional-id",
+}
 _SET_BY_THE_SHARE_GROUP = {
     "auto.offset.reset": "group.share.auto.offset.reset",
     "heartbeat.interval.ms": "group.share.heartbeat.interval.ms",
@@ -103,7 +104,6 @@ _SESSION_TIMEOUT_MS = {"java": 45_000, "aiokafka": 10_000, "librdkafka": 45_000}
 _LIBRARY_ASSIGNORS = {
     "java": ("range", "roundrobin", "sticky", "cooperative-sticky"),
     "aiokafka": ("range", "roundrobin", "sticky"),
-    "librdkafka": ("range", "roundrobin", "cooperative-sticky"),
 }
 
 
@@ -128,11 +128,33 @@ def _newer_configs(client: Client) -> frozenset[str]:
     return newer - JAVA_CONSUMER if client.read_topics else newer
 
 
-def ignored_client_configs(clients: Mapping[str, Client]) -> Iterator[str]:
+def ignored_client_configs(clients: Mapping[str, Client], *, is_simulated: bool = True) -> Iterator[str]:
     """Yield a warning for each config that is accepted, but has no effect."""
     for name, client in clients.items():
+        if client.library == "librdkafka":
+            yield from _ignored_by_librdkafka(name, client, is_simulated=is_simulated)
+            continue
         for config in sorted(_newer_configs(client).intersection(client.config)):
             yield f"{config} of {name} is ignored: Kafka 4.4 added it, and the built-in clients lack it"
+
+
+def _ignored_by_librdkafka(name: str, client: Client, *, is_simulated: bool) -> Iterator[str]:
+    own = accepted_configs(client, "librdkafka")
+    for config in sorted(client.config):
+        support = PROPERTIES[config].support
+        if config == "request.timeout.ms" and "socket.timeout.ms" not in client.config:
+            yield (
+                f"request.timeout.ms of {name} does not limit how long librdkafka waits for a response: "
+                f"that is {client.librdkafka.limit('socket.timeout.ms')}, which is not set"
+            )
+        if config not in own:
+            yield f"{config} of {name} is ignored: it is for a {PROPERTIES[config].role}"
+        elif config == "max.poll.records":
+            yield f"max.poll.records of {name} is ignored: a poll of librdkafka returns one record"
+        elif support == "ignored":
+            yield f"{config} of {name} is ignored: it cannot affect a run"
+        elif support == "ignored-by-model" and is_simulated:
+            yield f"{config} of {name} is ignored: it cannot affect the simulator's model of librdkafka"
 
 
 def check_client(client: Client, topics: Mapping[str, int]) -> None:
@@ -165,8 +187,10 @@ def _check_configs(client: Client) -> None:
     for name, value in client.config.items():
         if problem := _name_problem(client, name):
             raise ValueError(f"config/{name}: {problem}")
-        if problem := validation_error(name, value) or _value_problem(client, name, value):
+        if problem := _value_problem(client, name, value):
             raise ValueError(f"config/{name}: {value!r}: {problem}")
+    if client.library == "librdkafka":
+        _check_librdkafka_configs(client)
     heartbeat = int(client.config.get("heartbeat.interval.ms", 3_000))
     session = int(client.config.get("session.timeout.ms", _SESSION_TIMEOUT_MS[client.library]))
     if client.group is not None and heartbeat >= session:
@@ -175,6 +199,20 @@ def _check_configs(client: Client) -> None:
         raise ValueError(f"{'transactional-id' if client.is_transactional else 'enable.idempotence'} needs acks: all")
     if client.library == "java":
         _check_java_configs(client)
+
+
+def _check_librdkafka_configs(client: Client) -> None:
+    settings = client.librdkafka
+    problems = [
+        *(settings.conflicts("producer") if client.writes else ()),
+        *(settings.conflicts("consumer") if client.read_topics else ()),
+        *(f"{name}: the built-in clients need its default" for name in settings.changed("default-only")),
+    ]
+    has_random_choice = (settings.text("partitioner") or "").endswith("_random")
+    if client.partitioner == "sticky" and not has_random_choice:
+        problems.append("partitioner: it sends all records without a key to one partition: use the key partition")
+    if problems:
+        raise ValueError(f"config/{problems[0]}")
 
 
 def _check_java_configs(client: Client) -> None:
@@ -202,6 +240,10 @@ def _name_problem(client: Client, name: str) -> str:
         return f"the broker sets this for a share group: put {_SET_BY_THE_SHARE_GROUP[name]} in cluster/config"
     if client.transact is not None and client.group is None and name in _MEMBERSHIP - _FIXED_IN_A_COPY:
         return "needs a consumer group: add group: NAME"
+    if client.library == "librdkafka" and name not in PROPERTIES:
+        return _unknown_to_librdkafka(name, accepted)
+    if client.library == "librdkafka" and name not in accepted and client.transact is None:
+        return ""  # it is for the other role, which librdkafka accepts too
     if name not in accepted:
         return f"not a config of this client{_who_accepts(client, name) or did_you_mean(name, sorted(accepted))}"
     if client.group is None and (name in _MEMBERSHIP or (name == "enable.auto.commit" and client.is_enabled(name))):
@@ -212,11 +254,21 @@ def _name_problem(client: Client, name: str) -> str:
     return "needs group.protocol: consumer" if name == "group.remote.assignor" and is_classic else ""
 
 
+def _unknown_to_librdkafka(name: str, accepted: set[str]) -> str:
+    if name in COUNTERPARTS:
+        return f"librdkafka does not have this config of the Java client: its counterpart is {COUNTERPARTS[name]}"
+    if name in CLIENT_CONFIGS:
+        return "librdkafka does not have this config of the Java client, and has no counterpart: leave it out"
+    if is_set_by_the_run(name):
+        return "not a config of this client: the run sets its name, addresses and credentials"
+    return f"not a config of this client{did_you_mean(name, sorted(accepted))}"
+
+
 def _who_accepts(client: Client, name: str) -> str:
-    if others := [library for library in _LIBRARY_ASSIGNORS if name in accepted_configs(client, library)]:
-        return f"; it needs library: {' or '.join(others)}"
-    role = role_problem(name, {"produce": client.produce, "consume": client.consume})
-    return role and f"; {role}"
+    if role := role_problem(name, {"produce": client.produce, "consume": client.consume}):
+        return f"; {role}"
+    others = [library for library in _PRODUCERS if name in accepted_configs(client, library)]
+    return f"; it needs library: {' or '.join(others)}" if others else ""
 
 
 def role_problem(name: str, client: Mapping[str, object]) -> str:
@@ -229,6 +281,12 @@ def role_problem(name: str, client: Mapping[str, object]) -> str:
 
 
 def _value_problem(client: Client, name: str, value: str) -> str:
+    if name == "group.instance.id" and not value:
+        return "must not be empty"
+    if client.library == "librdkafka":
+        return PROPERTIES[name].problem(value)
+    if problem := validation_error(name, value):
+        return problem
     assignors = _LIBRARY_ASSIGNORS[client.library]
     if name == ASSIGNORS and not set(assignor_names(value)) <= set(assignors):
         return f"the assignors of {client.library} are {', '.join(assignors)}"
@@ -238,6 +296,4 @@ def _value_problem(client: Client, name: str, value: str) -> str:
         return "write an ISO 8601 duration, as in by_duration:PT1H" if reset_duration_ms(value) is None else ""
     if name == "rebalance.timeout.ms" and not value.isdecimal():
         return "write a number of milliseconds"
-    if name == "max.in.flight.requests.per.connection" and client.library == "librdkafka":
-        return "an idempotent producer allows at most 5" if client.is_idempotent and int(value) > 5 else ""
-    return "must not be empty" if name == "group.instance.id" and not value else ""
+    return ""

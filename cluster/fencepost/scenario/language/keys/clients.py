@@ -17,12 +17,14 @@ from fencepost.lab.quantities import parse_rate_per_second
 from fencepost.lab.strict_models import ConfigText, Strict
 from fencepost.scenario.language.keys.cluster import KafkaVersion
 from fencepost.scenario.language.keys.field_types import DurationUs, Flag, OffsetUs, RecordSize, Share
+from fencepost.scenario.language.keys.librdkafka_configs import Settings
 
 ValueFormat = Literal["text", "json", "avro", "protobuf"]
 
 INSTANCES_MAX = 500
 INSTANCE_ID = "group.instance.id"
 MAX_RATE = "max"
+_COPIER_DEFAULTS = {"auto.offset.reset": "earliest", "transaction.timeout.ms": "10000"}
 DEFAULT_COMPRESSION_RATIO = 5.0
 """About what gzip and zstd achieve on a batch of JSON records."""
 
@@ -172,8 +174,8 @@ class Client(Strict):
             raise ValueError("a group assigns partitions to its members: leave partition out")
         if self.partitioner == "sticky" and (self.keys is not None or self.partition is not None):
             raise ValueError("partitioner is for records without keys or a partition")
-        if self.partitioner == "sticky" and self.library != "java":
-            raise ValueError("partitioner: sticky needs library: java")
+        if self.partitioner == "sticky" and self.library == "aiokafka":
+            raise ValueError("partitioner: sticky needs library: java or librdkafka")
         if self.transact is not None and self.group is not None and self.library != "java":
             raise ValueError("a copier in a group needs library: java, the default of lab: v2")
         if self.on_revoke == "commit" and self.library != "java":
@@ -310,6 +312,13 @@ class Client(Strict):
         return self.is_transactional or self.is_enabled("enable.idempotence")
 
     @property
+    def librdkafka(self) -> Settings:
+        """The configs, if `library` is librdkafka."""
+        if self.transact is None:
+            return Settings(self.config, self.is_transactional)
+        return Settings(_COPIER_DEFAULTS | self.config, is_transactional=True)
+
+    @property
     def java_config(self) -> dict[str, str]:
         """The stated configs, and the defaults in which the client's release differs from the newest."""
         if self.version is None:
@@ -346,10 +355,15 @@ class Client(Strict):
 
     @property
     def commits_automatically(self) -> bool:
-        """Whether `enable.auto.commit` is in effect. It is Java's default, unless the `commit` key is given."""
-        if "enable.auto.commit" in self.config or self.library != "java":
+        """Whether `enable.auto.commit` is in effect. Except with aiokafka, it is unless the `commit` key is given."""
+        if "enable.auto.commit" in self.config or self.library == "aiokafka":
             return self.is_enabled("enable.auto.commit")
         return self.consume is not None and self.group is not None and "commit" not in self.model_fields_set
+
+    @property
+    def stores_after_work(self) -> bool:
+        """Whether the application marks each record for librdkafka's automatic commit when it has processed it."""
+        return self.config.get("enable.auto.offset.store", "").lower() == "false"
 
     @property
     def commits_before_work(self) -> bool:
@@ -358,12 +372,14 @@ class Client(Strict):
         Java auto-commits inside `poll`, when the previous batch is done, but also when it closes in the middle of one.
         """
         if self.commits_automatically:
-            return self.library != "java" or self.lifetime is not None
+            return self.lifetime is not None if self.library == "java" else not self.stores_after_work
         return self.commit == "before"
 
     @property
     def offset_reset(self) -> str:
         """The effective `auto.offset.reset`."""
+        if self.library == "librdkafka":
+            return self.librdkafka.offset_reset
         is_java_default = self.library == "java" and self.transact is None
         return self.config.get("auto.offset.reset", "latest" if is_java_default else "earliest")
 
@@ -385,7 +401,8 @@ class Client(Strict):
     @property
     def isolation(self) -> str:
         """The effective `isolation.level`."""
-        return self.config.get("isolation.level", "read_committed" if self.transact else "read_uncommitted")
+        reads_committed = self.transact is not None or (self.library == "librdkafka" and self.consume is not None)
+        return self.config.get("isolation.level", "read_committed" if reads_committed else "read_uncommitted").lower()
 
     def is_enabled(self, config: str) -> bool:
         """Return whether a boolean config is set to true."""

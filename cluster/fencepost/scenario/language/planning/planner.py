@@ -29,6 +29,7 @@ from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.language.keys.cluster import PREFILL, ClusterSection, Network, Topic
 from fencepost.scenario.language.keys.field_types import IDENTIFIER, VerdictWord, with_parsed_booleans
 from fencepost.scenario.language.keys.legacy import legacy_properties
+from fencepost.scenario.language.keys.library_configs import definition
 from fencepost.scenario.language.keys.scenario import KEY_PLACES, Scenario, check_schema
 from fencepost.scenario.language.planning.check_planner import plan_check
 from fencepost.scenario.language.planning.instances import expand
@@ -334,7 +335,8 @@ class _Planner:
 
     def _check_client(self, client: Client) -> None:
         for name, value in client.config.items():
-            if remedy := KEY_PLACES.remedy(name, value, Client, "config"):
+            is_own = definition(client.library, name) is not None
+            if not is_own and (remedy := KEY_PLACES.remedy(name, value, Client, "config")):
                 raise ValueError(f"config/{name}: not a config of this client; {remedy}")
         check_client(client, self.topics)
 

@@ -28,6 +28,7 @@ from fencepost.client.producer.config import ProducerConfig
 from fencepost.lab import LAB, Target
 from fencepost.scenario.language.keys.client_configs import DELIVERY_TIMEOUT
 from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.language.keys.library_configs import counterpart
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.run.checks.evaluation import Evaluation
 from fencepost.scenario.run.checks.open_checks import OpenChecks
@@ -41,7 +42,7 @@ REAL_WAITS_S_MAX = 5.0
 
 _POLL_S = 0.5
 _NEXT_RECORD_S_MAX = 300.0
-_LIBRDKAFKA_DELIVERY_TIMEOUT_MS = 300_000
+_SILENT_BROKER_TIMEOUTS = ("socket.timeout.ms", "api.version.request.timeout.ms")
 _REACTION_S = 10
 """The time that a run leaves after a timeout, for the election, rebalance or retry that follows it."""
 
@@ -218,10 +219,10 @@ def longest_timeout_s(plan: Plan, clients: Iterable[Client]) -> float:
     timeouts_ms = [configs.integer("broker.session.timeout.ms"), 1.5 * configs.integer("replica.lag.time.max.ms")]
     for client in clients:
         own_ms = {"request.timeout.ms": ProducerConfig.request_timeout_ms}
-        if client.writes:
-            is_librdkafka = client.library == "librdkafka"
-            delivery_ms = _LIBRDKAFKA_DELIVERY_TIMEOUT_MS if is_librdkafka else ProducerConfig.delivery_timeout_ms
-            own_ms[DELIVERY_TIMEOUT] = delivery_ms
+        if client.library == "librdkafka":
+            own_ms = _librdkafka_timeouts_ms(client)
+        elif client.writes:
+            own_ms[DELIVERY_TIMEOUT] = ProducerConfig.delivery_timeout_ms
         if client.is_transactional:
             own_ms["transaction.timeout.ms"] = ProducerConfig.transaction_timeout_ms
         if client.share_group is not None:
@@ -237,12 +238,23 @@ def longest_timeout_s(plan: Plan, clients: Iterable[Client]) -> float:
     return max(timeouts_ms) / 1000
 
 
+def _librdkafka_timeouts_ms(client: Client) -> dict[str, int]:
+    settings = client.librdkafka
+    own_ms = {"a request and a handshake": sum(map(settings.number, _SILENT_BROKER_TIMEOUTS))}
+    if client.writes:
+        own_ms[settings.spelling(DELIVERY_TIMEOUT)] = settings.number(DELIVERY_TIMEOUT)
+    if client.group is not None:  # its own retried commit can renew a session that it has given up
+        own_ms["two sessions"] = 2 * settings.number("session.timeout.ms")
+    return own_ms
+
+
 def _reader_timeout_s(clients: Iterable[Client]) -> float:
     """Return how long a reader can keep stale metadata, or wait for a rebalance."""
     timeouts_ms = [0]
     for client in clients:
         if client.reads:
-            timeouts_ms.append(int(client.config.get("metadata.max.age.ms", ConsumerConfig.metadata_max_age_ms)))
+            refresh = counterpart(client.library, "metadata.max.age.ms") or ""
+            timeouts_ms.append(int(client.config.get(refresh, ConsumerConfig.metadata_max_age_ms)))
         if client.group is not None:
             timeouts_ms.append(int(client.config.get("max.poll.interval.ms", ConsumerConfig.max_poll_interval_ms)))
     return max(timeouts_ms) / 1000

@@ -508,11 +508,13 @@ class _Runner:
         )
 
     def _ignored_keys(self) -> list[str]:
-        if self._target.kind == "sim":
-            return []
+        is_simulated = self._target.kind == "sim"
+        configs = list(ignored_client_configs(self._plan.clients, is_simulated=is_simulated))
+        if is_simulated:
+            return configs
         scenario = self._plan.scenario
         keys = scenario.cluster.simulator_keys + (["timer-phases"] if scenario.timer_phases == "varied" else [])
-        return [f"{key} is ignored: only the simulator has it" for key in keys]
+        return [f"{key} is ignored: only the simulator has it" for key in keys] + configs
 
     def _evaluate_again(self, evidence: Evidence, checks: Sequence[PlannedCheck]) -> RunResult:
         evaluation = self._new_evaluation(checks, sees_inside=self._evaluation.sees_inside)
@@ -544,7 +546,7 @@ class _Runner:
                 *(idle_quotas(self._fired, moments) if self._evaluation.sees_inside else ()),
                 *map(Remark.of_duration, faults.unlike_stated(self._fired)),
                 *remarks_of("overlap", rejoin_warnings(self._fired, moments, trace, self._plan.cluster)),
-                *remarks_of("ignored", [*self._ignored_keys(), *ignored_client_configs(self._plan.clients)]),
+                *remarks_of("ignored", self._ignored_keys()),
                 *remarks_of("ignored", jitter_warnings(self._plan)),
                 *remarks_of("throughput", steady.limits if steady else ()),
                 *(Remark("untried", instead, untried=path) for path, instead in untried),

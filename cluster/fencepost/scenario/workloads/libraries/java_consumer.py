@@ -12,6 +12,7 @@ from fencepost.client.consumer.config import ConsumerConfig, FetchConfig
 from fencepost.client.consumer.consumer import Consumer
 from fencepost.client.consumer.group import Change, RebalanceCallbacks
 from fencepost.client.consumer.positions import FetchPosition
+from fencepost.client.consumer.prefetching import new_consumer
 from fencepost.client.consumer.records import ConsumerRecord
 from fencepost.client.security import Security
 from fencepost.lab import Target
@@ -28,10 +29,15 @@ _PARTITION_OF = attrgetter("topic", "partition")
 def connection_of(
     kind: type[_Config], target: Target, name: str, properties: Mapping[str, str]
 ) -> tuple[_Config, list[tuple[str, int]], Security]:
-    """Return a consumer's config, addresses and credentials. Auto-creation is disabled on an external cluster."""
-    guard = _NO_TOPIC_CREATION if isinstance(target, ExternalCluster) else {}
-    config = kind.from_properties({**properties, **guard, "client.id": name})
+    """Return a consumer's config, addresses and credentials."""
+    config = _guarded(kind, target, name, properties)
     return config, bootstrap_of(target), client_security(target, name, "SCRAM-SHA-256")
+
+
+def _guarded(kind: type[_Config], target: Target, name: str, properties: Mapping[str, str]) -> _Config:
+    """Return a consumer's config. Auto-creation is disabled on an external cluster."""
+    guard = _NO_TOPIC_CREATION if isinstance(target, ExternalCluster) else {}
+    return kind.from_properties({**properties, **guard, "client.id": name})
 
 
 class JavaConsumer:
@@ -39,13 +45,19 @@ class JavaConsumer:
 
     def __init__(self, target: Target, name: str, client: Client) -> None:
         self._target, self._name = target, name
-        self._consumer = Consumer(*connection_of(ConsumerConfig, target, name, client.consumer_properties))
+        self._consumer = new_consumer(
+            self._config_of(target, name, client), bootstrap_of(target), client_security(target, name, "SCRAM-SHA-256")
+        )
         self.assign, self.assignment, self.seek = self._consumer.assign, self._consumer.assignment, self._consumer.seek
         self.position, self.end_offsets = self._consumer.position, self._consumer.end_offsets
         self.stop, self.group_metadata = self._consumer.close, self._consumer.group_metadata
         self.suspend_work, self.resume_work = self._consumer.suspend_work, self._consumer.resume_work
         self._listener: Any = None
         self._is_polling = self._has_new_assignment = False
+
+    @staticmethod
+    def _config_of(target: Target, name: str, client: Client) -> ConsumerConfig:
+        return _guarded(ConsumerConfig, target, name, client.consumer_properties)
 
     @property
     def is_stable(self) -> bool:

@@ -1,48 +1,42 @@
-"""librdkafka clients with the part of aiokafka's interface that workloads use. Each runs in a child process."""
+"""librdkafka clients for workloads: a model in the simulator, and elsewhere the real library in a child process."""
 
 from __future__ import annotations
 
 import asyncio
 import marshal
+import math
 import socket
 import subprocess
 import sys
 import time
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
-from functools import cache
 from itertools import count
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from aiokafka import TopicPartition
-from aiokafka import errors as kafka_errors
-
-from fencepost.client.consumer.config import assignor_names
+from fencepost.base.errors import ErrorCode
+from fencepost.base.ids import TopicPartition
+from fencepost.client.errors import BEFORE_APPEND, ClientError, NamedError
 from fencepost.lab import Target
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.targets.admin_client import ExternalCluster, client_security
 from fencepost.lab.targets.interface import HasCertificates
 from fencepost.lab.targets.producers import own_transactional_id
 from fencepost.runtime.python_process import python_environment
-from fencepost.scenario.language.keys.client_configs import (
-    ASSIGNORS,
-    DELIVERY_TIMEOUT,
-    LIBRDKAFKA_CONSUMER,
-    LIBRDKAFKA_PRODUCER,
-)
 from fencepost.scenario.language.keys.clients import Client
-from fencepost.scenario.workloads.libraries import aiokafka_clients
+from fencepost.scenario.language.keys.library_configs import model_refusal
+from fencepost.scenario.language.keys.librdkafka_configs import PROPERTIES, Role, names_for
+from fencepost.scenario.workloads.libraries import RETRY_S, java_clients
+from fencepost.scenario.workloads.libraries.librdkafka_model import ModelConsumer, ModelProducer
 
 _SCRIPT = Path(__file__).with_name("librdkafka_process.py")
-_RENAMED = {
-    "fetch.max.wait.ms": "fetch.wait.max.ms",
-    "max.request.size": "message.max.bytes",
-    "metadata.max.age.ms": "topic.metadata.refresh.interval.ms",
-    "request.timeout.ms": "socket.timeout.ms",
-}
 _RESET_OFFSETS = {"earliest": -2, "latest": -1, "error": -1000}
 """librdkafka's logical offsets: beginning, end and stored."""
+_FENCED = ("_FENCED", "INVALID_PRODUCER_EPOCH", "PRODUCER_FENCED")
+_NEVER_QUEUED = ("FATAL", "QUEUE_FULL", "UNKNOWN_PARTITION", "UNKNOWN_TOPIC")
+_FIRST_METADATA_S = 0.2
+_RECORDS_WITHOUT_GROUP = 500
 
 
 class _DeliveryReport(NamedTuple):
@@ -61,8 +55,12 @@ class _RemoteRecord(NamedTuple):
 def check_support(target: Target, name: str, client: Client) -> None:
     """Raise LabError if librdkafka cannot run on the backend or rejects the client's configs."""
     if target.kind == "sim":
-        cause = f"{name} uses librdkafka, which needs real threads and sockets and cannot run in the simulator."
-        raise LabError(cause, "Run the scenario with --on local, or use library: java.", USAGE)
+        if refusal := model_refusal(client):
+            raise LabError(f"{name}: {refusal[0]}.", refusal[1], USAGE)
+        return
+    if client.partitioner == "sticky":
+        cause = f"{name}: partitioner: sticky needs the simulator: the real librdkafka reveals a partition too late."
+        raise LabError(cause, "Run the scenario with --on sim, or leave partitioner out.", USAGE)
     # the safeguards for its topics and transactions cannot intercept librdkafka
     if isinstance(target, ExternalCluster):
         cause = f"{name}: librdkafka workloads cannot run on an external cluster."
@@ -78,39 +76,31 @@ def check_support(target: Target, name: str, client: Client) -> None:
         raise LabError(f"{name}: librdkafka: {error.args[0].str()}", "Correct the client's config.", USAGE) from None
 
 
-def _translated(client: Client, accepted: Collection[str]) -> dict[str, Any]:
-    config = {_RENAMED.get(name, name): value for name, value in client.config.items() if name in accepted}
-    if config.get("connections.max.idle.ms") == "-1":
-        config["connections.max.idle.ms"] = "0"
-    return {"log_level": 0, **config}
+def _stated(client: Client, role: Role) -> dict[str, Any]:
+    names = names_for(role).intersection(client.config)
+    return {"log_level": 0} | {name: client.config[name] for name in names if PROPERTIES[name].support != "ignored"}
 
 
 def _producer_config(client: Client) -> dict[str, Any]:
-    config = {"acks": str(client.acks), "linger.ms": 0, **_translated(client, LIBRDKAFKA_PRODUCER)}
-    if "request.timeout.ms" in client.config:
-        config["request.timeout.ms"] = client.config["request.timeout.ms"]
+    config = {"acks": str(client.acks), **_stated(client, "producer")}
     if client.transactional_id is not None:
         config["transactional.id"] = client.transactional_id
     return config
 
 
 def _consumer_config(name: str, client: Client) -> dict[str, Any]:
-    config = {"enable.auto.commit": "false", **_translated(client, LIBRDKAFKA_CONSUMER - {"max.poll.records"})}
-    if ASSIGNORS in config:
-        config[ASSIGNORS] = ",".join(assignor_names(config[ASSIGNORS]))
-    return config | {
+    return _stated(client, "consumer") | {
         "group.id": client.group or name,  # required even for a consumer that never joins or commits
-        "isolation.level": client.isolation,
-        "auto.offset.reset": config.get("auto.offset.reset", "earliest").replace("none", "error"),
+        "auto.offset.reset": client.offset_reset.replace("none", "error"),
+        "enable.auto.commit": client.commits_automatically,
     }
 
 
-@cache
-def _error_type(code: int, name: str) -> Any:
-    """Return aiokafka's exception for a broker's error code, or a new one named after a librdkafka error."""
-    if name in ("_FENCED", "PRODUCER_FENCED"):
-        return kafka_errors.ProducerFenced
-    return kafka_errors.kafka_errors.get(code) or type(name.lstrip("_"), (kafka_errors.KafkaError,), {})
+def _error_of(number: int, name: str) -> ClientError:
+    """Return the error for a code of librdkafka, as the model names it. Its own codes are negative."""
+    if name in _FENCED:
+        return NamedError.of(ErrorCode.PRODUCER_FENCED)
+    return NamedError.of(ErrorCode(number)) if number >= -1 else NamedError(name.lstrip("_"))
 
 
 class RemoteClient:
@@ -170,16 +160,19 @@ class RemoteClient:
                 if not future.done():
                     future.set_exception(self._exit_error())
 
-    def _complete(self, call: int, error: tuple[int, str, str] | None, result: Any) -> None:
+    def _complete(self, call: int, error: tuple[int, str] | None, result: Any) -> None:
         method, future = self._pending.pop(call)
         if future.cancelled():
             return
         if error is not None:
-            future.set_exception(_error_type(*error[:2])(error[2]))
+            future.set_exception(self._error(*error))
         elif method == "produce":
             future.set_result(_DeliveryReport(-1 if result is None else max(result, -1)))
         else:
             future.set_result(result)
+
+    def _error(self, number: int, name: str) -> ClientError:
+        return _error_of(number, name)
 
     def _exit_error(self) -> LabError:
         return LabError(f"The librdkafka process of {self._config['client.id']} exited.", "See its error output above.")
@@ -190,8 +183,10 @@ class RemoteProducer(RemoteClient):
 
     def __init__(self, target: Target, name: str, client: Client) -> None:
         super().__init__(target, name, "producer", _producer_config(client))
-        self._metadata_age_s = int(client.config.get("metadata.max.age.ms", 300_000)) / 1000
-        self._metadata: dict[str, tuple[float, list[int]]] = {}
+        self._settings = client.librdkafka
+        self._partitions: list[int] = []
+        self._lookup: asyncio.Future[list[int]] | None = None
+        self._next_lookup_s = 0.0
 
     async def start(self) -> None:
         """Create the producer and, if it is transactional, fence its predecessors."""
@@ -205,14 +200,43 @@ class RemoteProducer(RemoteClient):
 
     async def flush(self) -> None:
         """Wait for every delivery report."""
-        if self._pending:
-            await asyncio.wait([future for _, future in self._pending.values()])
+        if reports := [future for method, future in self._pending.values() if method == "produce"]:
+            await asyncio.wait(reports)
 
     async def partitions_for(self, topic: str) -> list[int]:
-        """Return the partitions of a topic, cached for `metadata.max.age.ms`."""
-        if topic not in self._metadata or self._metadata[topic][0] < time.monotonic():
-            self._metadata[topic] = time.monotonic() + self._metadata_age_s, await self._call("partitions", topic)
-        return self._metadata[topic][1]
+        """Return the partitions of the producer's topic, or none while they are unknown.
+
+        Asking for them sends a request, so this asks only as often as librdkafka itself would.
+        """
+        is_first = not self._next_lookup_s
+        if self._lookup is None and time.monotonic() >= self._next_lookup_s:
+            interval_s = self._settings.number("topic.metadata.refresh.interval.ms") / 1000
+            self._next_lookup_s = time.monotonic() + interval_s if interval_s > 0 else math.inf
+            self._lookup = self._call("partitions_later", topic)
+            self._lookup.add_done_callback(self._on_partitions)
+            if is_first:
+                await asyncio.wait([self._lookup], timeout=_FIRST_METADATA_S)
+        return self._partitions
+
+    def _on_partitions(self, lookup: asyncio.Future[list[int]]) -> None:
+        self._lookup = None
+        if lookup.exception() is None:
+            self._partitions = lookup.result()
+        elif not self._partitions:
+            self._next_lookup_s = time.monotonic() + RETRY_S
+
+    def _error(self, number: int, name: str) -> ClientError:
+        error, settings = _error_of(number, name), self._settings
+        was_sent_once = not settings.number("retries")
+        error.is_never_stored = error.name in _NEVER_QUEUED or (was_sent_once and error.code in BEFORE_APPEND)
+        if error.name == "MSG_TIMED_OUT":
+            is_derived = settings.is_transactional and not settings.is_stated("message.timeout.ms")
+            error.due_to(settings.limit("transaction.timeout.ms" if is_derived else "message.timeout.ms"))
+        elif error.name == "QUEUE_FULL":
+            records = sum(method == "produce" for method, _ in self._pending.values())
+            has_most_records = 0 < settings.number("queue.buffering.max.messages") <= records
+            error.due_to(settings.limit(f"queue.buffering.max.{'messages' if has_most_records else 'kbytes'}"))
+        return error
 
     async def send(self, topic: str, timestamp_ms: int = 0, **record: Any) -> asyncio.Future[Any]:
         """Queue a record and return the future of its delivery report."""
@@ -238,7 +262,7 @@ class RemoteConsumer(RemoteClient):
     def __init__(self, target: Target, name: str, client: Client) -> None:
         super().__init__(target, name, "consumer", _consumer_config(name, client))
         self._has_group = client.group is not None
-        self._records_max = int(client.config.get("max.poll.records", 500))
+        self._records_max = 1 if self._has_group else _RECORDS_WITHOUT_GROUP
         self._deferred: list[tuple[Any, ...]] = []
         self._assignment: set[TopicPartition] = set()
         self._polled: dict[tuple[str, int], int] = {}
@@ -307,7 +331,17 @@ class RemoteConsumer(RemoteClient):
 
     async def commit(self) -> None:
         """Commit the offsets after the polled records."""
-        await self._call("commit", self._polled)
+        offsets, self._polled = self._polled, {}
+        try:
+            await self._call("commit", offsets)
+        except ClientError:
+            self._polled = offsets  # the next commit includes them
+            raise
+
+    def store_offset(self) -> None:
+        """Let the next automatic commit include the records that were polled."""
+        offsets, self._polled = self._polled, {}
+        self._call("store", offsets).add_done_callback(lambda stored: stored.exception())  # a poll reports an exit
 
     async def end_offsets(self, partitions: Iterable[TopicPartition]) -> dict[TopicPartition, int]:
         """Return the offset up to which each partition can be read."""
@@ -324,19 +358,14 @@ class RemoteConsumer(RemoteClient):
         return offset
 
 
-def _limits_of(_: Target, client: Client, error: BaseException) -> tuple[str, ...]:
-    """Unless it is stated, a transactional producer's delivery timeout is that of its transactions."""
-    if type(error).__name__ != "MSG_TIMED_OUT":
-        return ()
-    is_derived = client.transactional_id is not None and DELIVERY_TIMEOUT not in client.config
-    name, default_ms = ("transaction.timeout.ms", 60_000) if is_derived else (DELIVERY_TIMEOUT, 300_000)
-    return (f"{name}={client.config.get(name, default_ms)}",)
+def _producer(target: Target, name: str, client: Client) -> ModelProducer | RemoteProducer:
+    return (ModelProducer if target.kind == "sim" else RemoteProducer)(target, name, client)
+
+
+def _consumer(target: Target, name: str, client: Client) -> ModelConsumer | RemoteConsumer:
+    return (ModelConsumer if target.kind == "sim" else RemoteConsumer)(target, name, client)
 
 
 LIBRARY = replace(
-    aiokafka_clients.LIBRARY,
-    check=check_support,
-    producer=RemoteProducer,
-    consumer=RemoteConsumer,
-    limits_of=_limits_of,
+    java_clients.LIBRARY, check=check_support, producer=_producer, consumer=_consumer, error_for=NamedError.of
 )

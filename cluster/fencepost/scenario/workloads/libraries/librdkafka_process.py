@@ -46,6 +46,8 @@ class _Host:
                 self._client.produce(
                     **arguments[0], on_delivery=lambda error, message: self._respond(call, error, message.offset())
                 )
+            elif method == "partitions_later":  # records must not wait for metadata
+                threading.Thread(target=self.execute, args=(call, "partitions", arguments), daemon=True).start()
             else:
                 self._respond(call, None, getattr(self, method)(*arguments))
         except KafkaException as error:
@@ -54,7 +56,7 @@ class _Host:
             self._respond(call, KafkaError(KafkaError._QUEUE_FULL), None)
 
     def _respond(self, call: int, error: Any, result: Any) -> None:
-        details = None if error is None else (error.code(), error.name(), error.str())
+        details = None if error is None else (error.code(), error.name())
         message = marshal.dumps((call, details, result))
         with self._lock:
             self._channel.sendall(len(message).to_bytes(4) + message)
@@ -143,6 +145,9 @@ class _Host:
         offsets = {partition: offset for partition, offset in offsets.items() if partition in owned}
         if offsets:
             self._client.commit(offsets=_partitions(offsets), asynchronous=False)
+
+    def store(self, offsets: Offsets) -> None:
+        self._client.store_offsets(offsets=_partitions(offsets))
 
     def committed(self, partition: Partition) -> int:
         (commit,) = self._client.committed([TopicPartition(*partition)], _TIMEOUT_S)

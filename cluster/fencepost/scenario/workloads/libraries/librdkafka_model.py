@@ -1,0 +1,166 @@
+"""Runs workloads on `fencepost.client` with librdkafka's configs and rules. The simulator uses this."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from fencepost.client.consumer.config import ConsumerConfig
+from fencepost.client.consumer.prefetching import PrefetchingConsumer
+from fencepost.client.consumer.records import ConsumerRecord
+from fencepost.client.producer.config import ProducerConfig
+from fencepost.client.producer.producer import Producer
+from fencepost.client.rules import LIBRDKAFKA
+from fencepost.client.timing import NEVER
+from fencepost.lab import Target
+from fencepost.lab.targets.admin_client import client_security
+from fencepost.lab.targets.producers import bootstrap_of
+from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.language.keys.librdkafka_configs import Settings
+from fencepost.scenario.workloads.libraries.java_consumer import JavaConsumer
+
+_COMMON = {
+    "connections.max.idle.ms": "connections.max.idle.ms",
+    "handshake.timeout.ms": "api.version.request.timeout.ms",
+    "metadata.expiry.ms": "metadata.max.age.ms",
+    "metadata.max.age.ms": "topic.metadata.refresh.interval.ms",
+    "metadata.recovery.rebootstrap.trigger.ms": "metadata.recovery.rebootstrap.trigger.ms",
+    "reconnect.backoff.max.ms": "reconnect.backoff.max.ms",
+    "reconnect.backoff.ms": "reconnect.backoff.ms",
+    "request.timeout.ms": "socket.timeout.ms",
+    "retry.backoff.max.ms": "retry.backoff.max.ms",
+    "retry.backoff.ms": "retry.backoff.ms",
+    "socket.connection.setup.timeout.max.ms": "socket.connection.setup.timeout.ms",
+    "socket.connection.setup.timeout.ms": "socket.connection.setup.timeout.ms",
+}
+"""For each number of the model, the config of librdkafka that sets it."""
+_PRODUCER = {
+    **_COMMON,
+    "batch.records.max": "batch.num.messages",
+    "batch.size": "batch.size",
+    "buffer.memory": "queue.buffering.max.kbytes",
+    "delivery.timeout.ms": "message.timeout.ms",
+    "linger.ms": "linger.ms",
+    "max.in.flight.requests.per.connection": "max.in.flight",
+    "max.request.size": "message.max.bytes",
+    "produce.timeout.ms": "request.timeout.ms",
+    "queue.records.max": "queue.buffering.max.messages",
+    "retries": "retries",
+    "sticky.ms": "sticky.partitioning.linger.ms",
+    "topic.propagation.ms": "topic.metadata.propagation.max.ms",
+}
+_CONSUMER = {
+    **_COMMON,
+    "auto.commit.interval.ms": "auto.commit.interval.ms",
+    "fetch.error.backoff.ms": "fetch.error.backoff.ms",
+    "fetch.max.bytes": "fetch.max.bytes",
+    "fetch.max.wait.ms": "fetch.wait.max.ms",
+    "fetch.min.bytes": "fetch.min.bytes",
+    "heartbeat.interval.ms": "heartbeat.interval.ms",
+    "max.partition.fetch.bytes": "max.partition.fetch.bytes",
+    "max.poll.interval.ms": "max.poll.interval.ms",
+    "prefetch.backoff.ms": "fetch.queue.backoff.ms",
+    "prefetch.bytes": "queued.max.messages.kbytes",
+    "prefetch.records": "queued.min.messages",
+    "session.timeout.ms": "session.timeout.ms",
+}
+_OFF_AT_ZERO = {
+    "connections.max.idle.ms",
+    "message.timeout.ms",
+    "queue.buffering.max.messages",
+    "topic.metadata.refresh.interval.ms",
+}
+_OFF = NEVER // 4  # it stays below NEVER when it is added to a time
+_LEVELS_MAX = {"gzip": 9, "lz4": 12, "zstd": 12}
+
+
+def _fields(name: str, settings: Settings, numbers: Mapping[str, str]) -> dict[str, Any]:
+    fields: dict[str, Any] = {
+        "client_id": name,
+        "metadata_recovery_strategy": settings.text("metadata.recovery.strategy"),
+        "rules": LIBRDKAFKA,
+        "spellings": tuple((field, settings.limit(config)) for field, config in numbers.items()),
+    }
+    for field, config in numbers.items():
+        number = settings.number(config) * (1024 if config.endswith(".kbytes") else 1)
+        fields[field.replace(".", "_")] = _OFF if config in _OFF_AT_ZERO and number <= 0 else number
+    return fields
+
+
+def producer_config(name: str, client: Client) -> ProducerConfig:
+    """Return the model's config for a client's producer."""
+    settings = client.librdkafka
+    fields, codec = _fields(name, settings, _PRODUCER), settings.text("compression.type") or ""
+    fields["batch_size"] = min(fields["batch_size"], fields["max_request_size"])
+    if codec in _LEVELS_MAX and (level := settings.number("compression.level")) > 0:
+        fields[f"compression_{codec}_level"] = min(level, _LEVELS_MAX[codec])
+    return ProducerConfig(
+        **fields,
+        acks=str(client.acks),
+        compression_type=codec,
+        creates_topics=settings.text("allow.auto.create.topics") != "false",
+        enable_idempotence=client.is_idempotent,
+        partitioner_adaptive_partitioning_enable=False,
+    )
+
+
+def consumer_config(name: str, client: Client) -> ConsumerConfig:
+    """Return the model's config for a client's consumer."""
+    settings = client.librdkafka
+    return ConsumerConfig(
+        **_fields(name, settings, _CONSUMER),
+        allow_auto_create_topics=settings.flag("allow.auto.create.topics"),
+        auto_offset_reset=client.offset_reset,
+        check_crcs=settings.flag("check.crcs"),
+        client_rack=settings.text("client.rack") or "",
+        enable_auto_commit=client.commits_automatically,
+        group_id=client.group,
+        group_instance_id=settings.text("group.instance.id"),
+        group_protocol=settings.text("group.protocol") or "",
+        group_remote_assignor=settings.text("group.remote.assignor"),
+        isolation_level=client.isolation,
+        max_poll_records=NEVER,  # the fetcher moves whole responses to its queue
+        partition_assignment_strategy=settings.text("partition.assignment.strategy") or "",
+        stores_offsets_automatically=not client.stores_after_work,
+    )
+
+
+class ModelProducer:
+    """Wraps a `Producer`. As with the real library, the application does not replace one that has failed."""
+
+    def __init__(self, target: Target, name: str, client: Client) -> None:
+        security = client_security(target, name, "SCRAM-SHA-256")
+        self._producer = producer = Producer(producer_config(name, client), bootstrap_of(target), security)
+        self._topic = client.topic
+        self.send, self.flush, self.stop = producer.send, producer.flush, producer.close
+
+    async def start(self) -> None:
+        """Request the topic's metadata, without waiting for it."""
+        self._producer.known_partitions(self._topic)
+
+    async def partitions_for(self, topic: str) -> range:
+        """Return the partitions of a topic, or none while they are unknown."""
+        return self._producer.known_partitions(topic)
+
+    def sticky_partition(self, topic: str) -> int | None:
+        """Return the partition of the next record without a key, or None while the partitions are unknown."""
+        return self._producer.sticky_partition(topic) if self._producer.known_partitions(topic) else None
+
+
+class ModelConsumer(JavaConsumer):
+    """Wraps a `PrefetchingConsumer`."""
+
+    _consumer: PrefetchingConsumer
+
+    @staticmethod
+    def _config_of(target: Target, name: str, client: Client) -> ConsumerConfig:
+        return consumer_config(name, client)
+
+    def store_offset(self) -> None:
+        """Let the next automatic commit include the record that was polled last."""
+        self._consumer.store_offset()
+
+    async def commit(self, unprocessed: Sequence[ConsumerRecord] = ()) -> None:
+        """Commit the offset after the record that was polled last."""
+        self._consumer.store_offset()
+        await super().commit(unprocessed)
