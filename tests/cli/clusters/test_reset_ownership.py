@@ -11,13 +11,14 @@ from confluent_kafka import Producer
 from tests.cli.command_line import QuickShell, bootstrap, produce
 from tests.doubles.waiting import SOON_S
 
-from fencepost.cli.clusters.applying import desired_state
+from fencepost.cli.clusters.applying import check_start, desired_state, preview_start
 from fencepost.cli.clusters.settings import ClusterSettings, load_settings, save_settings
 from fencepost.cli.clusters.up_spec import choose_cluster
 from fencepost.lab import LabError
 from fencepost.project.plan import plan_changes
 from fencepost.project.state import Applied, ClusterState
 from fencepost.server.metadata import MetadataImage, PartitionState, TopicState
+from fencepost.server.raft.storage import METADATA_DIRECTORY
 
 
 def write_project(folder, *topics, **keys):
@@ -221,3 +222,15 @@ def test_reset_aborts_a_transaction_under_latency_and_names_the_fault(shell, tmp
     assert end_offset(shell, "orders") == 0
     assert shell.run("break", "kill", "b2").returncode == 0
     assert "(kill b2)" in up(shell, file, "--reset").stderr
+
+
+def test_unreadable_metadata_leaves_the_check_to_the_running_cluster(cluster, shop, payroll):
+    chosen = choose_cluster({"scenario": payroll, "reset": True}, None, load_settings(cluster.data), print)
+    with pytest.raises(LabError, match="never applied"):
+        check_start("default", chosen, None, cluster.data)
+    metadata = cluster.data / "c1" / METADATA_DIRECTORY
+    metadata.mkdir(parents=True)
+    (metadata / "unreadable").symlink_to("missing")
+    with pytest.raises(LabError, match="cannot be read"):
+        preview_start("default", chosen, None, cluster.data)
+    check_start("default", chosen, None, cluster.data)
