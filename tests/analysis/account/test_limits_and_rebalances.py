@@ -111,7 +111,9 @@ def test_group_does_not_wait_for_a_member_whose_coordinator_is_isolated():
 
 def test_account_of_a_deployment_grows_linearly_with_the_members_of_its_group():
     def lookups(members):
-        clients = f"shop: {{produce: orders, rate: 12/s}}, w: {{{WORKER}, instances: {members}}}"
+        # The deployment must overlap a rebalance, and the first join of a new group provides one.
+        member = "consume: orders, group: g, config: {auto.offset.reset: earliest}"
+        clients = f"shop: {{produce: orders, rate: 12/s}}, w: {{{member}, instances: {members}}}"
         check = "always: delay(group:g) < 1s, between: [3s, end]"
         step = "{at: 3s, rolling-restart: w, surge: 100%, up: 0s}"
         with patch.object(of_group, "last_by", wraps=of_group.last_by) as last_by:

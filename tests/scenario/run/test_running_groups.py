@@ -1,7 +1,7 @@
 """A group with `committed` has been running: its members join during set-up, and it has no start-up."""
 
 import pytest
-from tests.scenario.run.test_instances import SHOP, run_of
+from tests.scenario.run.test_instances import SHOP, plan_of, run_of
 
 from fencepost.analysis.report.variants import brief_table
 from fencepost.base.trace.clients import RecordsFetched
@@ -9,6 +9,7 @@ from fencepost.base.trace.events import ConsumerPlaced, PhaseBegan, RecordConsum
 from fencepost.base.trace.groups import OffsetCommitted
 from fencepost.base.trace.selection import select
 from fencepost.base.trace.waits import WorkloadFailed, WorkloadStarted
+from fencepost.scenario.run.backends.launch import run_on_processes
 
 pytestmark = pytest.mark.thorough
 
@@ -104,3 +105,15 @@ def test_member_that_cannot_join_fails_in_the_run():
     assert 0 <= times_us(run, WorkloadFailed)[0] < 1_000_000
     assert -1_000_000 < times_us(run, ConsumerPlaced, prefix="v")[0] < 0
     assert "INVALID_SESSION_TIMEOUT" in repr(run.result) or "InvalidSessionTimeout" in repr(run.result)
+
+
+@pytest.mark.extended
+@pytest.mark.live
+def test_librdkafka_members_join_during_set_up_on_real_processes():
+    configs = {"eager": COMMITS_OFTEN, "epochs": "group.protocol: consumer"}
+    member = "consume: orders, committed: start, library: librdkafka, instances: 3"
+    groups = ", ".join(f"w-{name}: {{{member}, group: {name}, config: {{{text}}}}}" for name, text in configs.items())
+    overrides = (SHORT, "cluster/topics/orders={partitions: 2, records: 8}")  # one member of each gets no partition
+    run = run_on_processes(plan_of("", "{finally: worked-at-least-once}", groups, overrides), 1, "")
+    assert run.result.verdict == "as-expected"
+    assert min(times_us(run, ConsumerPlaced)) < 0 <= min(times_us(run, RecordsFetched, OffsetCommitted))

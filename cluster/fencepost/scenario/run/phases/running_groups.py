@@ -47,20 +47,22 @@ def _none_is_joining(joins: Iterable[EarlyJoin]) -> bool:
 
 def _has_formed(view: ClusterView, name: str, members: Sequence[Workload], *, sees_inside: bool) -> bool:
     """Whether every partition has one owner, and no rebalance is under way."""
-    assignments = [view.client(member.name).owned for member in members]
-    if None in assignments:
-        return False
+    # A KIP-848 member of librdkafka does not report an empty assignment.
+    assignments = {member.name: view.client(member.name).owned or () for member in members}
     topics = {topic for member in members for topic in member.client.read_topics}
-    owners = Counter(key for owned in assignments for key in owned or ())
+    owners = Counter(key for owned in assignments.values() for key in owned)
     if owners != Counter(key for key in view.partitions if key.topic in topics):
         return False
     uses_epochs = any(member.client.config.get("group.protocol", "").lower() == "consumer" for member in members)
     if uses_epochs and not sees_inside:  # polling does not show such a group's state
-        sizes = [len(owned or ()) for owned in assignments]
+        sizes = [len(owned) for owned in assignments.values()]
         has_partitions_to_hand_over = min(sizes) == 0 and max(sizes) > 1
         return not has_partitions_to_hand_over
     group = view.groups.get(name)
-    return group is not None and group.state == "Stable" and len(group.members) >= len(members)
+    if group is None or group.state != "Stable" or len(group.members) < len(members):
+        return False
+    chosen_owners = {client for member, client in group.clients.items() if group.owned.get(member)}
+    return all(assignments[owner] for owner in chosen_owners & assignments.keys())
 
 
 async def _wait_until(is_true: Callable[[], bool], timeout_s: float) -> None:
