@@ -131,6 +131,7 @@ def kafka_stages(cluster: StandaloneKafka) -> Iterator[str]:
     yield "b3 restarted"
 
 
+@pytest.mark.extended
 def test_metrics_match_jmx(distribution: KafkaDistribution, tmp_path: Path) -> None:
     expected, names = list(simulated_stages()), set[str]()
     cluster = StandaloneKafka(distribution, tmp_path / "kafka", 3, configs=NO_REBALANCE)

@@ -18,7 +18,7 @@ def run(page, body):
     page.keyboard.press("Control+Enter")
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_assignment_is_solved_in_an_exported_site(tmp_path_factory):
     expect.set_options(timeout=TIMEOUT_MS)
     site = shared_site(tmp_path_factory)

@@ -74,8 +74,7 @@ def problems_of(page):
     return illegible(page) + page.evaluate(WRONG_SIZES) + (page.evaluate(CLIPPED) if is_guided else [])
 
 
-@pytest.mark.thorough
-@pytest.mark.extended_except("acks-1-loses")
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "lesson",
     [pytest.param(name, marks=() if name in ONE_FOR_EACH_VIEW.values() else pytest.mark.soak) for name in LESSONS],

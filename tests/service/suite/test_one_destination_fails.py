@@ -16,9 +16,8 @@ only: [write-errors-receipts, malformed-input-dead]
 """
 
 
-@pytest.mark.thorough
-@pytest.mark.extended_except("ignores errors")
 @pytest.mark.live
+@pytest.mark.extended
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize(
     ("ignored_topics", "expected"),
