@@ -8,7 +8,8 @@ from fencepost.cli.runs.scenario_files import load
 from fencepost.lab.errors import LabError
 from fencepost.lab.schemas.protobuf_format import read_indexes
 from fencepost.scenario import ScenarioError, make_plan
-from fencepost.scenario.workloads.topic_files import TopicFiles
+from fencepost.scenario.run.output.topic_file_copies import with_copied_files
+from fencepost.scenario.workloads.topic_files import TopicFiles, read_topic_schema
 from fencepost.tools.schemas.serialization import Serialization, make_decoder, make_encoder
 
 pytestmark = pytest.mark.thorough
@@ -82,6 +83,13 @@ def test_error_suggests_no_message_if_one_is_named_or_there_is_no_other(folder, 
     with pytest.raises(LabError) as raised:
         topic_files(folder, schema, '{"id": "a"}').checked_count()
     assert raised.value.remedy == "Correct the line."
+
+
+def test_saved_run_keeps_the_message_with_its_copy_of_the_file(folder, tmp_path):
+    topic_files(folder, "shop.proto#Order")
+    plan = make_plan(load(folder / "dev.yaml"))
+    saved = with_copied_files(plan.document, plan, tmp_path / "run")["cluster"]["topics"]["orders"]["value-schema"]
+    assert read_topic_schema("orders-value", str(tmp_path / "run" / saved)).message == "Order"
 
 
 def test_other_message_makes_other_records(folder):

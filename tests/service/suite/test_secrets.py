@@ -468,6 +468,7 @@ LOGINS = [
     "docker run --rm -u 1000 -p 80:80 shop/app -u shop -p %s",
     "docker run --unknown-switch shop/app -u shop -p %s",
     "docker compose -p shop exec -u root app load -u shop -p %s",
+    "./mysql-sink -usebastian -p %s",
     "app --mode docker -u shop -p %s",
     "cargo run -p billing -- -u shop -p %s",
 ]
@@ -526,6 +527,8 @@ def test_password_after_a_user_may_have_any_characters(secret, has_shell):
         "app --user-agent billing -p orders",
         "python -u app.py -p 8080",
         "python -u app.py -p orders",
+        "python -u worker -p orders",
+        "app -p '" + "\\" * 60 + "'x",
         "python -u -m app -p orders",
         "docker run -u 1000 -p 80:80 shop/app",
         "docker run -it -e MODE=fast -u app shop/app -p orders",

@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 _USER_OPTION = re.compile(
     r"(?:-[uU]|--?(?:[\w.-]+[_.-])?(?i:(?:db)?user(?:[_.-]?(?:name|id))?|login))(?:=(?P<value>.+))?"
-    r"|-[uU](?!r[il]|se|pdate|pload|pstream|ntil|nsafe|nique|nit|t[cf]|dp)(?P<attached>[\w.@-]{2,}|[$\"'{].+)"
+    r"|-[uU](?!r[il]|se\b|ser-|pdate|pload|pstream|ntil|nsafe|nique|nit|t[cf]|dp)(?P<attached>[\w.@-]{2,}|[$\"'{].+)"
 )
 """The excluded endings are those of options with one dash, as in Go's `-url`."""
 _NO_USER = re.compile(r"-.*|\.*/.*|[^${]*:.*|.*\.(py|sh|js|rb|php)")
@@ -34,6 +34,7 @@ _RELATIVE_PATH = re.compile(r"(?:\.{1,2}|~|\{dir\})(?:/.*)?")
 
 _PREFIX = re.compile(r"\w+=(?!-).*|[\w.-]+:|-|exec|nohup|time|then|do|until|while|if|!|CMD(?:-SHELL)?")
 """A variable, a shell keyword or a YAML key, which comes before a program's name."""
+_INTERPRETER = re.compile(r"python[\d.]*|(?:ba|da|z)?sh")
 _LAUNCHERS = ("sudo", "doas", "env", "runuser")
 _CONTAINER_TOOLS = ("docker", "docker-compose", "podman", "podman-compose", "nerdctl")
 _CONTAINER_COMMANDS = ("compose", "container", "run", "exec")
@@ -41,16 +42,18 @@ _LAUNCHER_OPTION_WITH_VALUE = re.compile(
     r"-[efgpuvw]|--(?:env|env-file|file|name|net|network|platform|profile|project-name|publish|user|volume|workdir)"
 )
 _WITHOUT_PASSWORD_OPTION = re.compile(
-    r"mkdir|cp|install|rsync|ps|mvnw?|gradlew?|cargo|pip[\d.]*|gunicorn|psql|pg_\w+|(?:mysql|mariadb)[\w-]*"
+    r"mkdir|cp|rsync|ps|mvnw?|gradlew?|cargo|pip[\d.]*|gunicorn|psql|pg_(?:dump|restore|isready)"
+    r"|(?:mysql|mariadb-?)(?:admin|dump|import)?"
 )
 """MySQL's `-p shop` prompts for the password of the database `shop`. Its `-pSECRET` is found by the program's name."""
 
 _SHELL_TOKEN = re.compile(
     r"""\\\n|\d*[<>]+&?|(?P<end>[;&|\n])"""
-    r"""|(?P<word>(?:\\".{0,4096}?\\"|"(?:\\.|[^"\\])*"|'[^']*'|\$\([^()]*\)|\\.|[^\s;&|<>\\])+)"""
+    r"""|(?P<word>(?:\\"[^"]*\\"|"(?:\\[\s\S]|[^"\\])*"|'[^']*'|\$\([^()]*\)|\\.|[^\s;&|<>\\])+)"""
 )
-_ENCLOSED = re.compile(r"""(?P<quote>\\?["'])(?P<text>(?:\\.|(?!(?P=quote)).)*)(?P=quote)""", re.DOTALL)
-_INNER_COMMAND = re.compile(r"""'([^']*)'|"((?:\\.|[^"\\])*)"|\$\(([^()]*)\)""")
+_IN_QUOTES = r""""((?:\\.|[^"\\])*)"|'([^']*)'"""
+_ENCLOSED = re.compile(rf'\\"([^"]*)\\"|{_IN_QUOTES}', re.DOTALL)
+_INNER_COMMAND = re.compile(rf"{_IN_QUOTES}|\$\(([^()]*)\)", re.DOTALL)
 _VARIABLE = re.compile(r"\$[A-Za-z_]\w*")
 _ASSIGNED_OPTION = re.compile(r"^[\w.-]+=(?=-)")
 
@@ -83,8 +86,7 @@ def passwords_in_script(text: str, start: int = 0) -> Iterator[Word]:
                 yield _unquoted(password)
         for word in words:
             for inner in _INNER_COMMAND.finditer(word.text):
-                group = inner.lastindex or 0
-                yield from passwords_in_script(inner[group], word.start + inner.start(group))
+                yield from passwords_in_script(*_inside(word, inner))
 
 
 def _passwords(words: list[Word]) -> list[Word]:
@@ -110,6 +112,9 @@ def _without_launchers(words: list[Word]) -> list[Word]:
             while position < len(words) and words[position].text in _CONTAINER_COMMANDS:
                 position = _after_options(words, position + 1)
             position += 1  # the image, or a command such as `login`
+        elif _INTERPRETER.fullmatch(os.path.basename(word)):
+            has_switch = position + 1 < len(words) and words[position + 1].text == "-u"
+            return words[position + 2 :] if has_switch else words[position:]
         elif _PREFIX.fullmatch(word):
             position += 1
         else:
@@ -160,4 +165,10 @@ def _can_be_password(value: str) -> bool:
 
 def _unquoted(word: Word) -> Word:
     enclosed = _ENCLOSED.fullmatch(word.text)
-    return word if enclosed is None else Word(enclosed["text"], word.start + enclosed.start("text"))
+    return word if enclosed is None else _inside(word, enclosed)
+
+
+def _inside(word: Word, match: re.Match[str]) -> Word:
+    """Return the part of a word that one of a pattern's alternatives has captured."""
+    assert match.lastindex is not None, "each alternative has a group"
+    return Word(match[match.lastindex], word.start + match.start(match.lastindex))
