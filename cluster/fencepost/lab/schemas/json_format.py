@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
-from decimal import Decimal, InvalidOperation, localcontext
+from decimal import Context, Decimal, InvalidOperation, localcontext
 from fractions import Fraction
 from typing import Any
 
@@ -103,7 +103,7 @@ class JsonSchema:
         from referencing.exceptions import Unresolvable
 
         try:
-            with localcontext(traps=[]):  # a comparison with NaN is false, as it is for a float
+            with localcontext(Context(traps=[])):  # a comparison with NaN is false, as it is for a float
                 error = best_match(self._validator.iter_errors(value))
         except Unresolvable as missing:
             raise ValueError(f"the schema refers to {missing.ref}, which cannot be resolved") from missing
