@@ -43,7 +43,6 @@ def export(page):
     return json.loads(Path(download.value.path()).read_text())
 
 
-@pytest.mark.extended
 def test_solved_assignment_is_exported_after_a_restart_on_another_port(page, home, url):
     source = source_of("high-watermark", CORRECT["high-watermark"]["waits-for-unknown"])
     with served(home) as first:  # `url` has its port meanwhile, so the two differ
