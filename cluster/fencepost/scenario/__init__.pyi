@@ -22,6 +22,8 @@ from .language.keys.scenario import json_schema as json_schema
 from .language.planning.plan import Plan as Plan
 from .language.planning.planner import make_all_plans as make_all_plans
 from .language.planning.planner import make_plan as make_plan
+from .language.planning.planner import standard_failures as standard_failures
+from .language.planning.planner import with_failures as with_failures
 from .language.validation_errors import line_of as line_of
 from .run.backends.launch import World as World
 from .run.backends.launch import run_in as run_in

@@ -16,6 +16,7 @@ from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.keys.client_configs import CLIENT_CONFIGS, role_problem
 from fencepost.scenario.language.keys.clients import Client as Client  # noqa: PLC0414
 from fencepost.scenario.language.keys.cluster import Broker, ClusterSection, Topic
+from fencepost.scenario.language.keys.failures import FailuresKey, StandardKind
 from fencepost.scenario.language.keys.field_types import DurationUs, Flag, Identifier, VerdictWord
 from fencepost.scenario.language.keys.imported import Imported
 from fencepost.scenario.language.keys.lesson import Incident, Lesson
@@ -87,6 +88,7 @@ class Variant(Strict):
 
     patch: dict[str, Any] = Field(default_factory=dict)
     verdicts: dict[str, VerdictWord] = Field(default_factory=dict)
+    failure: StandardKind | None = Field(default=None, description="Set in the variants that `failures` generates.")
 
 
 class SweepSection(Strict):
@@ -144,6 +146,9 @@ class Scenario(Strict):
     cluster: ClusterSection = Field(default_factory=ClusterSection)
     all_clients: dict[str, AnyClient] = Field(default_factory=dict, alias="clients")
     steps: list[Annotated[FullStep, BuiltOnUse(FullStep)]] = Field(default_factory=list)
+    failures: FailuresKey | None = Field(
+        default=None, description="Try the standard failures: all, or a list of kinds."
+    )
     expect: list[Check] = Field(default_factory=list)
     observations: TextList = Field(default_factory=list)
     """The IDs of the checks that only describe this run. With `what-if`, they may have any outcome."""

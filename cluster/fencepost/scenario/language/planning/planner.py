@@ -27,11 +27,19 @@ from fencepost.scenario.language.document import Document, patched
 from fencepost.scenario.language.keys.client_configs import check_client
 from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.language.keys.cluster import PREFILL, ClusterSection, Network, Topic
+from fencepost.scenario.language.keys.failures import FAILURES
 from fencepost.scenario.language.keys.field_types import IDENTIFIER, VerdictWord, with_parsed_booleans
 from fencepost.scenario.language.keys.legacy import legacy_properties
 from fencepost.scenario.language.keys.library_configs import definition
 from fencepost.scenario.language.keys.scenario import KEY_PLACES, Scenario, check_schema
 from fencepost.scenario.language.planning.check_planner import plan_check
+from fencepost.scenario.language.planning.failure_documents import (
+    sets_failures,
+    with_early_overrides,
+    with_long_form,
+    with_placeholder,
+    without_failure,
+)
 from fencepost.scenario.language.planning.instances import expand
 from fencepost.scenario.language.planning.keyed_records import compacted_topics
 from fencepost.scenario.language.planning.lesson_planner import guided_variants, lesson_problems, variant_problems
@@ -41,6 +49,7 @@ from fencepost.scenario.language.planning.restart_configs import (
     feature_properties,
     restart_properties,
 )
+from fencepost.scenario.language.planning.standard_failures import StandardFailures, generate
 from fencepost.scenario.language.planning.step_order import never_fired
 from fencepost.scenario.language.planning.step_planner import StepPlanner, bound_names
 from fencepost.scenario.language.planning.what_if import OBSERVATIONS, observation_problems, without_expected_failures
@@ -58,9 +67,17 @@ PARTITION_COUNTS = {
 def make_plan(document: Document, variant: str | None = None, overrides: tuple[str, ...] = ()) -> Plan:
     """Patch a document with a variant and overrides, and validate it. Raises ScenarioError."""
     document = with_default_ids(document)
+    if _has_failures(document, overrides):
+        return _plan_with_failures(document, variant, overrides)
+    return _variant_plan(document, variant, overrides)
+
+
+def _variant_plan(document: Document, variant: str | None, overrides: tuple[str, ...]) -> Plan:
     base = check_schema(document)
+    if variant is None and not overrides and base.failures is None:
+        return _Planner(document, base, None, {}).plan()
     if variant is None:
-        return _made_plan(document, base, None, overrides) if overrides else _Planner(document, base, None, {}).plan()
+        return _made_plan(document, base, None, overrides)
     if variant not in base.variants:
         raise ScenarioError([f"unknown variant {variant!r}{did_you_mean(variant, base.variants)}"])
     try:
@@ -74,16 +91,63 @@ def _made_plan(document: Document, base: Scenario, variant: str | None, override
     for override in overrides:
         document = with_setting(document, override)
     scenario = check_schema(document)
+    stated, failures = document, scenario.failures
+    if failures is not None:
+        document = without_failure(document)
+        scenario = check_schema(document)
     removed = {check.id for check in base.expect} - {check.id for check in scenario.expect}
     if removed.intersection(scenario.observations):  # a change that removes a check need not edit the list too
         document = {**document, OBSERVATIONS: [name for name in scenario.observations if name not in removed]}
         scenario = check_schema(document)
-    return replace(_Planner(document, scenario, variant, verdicts).plan(), is_overridden=bool(overrides))
+    plan = replace(_Planner(document, scenario, variant, verdicts).plan(), is_overridden=bool(overrides))
+    if failures is not None and variant is None:  # the cases can be planned again from the baseline's document
+        return replace(plan, document=stated, scenario=scenario.model_copy(update={FAILURES: failures}))
+    return plan
+
+
+def _has_failures(document: Document, overrides: tuple[str, ...]) -> bool:
+    return FAILURES in document or any(sets_failures(override) for override in overrides)
+
+
+def _plan_with_failures(document: Document, variant: str | None, overrides: tuple[str, ...]) -> Plan:
+    """Plan a case of the standard failures, the baseline, or one of the scenario's own variants."""
+    changed, later = with_early_overrides(document, overrides)
+    changed = with_failures(changed)
+    variants = changed.get("variants", {})
+    if variant is not None and variant not in variants and overrides:
+        # The overrides have removed the case, as acks=all does with lagging followers. It can still show their effect.
+        stated = with_failures(document).get("variants", {})
+        variants = variants | {name: stated[name] for name in stated if name == variant}
+    if "failure" not in variants.get(variant, {}):
+        return _variant_plan(with_long_form(document) | {"variants": variants}, variant, overrides)
+    plan = _variant_plan(changed | {"variants": variants}, variant, later)
+    return replace(plan, is_overridden=bool(overrides))
+
+
+def standard_failures(document: Document, overrides: tuple[str, ...] = ()) -> StandardFailures:
+    """Return the cases of a scenario's `failures`, of which there are none without that key. Raises ScenarioError."""
+    if not _has_failures(document, overrides):
+        return StandardFailures()
+    document, _ = with_early_overrides(with_default_ids(document), overrides)
+    wanted = check_schema(document).failures
+    if wanted is None:
+        return StandardFailures()
+    return generate(_variant_plan(with_placeholder(document), None, ()), wanted, document)
+
+
+def with_failures(document: Document, overrides: tuple[str, ...] = ()) -> Document:
+    """Return a document whose `variants` begin with the cases of its `failures`. Raises ScenarioError."""
+    if not (cases := standard_failures(document, overrides).cases):
+        return document
+    own = {name: variant for name, variant in document.get("variants", {}).items() if "failure" not in variant}
+    if taken := [case.name for case in cases if case.name in own]:
+        raise ScenarioError([f"variants/{name}: a standard failure has this name: choose another" for name in taken])
+    return document | {"variants": {case.name: case.variant for case in cases} | own}
 
 
 def make_all_plans(document: Document, overrides: tuple[str, ...] = ()) -> tuple[Plan, ...]:
     """Return the plans of the base scenario and of every variant, so that all of them are validated."""
-    variants = check_schema(document).variants
+    variants = check_schema(with_failures(document, overrides)).variants
     return (make_plan(document, None, overrides), *(make_plan(document, name, overrides) for name in variants))
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.keys.imported import ONLY_FAILURE
+from fencepost.scenario.language.planning.failure_documents import without_failure
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.what_if import WHAT_IF
 from fencepost.scenario.language.programs.secret_values import without_secrets
@@ -13,6 +14,8 @@ from fencepost.scenario.language.solutions import without_solution
 def resolved_document(plan: Plan, seed: int) -> Document:
     """Return the scenario with its variant and seed applied, so that `fencepost run` on it repeats the run."""
     document = without_secrets(without_solution(plan.document))
+    if plan.scenario.failures is not None:
+        document = without_failure(document)
     document.pop("variants", None)
     document.pop("sweep", None)
     if (imported := plan.scenario.imported) is not None:

@@ -1,0 +1,69 @@
+"""The forms of a scenario with `failures` that have no case: its baseline, and one to generate the cases from."""
+
+from __future__ import annotations
+
+import re
+
+from fencepost.scenario.errors import ScenarioError
+from fencepost.scenario.language.document import Document
+from fencepost.scenario.language.keys.failures import FAILURE_STEP, FAILURES, as_mapping
+from fencepost.scenario.language.keys.field_types import IDENTIFIER
+from fencepost.scenario.language.setting_names import with_setting
+
+_RESERVED_STEPS = (FAILURE_STEP, "followers-lag", "lost-clients")
+
+
+def sets_failures(override: str) -> bool:
+    """Whether an override changes `failures`."""
+    return override.partition("=")[0].strip("/").partition("/")[0] == FAILURES
+
+
+def with_long_form(document: Document) -> Document:
+    """Return a document in which an override can address the numbers of `failures`."""
+    return document | {FAILURES: as_mapping(document[FAILURES])} if FAILURES in document else document
+
+
+def with_early_overrides(document: Document, overrides: tuple[str, ...]) -> tuple[Document, tuple[str, ...]]:
+    """Apply the overrides on which the cases depend. Return the others, which can only be about a case's own steps."""
+    later = []
+    for override in overrides:
+        try:
+            document = with_setting(with_long_form(document), override)
+        except ScenarioError:  # it is raised again if the case lacks that setting too
+            later.append(override)
+    return document, tuple(later)
+
+
+def _without_key(document: Document) -> Document:
+    """Return a document without `failures`."""
+    return {key: value for key, value in document.items() if key != FAILURES}
+
+
+def with_placeholder(document: Document) -> Document:
+    """Return a valid document with a stand-in for the failure, so that all its steps and checks can be planned."""
+    steps = document.get("steps", [])
+    if taken := [step["id"] for step in steps if step["id"] in _RESERVED_STEPS]:
+        raise ScenarioError([f"steps/{name}: `failures` uses this ID itself: choose another" for name in taken])
+    placeholder = {"id": FAILURE_STEP, "at": "0s", "pause": "brokers", "for": "1ms"}
+    return _without_key(document) | {"steps": [*steps, placeholder], "duration": "365d"}
+
+
+def without_failure(document: Document) -> Document:
+    """Return a valid document without `failures`. Unless it has the step `failure`, omit what depends on that step."""
+    steps, checks = document.get("steps", []), document.get("expect", [])
+    if any(step["id"] == FAILURE_STEP for step in steps):
+        return _without_key(document)
+    missing = {FAILURE_STEP}
+    while dependents := {step["id"] for step in steps if _refers_to(step, missing)} - missing:
+        missing |= dependents
+    kept = {
+        "steps": [step for step in steps if step["id"] not in missing],
+        "expect": [check for check in checks if not _refers_to(check, missing)],
+    }
+    return _without_key(document) | {key: items for key, items in kept.items() if key in document}
+
+
+def _refers_to(item: Document, step_ids: set[str]) -> bool:
+    moments = (item.get("after"), item.get("heal"), item.get("of"), *(item.get("between") or ()))
+    names = (re.match(IDENTIFIER, moment.strip()) for moment in moments if moment)
+    return any(name[0] in step_ids for name in names if name)

@@ -1,0 +1,175 @@
+"""Chooses the targets of the standard failures: one for each set of roles, so that like nodes add no cases.
+
+A seed decides where a topic without `replicas` is placed, and which nodes coordinate. Such a target is therefore a
+role, such as `leader(orders-0)`, which is resolved when the failure fires.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+from zlib import crc32
+
+from fencepost.client.producer.partitioner import key_hash
+from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.language.planning.plan import Plan
+
+
+class Target(NamedTuple):
+    """`name` ends the name of a case, and `selector` selects what fails."""
+
+    name: str
+    selector: str
+    is_coordinator: bool = False
+    """Whether it stands for the coordinator of a group."""
+
+
+class Zone(NamedTuple):
+    """A rack. Its `clients` are lost with it, and its `survivors` keep working as if they were outside it."""
+
+    name: str
+    nodes: tuple[str, ...]
+    clients: tuple[str, ...]
+    survivors: tuple[str, ...]
+
+
+def first_brokers(plan: Plan) -> list[str]:
+    """Return the brokers that run from the start."""
+    return [broker.name for broker in plan.cluster.brokers if not broker.joins_later]
+
+
+def running_clients(plan: Plan) -> dict[str, Client]:
+    """Return the built-in clients that need no step to start, with one for each instance."""
+    return {name: client for name, client in plan.clients.items() if not client.joins_later}
+
+
+def written_partitions(plan: Plan, client: Client) -> list[int]:
+    """Return the partitions of its topic that a producer or copier writes to."""
+    topic = plan.scenario.cluster.topics.get(client.writes or "")
+    count = 1 if topic is None else topic.partitions
+    if client.partition is not None:
+        return [client.partition]
+    if isinstance(client.keys, list):
+        uses_crc = client.library == "librdkafka" and "murmur2" not in (client.librdkafka.text("partitioner") or "")
+        hash_of = crc32 if uses_crc else key_hash
+        return sorted({hash_of(key.encode()) % count for key in client.keys})
+    return list(range(min(client.keys or count, count)))
+
+
+def _used_partitions(plan: Plan, topic: str) -> list[set[int]]:
+    """Return the partitions of a topic that each client uses. A failure must hit one of every set."""
+    clients = running_clients(plan).values()
+    used = [set(written_partitions(plan, client)) for client in clients if client.writes == topic]
+    used += [{client.partition} for client in clients if topic in client.read_topics and client.partition is not None]
+    return used or [set(range(plan.scenario.cluster.topics[topic].partitions))]
+
+
+def broker_targets(plan: Plan) -> list[Target]:
+    """Return a broker for each set of roles. With no more brokers than roles, return every broker."""
+    by_role = [*_stated_brokers(plan), *_partition_roles(plan), *_coordinators(plan)]
+    if plan.cluster.combined:
+        by_role.append(Target("active-controller", "active-controller"))
+    brokers = first_brokers(plan)
+    if len(by_role) < len(brokers):
+        return by_role or [Target(brokers[0], brokers[0])]
+    has_groups = any(target.is_coordinator for target in by_role)
+    return [Target(name, name, is_coordinator=has_groups) for name in brokers]
+
+
+def _stated_brokers(plan: Plan) -> list[Target]:
+    """Return one broker of each class that the scenario itself tells apart."""
+    roles: dict[str, set[object]] = {name: set() for name in first_brokers(plan)}
+    for name, topic in plan.scenario.cluster.topics.items():
+        used = _used_partitions(plan, name)
+        for index, replicas in enumerate(topic.replicas):
+            users = tuple(index in partitions for partitions in used)
+            for broker in roles.keys() & replicas:
+                roles[broker].add((name, users, broker == replicas[0], len(replicas)))
+    classes: dict[frozenset[object], str] = {}
+    for broker, own in roles.items():
+        if own:
+            classes.setdefault(frozenset(own), broker)
+    return [Target(broker, broker) for broker in classes.values()]
+
+
+def _partition_roles(plan: Plan) -> Iterator[Target]:
+    for name, topic in plan.scenario.cluster.topics.items():
+        if topic.replicas:
+            continue
+        chosen: list[int] = []
+        for partitions in sorted(_used_partitions(plan, name), key=len):
+            if partitions.isdisjoint(chosen):
+                chosen.append(min(partitions))
+        for index in chosen:
+            yield Target(f"leader-{name}-{index}", f"leader({name}-{index})")
+        if topic.partitions < topic.replication_factor:  # some replicas then lead nothing
+            yield Target(f"follower-{name}-{chosen[0]}", f"one(followers({name}-{chosen[0]}))")
+
+
+def _coordinators(plan: Plan) -> list[Target]:
+    targets: dict[tuple[str, str], Target] = {}
+    for name, client in running_clients(plan).items():
+        if group := client.group or client.share_group or (client.transact and name):
+            target = Target(f"coordinator-{group}", f"coordinator(group:{group})", is_coordinator=True)
+            targets.setdefault(("group", group), target)
+        if client.is_transactional:
+            stated = plan.stated_name(name)
+            target = Target(f"txn-coordinator-{stated}", f"coordinator(txn:{client.transactional_id or name})")
+            targets.setdefault(("txn", stated), target)
+    return list(targets.values())
+
+
+def controller_targets(plan: Plan) -> list[Target]:
+    """Return the active controller, and one of the others."""
+    active = Target("active", "active-controller")
+    if len(plan.cluster.controllers) == 1:
+        return [active]
+    return [active, Target("standby", "one(controllers - active-controller)")]
+
+
+def zones(plan: Plan) -> list[Zone]:
+    """Return every rack that has a node or a client, because a seed decides which of them hold the moving roles."""
+    spec, clients = plan.cluster, running_clients(plan)
+    nodes = dict.fromkeys((*first_brokers(plan), *spec.controllers))
+    jobs: dict[object, list[str]] = {}
+    for name, client in clients.items():
+        group = client.group or client.share_group
+        jobs.setdefault((group, client.read_topics) if group else plan.stated_name(name), []).append(name)
+    found = []
+    for rack in sorted({spec.racks[name] for name in (*nodes, *clients) if name in spec.racks}):
+        inside = [name for name in clients if spec.racks.get(name) == rack]
+        survivors = tuple(names[0] for names in jobs.values() if set(names) <= set(inside))
+        own_nodes = tuple(name for name in nodes if spec.racks.get(name) == rack)
+        lost = tuple(name for name in inside if name not in survivors)
+        if own_nodes or lost:
+            found.append(Zone(rack, own_nodes, lost, survivors))
+    return found
+
+
+def group_members(plan: Plan) -> dict[str, list[str]]:
+    """Return the running instances of each stated client that is a group's member or a copier."""
+    members: dict[str, list[str]] = {}
+    for name, client in running_clients(plan).items():
+        if client.restarts_after_crash:
+            members.setdefault(plan.stated_name(name), []).append(name)
+    return members
+
+
+def member_targets(plan: Plan) -> list[Target]:
+    """Return one instance of each member. If some may get no records, the group decides which, so return them all."""
+    names: list[str] = []
+    for instances in group_members(plan).values():
+        names += instances if _may_be_idle(plan, plan.clients[instances[0]]) else instances[:1]
+    return [Target(name, name) for name in names]
+
+
+def _may_be_idle(plan: Plan, member: Client) -> bool:
+    if member.group is None:
+        return False
+    size = sum(client.group == member.group for client in running_clients(plan).values())
+    topics = plan.scenario.cluster.topics
+    for name in topics.keys() & member.read_topics:
+        has_idle_partition = len(set().union(*_used_partitions(plan, name))) < topics[name].partitions
+        if has_idle_partition or topics[name].partitions < size:
+            return True
+    return False

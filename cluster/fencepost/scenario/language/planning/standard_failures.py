@@ -1,0 +1,298 @@
+"""Generates the standard failures of a scenario. Each case is an ordinary variant, whose name begins with its kind.
+
+A case keeps the load for as long as its failure can cause a new wait, as when a silent controller gets a healthy broker
+fenced. Overtime then lets the open waits end.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from math import ceil
+from typing import Any
+
+from fencepost.analysis.invariants.registry import INVARIANTS
+from fencepost.base.config.configs import Configs
+from fencepost.base.units import US_PER_SECOND
+from fencepost.client.consumer.config import ConsumerConfig
+from fencepost.scenario.errors import ScenarioError
+from fencepost.scenario.language.document import Document
+from fencepost.scenario.language.keys.failures import FAILURE_STEP, KINDS, Failures, StandardKind
+from fencepost.scenario.language.planning import failure_targets as targets
+from fencepost.scenario.language.planning.failure_targets import Target, Zone
+from fencepost.scenario.language.planning.plan import Plan, PlannedCheck, PlannedStep
+from fencepost.scenario.language.planning.startup import startup_end_us
+
+SEEDS = 3
+"""How many seeds each case runs on."""
+
+LAG_US = 2 * US_PER_SECOND
+"""How long replication stalls before a crash, to show what acks=0 or acks=1 can lose."""
+
+_AT_US = 3 * US_PER_SECOND
+_JITTER_US = 3 * US_PER_SECOND
+"""The longest of the usual heartbeat intervals, so that a failure can come at any phase of one."""
+_FIRST_COMMIT_US = 5 * US_PER_SECOND
+_REACTION_US = 3 * US_PER_SECOND
+_ROUND_US_MAX = 120 * US_PER_SECOND
+_KUBERNETES_SHARE = 0.25
+
+Step = dict[str, Any]
+
+
+@dataclass(frozen=True)
+class FailureCase:
+    """One kind of failure with one target. `patch` makes the scenario that case."""
+
+    name: str
+    kind: StandardKind
+    patch: Document
+    lags: bool = False
+    """Whether the followers lag before the failure. Such a case has no checks on waits."""
+    note: str = ""
+    """What the case assumes, for the result."""
+
+    @property
+    def variant(self) -> Document:
+        """Its entry in `variants`."""
+        return {"failure": self.kind, "patch": self.patch}
+
+
+@dataclass(frozen=True)
+class StandardFailures:
+    """The cases of a scenario, and the reason for each kind of `all` that does not apply."""
+
+    cases: Sequence[FailureCase] = ()
+    left_out: Mapping[StandardKind, str] = field(default_factory=dict)
+
+
+@dataclass(frozen=True)
+class _Failure:
+    """A case before it has a time. `action` is the step `failure`, and the load goes on for `load_us` after it."""
+
+    target: str
+    action: Step
+    load_us: int
+    lasts_us: int = 0
+    """When the step ends, if it does so by itself."""
+    further_steps: Sequence[Step] = ()
+    changes: Document = field(default_factory=dict)
+    lags: bool = False
+    note: str = ""
+
+
+def time_text(time_us: int) -> str:
+    """Return a duration as a scenario writes it, without rounding."""
+    unit, size = next(pair for pair in (("s", US_PER_SECOND), ("ms", 1000), ("us", 1)) if time_us % pair[1] == 0)
+    return f"{time_us // size}{unit}"
+
+
+def lag_step(crash_us: int, lag_us: int = LAG_US) -> Step:
+    """Return the step that stalls replication until just after a crash."""
+    times = {"at": time_text(crash_us - lag_us), "for": time_text(lag_us + 100_000)}
+    return {"id": "followers-lag", "hold": "brokers -> brokers", "apis": ["Fetch"], **times}
+
+
+def roll_options(down_us: int) -> Step:
+    """Return the options of a rolling restart that waits for each broker to be back in sync."""
+    return {"down": time_text(down_us), "up": "1s", "rejoin": "10m"}
+
+
+def outage_us(configs: Configs) -> int:
+    """Return how long the loss of nodes can cause new waits: a controller fails over, and then fences a broker."""
+    return 2 * configs.integer("broker.session.timeout.ms") * 1000 + 2 * US_PER_SECOND
+
+
+def generate(plan: Plan, wanted: Failures, document: Document) -> StandardFailures:
+    """Return the cases for a document. `plan` is its plan with a placeholder for the failure at 0s.
+
+    Raises ScenarioError if a listed kind does not apply, or a check could not see a failure.
+    """
+    generator = _Generator(plan, wanted, document)
+    cases: list[FailureCase] = []
+    left_out: dict[StandardKind, str] = {}
+    for kind in KINDS:
+        if wanted.kinds is not None and kind not in wanted.kinds:
+            continue
+        if reason := generator.obstacle(kind):
+            left_out[kind] = reason
+        else:
+            cases += generator.cases(kind)
+    if wanted.kinds is not None and left_out:
+        raise ScenarioError([f"failures: {kind} does not apply: {reason}" for kind, reason in left_out.items()])
+    return StandardFailures(cases, left_out)
+
+
+class _Generator:
+    def __init__(self, plan: Plan, wanted: Failures, document: Document) -> None:
+        self._plan, self._wanted, self._document = plan, wanted, document
+        self._configs = Configs.of({**plan.cluster.presets, **plan.cluster.properties}, plan.cluster.profile)
+        self._clients = targets.running_clients(plan)
+        self._round_us = self._longest_round_us()
+        self._outage_us = outage_us(self._configs)
+        self._jitter_us = plan.scenario.step_jitter if "step-jitter" in document else _JITTER_US
+        self._lag_us = min(max(LAG_US, self._round_us), self._configs.integer("replica.lag.time.max.ms") * 1000 // 2)
+        self._at_us = wanted.at or self._settled_us()
+
+    def _longest_round_us(self) -> int:
+        """Return how long the slowest producer takes to send a record to each of its partitions."""
+        producers = [client for client in self._clients.values() if client.produce]
+        rounds_s = (len(targets.written_partitions(self._plan, client)) / client.rate for client in producers)
+        return min(ceil(max(rounds_s, default=0)) * US_PER_SECOND, _ROUND_US_MAX)
+
+    def _settled_us(self) -> int:
+        """Return when every client has started, and every new group has joined and committed once."""
+        started_us = max((client.starts for client in self._clients.values()), default=0)
+        joined_us = startup_end_us(self._plan)
+        return started_us + (joined_us + _FIRST_COMMIT_US if joined_us else _AT_US)
+
+    def obstacle(self, kind: StandardKind) -> str:
+        """Return why a kind does not apply, or nothing."""
+        if kind in ("zone-crash", "zone-silent") and not targets.zones(self._plan):
+            return "no node has a rack"
+        if kind in ("consumer-crash", "consumer-pause", "deploy") and not targets.group_members(self._plan):
+            return "no client is in a group"
+        return ""
+
+    def cases(self, kind: StandardKind) -> list[FailureCase]:
+        """Return the cases of a kind that applies."""
+        failures = list(self._failures(kind))
+        if kind in ("broker-crash", "zone-crash") and self._can_lose_by_lag():
+            lagging = (failure for failure in failures if self._hits_brokers(kind, failure))
+            failures += [replace(failure, target=f"{failure.target}-lagging", lags=True) for failure in lagging]
+        return [self._case(kind, failure) for failure in failures]
+
+    def _can_lose_by_lag(self) -> bool:
+        topics = self._plan.scenario.cluster.topics
+        weak = (client.produce for client in self._clients.values() if client.produce and client.acks != "all")
+        return any(topics[name].replication_factor > 1 for name in weak if name in topics)
+
+    def _hits_brokers(self, kind: StandardKind, failure: _Failure) -> bool:
+        racks = {broker.rack for broker in self._plan.cluster.brokers if not broker.joins_later}
+        return kind == "broker-crash" or failure.target in racks
+
+    def _failures(self, kind: StandardKind) -> Iterator[_Failure]:
+        plan, wanted = self._plan, self._wanted
+        match kind:
+            case "broker-crash":
+                yield from (self._loss("kill", target) for target in targets.broker_targets(plan))
+            case "broker-silent":
+                yield from (self._loss("isolate", target) for target in targets.broker_targets(plan))
+            case "controller-crash":
+                yield from (self._loss("kill", target) for target in targets.controller_targets(plan))
+            case "controller-silent":
+                yield from (self._loss("isolate", target) for target in targets.controller_targets(plan))
+            case "zone-crash" | "zone-silent":
+                yield from (self._zone_loss(zone, is_silent=kind == "zone-silent") for zone in targets.zones(plan))
+            case "broker-pause":
+                for target in targets.broker_targets(plan):
+                    yield _temporary(target, {"pause": target.selector}, wanted.broker_pause.for_)
+            case "slow-disk":
+                options = {"operations": ["write"], "latency": time_text(wanted.slow_disk.latency)}
+                for target in targets.broker_targets(plan):
+                    yield _temporary(target, {"disk-slow": target.selector, **options}, wanted.slow_disk.for_)
+            case "broker-restart":  # the run waits for the end of this step
+                roll = {"rolling-restart": "brokers", **roll_options(wanted.broker_restart.down)}
+                yield _Failure(
+                    "", roll, (wanted.broker_restart.down + US_PER_SECOND) * len(targets.first_brokers(plan))
+                )
+            case "consumer-crash":
+                for target in targets.member_targets(plan):
+                    yield _temporary(target, {"kill": target.selector}, wanted.consumer_crash.down)
+            case "consumer-pause":
+                for target in targets.member_targets(plan):
+                    yield _temporary(target, {"pause": target.selector}, wanted.consumer_pause.for_)
+            case "deploy":
+                yield from (self._deployment(name, len(own)) for name, own in targets.group_members(plan).items())
+
+    def _loss(self, verb: str, target: Target) -> _Failure:
+        load_us = self._outage_us
+        if verb == "isolate" and target.is_coordinator:  # a member may work on until it gives up its session
+            load_us = max(load_us, self._longest_session_us() + _REACTION_US)
+        return _Failure(target.name, {verb: target.selector}, load_us)
+
+    def _longest_session_us(self) -> int:
+        default = ConsumerConfig.session_timeout_ms
+        members = (client for client in self._clients.values() if client.restarts_after_crash)
+        return max(int(client.config.get("session.timeout.ms", default)) for client in members) * 1000
+
+    def _zone_loss(self, zone: Zone, *, is_silent: bool) -> _Failure:
+        lost, further = [*zone.nodes, *zone.clients], []
+        if is_silent and zone.clients:  # nobody outside sees their connections close, and nothing of theirs waits
+            further = [{"id": "lost-clients", "after": FAILURE_STEP, "kill": list(zone.clients)}]
+        action: Step = {"isolate" if is_silent else "kill": lost}
+        note = ""
+        if zone.survivors:
+            owners = ", ".join(map(self._plan.stated_name, zone.survivors))
+            note = f"Zone {zone.name} holds every instance of {owners}, so one of each keeps working from outside it."
+            action["note"] = note
+        return _Failure(zone.name, action, self._outage_us, further_steps=further, note=note)
+
+    def _deployment(self, name: str, count: int) -> _Failure:
+        up_us, share = self._wanted.deploy.up, f"{_KUBERNETES_SHARE:.0%}"
+        at_once = ceil(count * _KUBERNETES_SHARE) + int(count * _KUBERNETES_SHARE)
+        lasts_us = ceil(count / at_once) * up_us
+        action = {"rolling-restart": name, "surge": share, "unavailable": share, "up": time_text(up_us)}
+        changes = {} if self._plan.stated_clients[name].instances else {"clients": {name: {"instances": 1}}}
+        return _Failure(name, action, lasts_us + _REACTION_US, lasts_us, changes=changes)
+
+    def _case(self, kind: StandardKind, failure: _Failure) -> FailureCase:
+        at_us = max(self._at_us, self._lag_us + US_PER_SECOND) if failure.lags else self._at_us
+        steps = [{"id": FAILURE_STEP, "at": time_text(at_us), **failure.action}, *failure.further_steps]
+        if failure.lags:  # the crash follows this step, so that a seed moves both
+            steps[0] = {"id": FAILURE_STEP, "after": f"followers-lag + {time_text(self._lag_us)}", **failure.action}
+            steps.insert(0, lag_step(at_us, self._lag_us))
+        end_us = at_us + max(failure.load_us, failure.lasts_us + self._round_us)
+        own_ends_us = (_end_us(step, self._plan, at_us, failure.lasts_us) for step in self._plan.steps)
+        stated_us = self._plan.scenario.duration if "duration" in self._document else 0
+        patch = {
+            "duration": time_text(max(end_us, stated_us, *own_ends_us)),
+            "steps": {step["id"]: step for step in steps},
+            **failure.changes,
+        }
+        defaults = {"step-jitter": time_text(_JITTER_US), "timer-phases": "varied", "overtime": True}
+        patch |= {key: value for key, value in defaults.items() if key not in self._document}
+        name = f"{kind}-{failure.target}".removesuffix("-")
+        if not failure.lags:
+            self._require_windows(name, at_us, at_us + self._jitter_us + failure.lasts_us)
+        elif of_waits := [check.id for check in self._plan.checks if not _judges_records(check)]:
+            patch["expect"] = dict.fromkeys(of_waits)
+        return FailureCase(name, kind, patch, failure.lags, failure.note)
+
+    def _require_windows(self, case: str, first_us: int, last_us: int) -> None:
+        """A check that ends before a failure, or begins after it, would pass without having seen it."""
+        problems = []
+        for check in self._plan.checks:
+            since, until = check.between or (None, None)
+            begins_late = since is not None and not since.step and since.plus_us > first_us
+            ends_early = until is not None and not until.step and until.plus_us <= last_us
+            if begins_late or ends_early:
+                problems.append(
+                    f"expect/{check.id}: its window does not cover {case}, which happens from {time_text(first_us)} "
+                    f"to {time_text(last_us)}: write between: [{FAILURE_STEP}, end], or leave the window out"
+                )
+        if problems:
+            raise ScenarioError(problems)
+
+
+def _temporary(target: Target, action: Step, lasts_us: int) -> _Failure:
+    return _Failure(target.name, {**action, "for": time_text(lasts_us)}, lasts_us + _REACTION_US, lasts_us)
+
+
+def _judges_records(check: PlannedCheck) -> bool:
+    """Whether a check is about what became of records, and not about how long anything took."""
+    return check.statement in INVARIANTS or (check.expression is not None and check.expression.at_end_only)
+
+
+def _end_us(step: PlannedStep, plan: Plan, failure_us: int, failure_lasts_us: int) -> int:
+    """Return until when the load must last for one of the scenario's own steps."""
+    by_id = {each.id: each for each in plan.steps}
+    time_us = (step.lasts_us or 0) + _REACTION_US
+    if step.every is not None:
+        time_us += step.every.period_us * (step.every.count or 1)
+    while step.after is not None:
+        before = by_id[step.after.step]
+        lasts_us = failure_lasts_us if before.id == FAILURE_STEP else before.lasts_us or 0
+        time_us += step.after.plus_us + (lasts_us if step.after.is_end else 0)
+        step = before
+    return time_us + (failure_us if step.id == FAILURE_STEP else step.at_us or 0)
