@@ -146,10 +146,12 @@ class Run:
         return start.event if start else WorkloadStarted()
 
     def client_configs(self, client: str, *names: str) -> tuple[Config, ...]:
-        """Return those of some configs whose values are known."""
+        """Return those of some configs whose values are known. It takes Java's names, and returns the library's."""
         if client not in self._client_configs:
-            stated = reported_configs(client, *self.workload(client, self.zero_us).configs)
-            self._client_configs[client] = {config.name: config for config in stated}
+            workload = self.workload(client, self.zero_us)
+            stated = {config.name: config for config in reported_configs(client, *workload.configs)}
+            renamed = {java: stated[own] for java, own in configs_by_name(workload.config_names).items()}
+            self._client_configs[client] = stated | renamed
         known = self._client_configs[client]
         return tuple(known[name] for name in names if name in known)
 

@@ -187,6 +187,12 @@ EARLY_COMMIT = PermittedAnomaly(
     "a member commits before processing, so the records that it had not finished are skipped",
     f"{_SEMANTICS}: at most once",
 )
+EARLY_OFFSET_STORE = PermittedAnomaly(
+    EARLY_COMMIT.code,
+    "enable.auto.offset.store=true: a member can commit a record before processing it, so the records that it had not "
+    "finished are skipped",
+    "librdkafka documentation, consumer config enable.auto.offset.store",
+)
 RESET_TO_LATEST = PermittedAnomaly(
     "no-offset",
     "auto.offset.reset=latest: a consumer without a valid offset starts at the end of the log",
@@ -337,6 +343,7 @@ SHARE_READ_UNCOMMITTED = PermittedAnomaly(
 RULES: tuple[Rule, ...] = (
     Rule(("poll-skip", "nonmonotonic-poll"), lambda case: case.subscribed, REBALANCE),
     Rule(("group-repeat",), lambda case: True, REDELIVERY),
+    Rule(("group-skip",), lambda case: case.client.stores_offsets_early, EARLY_OFFSET_STORE),
     Rule(("group-skip",), lambda case: case.client.commit == "before", EARLY_COMMIT),
     Rule(("group-skip",), lambda case: case.client.offset_reset == "latest", RESET_TO_LATEST),
     Rule(ACKED_LOST, lambda case: case.client.acks == "0", ACKS_0),

@@ -239,7 +239,8 @@ class ObservedCauses(ConsumerCauses):
         `finding.offset` is the skipped record, and `again_at` the next one that the group processed, or -1.
         """
         members = (member for member in self._setting.clients.values() if member.group == cursor.group)
-        if not any(member.commit == "before" for member in members):
+        early_committers = [member for member in members if member.commit == "before"]
+        if not early_committers:
             return None
         # Such a member drops records only when it exits. So if a later record was processed, another member must have
         # resumed beyond the skipped one.
@@ -248,7 +249,9 @@ class ObservedCauses(ConsumerCauses):
         has_processed_later_record = finding.again_at >= 0
         if has_processed_later_record and resumption is None:
             return None
-        return self._with_position(contract.EARLY_COMMIT.because(commit), cursor, resumption)
+        is_by_library = all(member.stores_offsets_early for member in early_committers)
+        cause = contract.EARLY_OFFSET_STORE if is_by_library else contract.EARLY_COMMIT
+        return self._with_position(cause.because(commit), cursor, resumption)
 
     def _withheld_by_log(self, finding: Finding, cursor: ReadCursor, offset: int) -> PermittedAnomaly | None:
         """Explain why the log did not give a consumer the record at an offset: it was deleted, lost or hidden.

@@ -47,6 +47,8 @@ class ClientSetting:
     offset_reset: str = "earliest"
     application: str = ""
     """The name that it shares with the other instances of a built-in client."""
+    stores_offsets_early: bool = False
+    """Whether it commits `before` because librdkafka stores a record's offset when it hands the record out."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -30,7 +30,9 @@ class WorkloadStarted(TraceEvent, frozen=True):
     work_us: int = 0
     """How long it takes to process one record."""
     configs: tuple[str, ...] = ()
-    """The configs that can decide how long it waits, each as `name=value`. Only a Java client's has the defaults."""
+    """The configs that can decide how long it waits, each as `name=value`. aiokafka's lack the defaults."""
+    config_names: tuple[str, ...] = ()
+    """For each of those that Java calls otherwise, `Java's name=its own`."""
 
     @property
     def read_topics(self) -> list[str]:

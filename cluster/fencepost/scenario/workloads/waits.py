@@ -52,6 +52,7 @@ def started(name: str, client: Client) -> WorkloadStarted:
         count=client.count or 0,
         work_us=client.work,
         configs=tuple(f"{name}={value}" for name, value in _timing_configs(client).items()),
+        config_names=tuple(f"{java}={own}" for java, own in _librdkafka_names(client).items() if own != java),
     )
 
 
@@ -60,17 +61,19 @@ def _stated(client: Client, java_name: str) -> str | None:
     return None if name is None else client.config.get(spelling(client, name))
 
 
-def _librdkafka_timing_configs(client: Client) -> dict[str, object]:
-    """Return the counterparts of Java's configs, in the user's spelling."""
+def _librdkafka_names(client: Client) -> dict[str, str]:
+    """Return the counterpart of each of Java's configs that has a value, in the user's spelling."""
+    if client.library != "librdkafka":
+        return {}
     settings, accepted = client.librdkafka, accepted_configs(client, client.library)
-    names = [name for java in _TIMING_CONFIGS if (name := counterpart(client.library, java)) in accepted]
-    return {settings.spelling(name): settings.text(name) for name in names if name and settings.text(name)}
+    names = {java: name for java in _TIMING_CONFIGS if (name := counterpart(client.library, java)) in accepted}
+    return {java: settings.spelling(name) for java, name in names.items() if name and settings.text(name)}
 
 
 def _timing_configs(client: Client) -> dict[str, object]:
     stated: dict[str, object] = {name: value for name, value in client.config.items() if name in _TIMING_CONFIGS}
     if client.library == "librdkafka":
-        stated = _librdkafka_timing_configs(client)
+        stated = {name: client.librdkafka.text(name) for name in _librdkafka_names(client).values()}
     if client.transaction:
         stated["transaction"] = f"{client.transaction / US_PER_SECOND:g}s"
     if client.library != "java":

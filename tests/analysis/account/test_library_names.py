@@ -1,0 +1,27 @@
+"""An account names a config as the client's library does, in the user's spelling."""
+
+import pytest
+
+from fencepost.analysis.account.run import Run
+from fencepost.base.trace.events import Traced
+from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.workloads.waits import started
+
+PRODUCER, CONSUMER = {"produce": "orders"}, {"consume": "orders"}
+
+
+@pytest.mark.parametrize(
+    ("library", "role", "config", "java_name", "named"),
+    [
+        ("java", PRODUCER, {}, "request.timeout.ms", ["request.timeout.ms=30000"]),
+        ("librdkafka", PRODUCER, {"request.timeout.ms": 5000}, "request.timeout.ms", ["socket.timeout.ms=60000"]),
+        ("librdkafka", PRODUCER, {"queue.buffering.max.ms": 900}, "linger.ms", ["queue.buffering.max.ms=900"]),
+        ("librdkafka", CONSUMER, {}, "fetch.max.wait.ms", ["fetch.wait.max.ms=500"]),
+        ("librdkafka", CONSUMER, {}, "metadata.max.age.ms", ["topic.metadata.refresh.interval.ms=300000"]),
+        ("librdkafka", CONSUMER, {"max.poll.records": 5}, "max.poll.records", []),
+    ],
+)
+def test_config_has_its_name_in_the_library(library, role, config, java_name, named):
+    client = Client.model_validate({**role, "library": library, "config": config})
+    run = Run([Traced(time_us=0, node="shop", event=started("shop", client))], 0)
+    assert list(map(str, run.client_configs("shop", java_name))) == named
