@@ -1,6 +1,7 @@
 from .api.calls import run as run
 from .api.calls import sweep as sweep
 from .api.calls import tune as tune
+from .api.results import FailureRuns as FailureRuns
 from .api.results import ScenarioRun as ScenarioRun
 from .api.results import Sweep as Sweep
 from .api.results import Tuning as Tuning

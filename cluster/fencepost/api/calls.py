@@ -12,24 +12,28 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 from os import PathLike
 from pathlib import Path
-from typing import Any, TypeAlias
+from typing import Any, NamedTuple, TypeAlias
 
 from fencepost.analysis.report.figures.measurement import figures_of
-from fencepost.api.results import ScenarioRun, Sweep, Tuning
+from fencepost.api.results import FailureRuns, ScenarioRun, Sweep, Tuning
 from fencepost.lab.errors import LabError
 from fencepost.runtime.worker import Worker, report_progress
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.explore.pools import open_pool
 from fencepost.scenario.explore.process_pool import usable_cores, worker_count
 from fencepost.scenario.language.document import Document, read_document
+from fencepost.scenario.language.keys.failures import FAILURES, KINDS
 from fencepost.scenario.language.planning.plan import Plan
-from fencepost.scenario.language.planning.planner import make_plan
+from fencepost.scenario.language.planning.planner import make_plan, with_failures
+from fencepost.scenario.language.planning.standard_failures import SEEDS
 from fencepost.scenario.language.project_file import located, read_scenario
 from fencepost.scenario.language.setting_names import full_paths
 from fencepost.scenario.library import scenario_file
 from fencepost.scenario.run.backends.launch import World, replay_command, require_backend, run_in
 from fencepost.scenario.run.output.records import records_of
 from fencepost.scenario.sweep.combinations import Combination, StatedSweep, SweepPlan, plan_sweep, stated_sweep
+from fencepost.scenario.sweep.failure_cases import ChosenFailures, choose_failures
+from fencepost.scenario.sweep.failure_results import FailureResults
 from fencepost.scenario.sweep.ranges import is_range
 from fencepost.scenario.sweep.results import SweepResults
 from fencepost.scenario.sweep.rounds import simulate_all
@@ -51,11 +55,17 @@ def run(
 ) -> ScenarioRun:
     """Run a scenario, given as a bundled name, a file or a mapping. A failed check is a verdict, and raises nothing.
 
+    Without a `variant`, a scenario with `failures` runs them all, and the result is a `FailureRuns`.
+
     `settings` overrides values by path or short name, as in `{"acks": 1}`. Raises ScenarioError for an invalid
     scenario, and LabError if the file cannot be read or the cluster cannot start.
     """
     file, document = _load(scenario)
     plan, overrides = _planned(document, variant, settings or {})
+    if (failures := choose_failures(document, variant, overrides, [on])) is not None:
+        first = plan.scenario.seed if seed is None else int(seed)
+        with Worker() as worker:
+            return _run_failures(worker, _Job(file, document, overrides, on), failures, first)
     require_backend(plan, on)
     combination, seed = Combination(variant, (), overrides), plan.scenario.seed if seed is None else int(seed)
     with Worker() as worker:
@@ -88,8 +98,11 @@ def sweep(
     else:
         stated = StatedSweep(variations_of(_as_lists(vary or {})))
     first = plan.scenario.seed if seed is None else seed
-    all_seeds = range(first, first + (seeds or stated.seeds))
     variants: Sequence[str | None] = stated.variants if variant is None and stated.variants else [variant]
+    failures = choose_failures(document, variant, overrides, ["sim"], stated.variations)
+    if failures is not None and variants == [variant]:
+        variants, seeds = [each.variant for each in failures.plans], seeds or max(stated.seeds, SEEDS)
+    all_seeds = range(first, first + (seeds or stated.seeds))
     planned = plan_sweep(
         document,
         stated.variations,
@@ -157,7 +170,9 @@ def _load(scenario: Source) -> tuple[Path | None, Document]:
 
 
 def _planned(document: Document, variant: str | None, settings: Mapping[str, object]) -> tuple[Plan, tuple[str, ...]]:
-    """Return the plan, and the settings in the syntax of `--set`."""
+    """Return the plan, and the settings in the syntax of `--set`. The plan of a kind of failure is the baseline's."""
+    if variant in KINDS and FAILURES in document and variant not in with_failures(document)["variants"]:
+        variant = None
     as_written = make_plan(document, variant).document
     overrides = tuple(
         f"{path}={value_text(value)}" for name, value in settings.items() for path in full_paths(name, as_written)
@@ -189,6 +204,41 @@ def _run(document: Document, combination: Combination, seed: int, on: World, rep
     plan = make_plan(document, combination.variant, combination.overrides)
     done = run_in(on, plan, seed, replay)
     return ScenarioRun(done.result, figures_of(done.result, done.trace), list(records_of(done)))
+
+
+class _Job(NamedTuple):
+    """What the runs of the standard failures have in common."""
+
+    file: Path | None
+    document: Document
+    overrides: tuple[str, ...]
+    on: World
+
+    def arguments(self, variant: str | None, seed: int) -> tuple[Document, Combination, int, World, str]:
+        """Return the arguments of `_run`."""
+        combination = Combination(variant, (), self.overrides)
+        return self.document, combination, seed, self.on, _replay(self.file, self.on, combination, seed)
+
+
+def _run_failures(worker: Worker, job: _Job, failures: ChosenFailures, first_seed: int) -> FailureRuns:
+    for plan in failures.plans:
+        require_backend(plan, job.on)
+    results = FailureResults(failures, SEEDS if job.on == "sim" else 1)
+    seeds = range(first_seed, first_seed + results.seed_count)
+    calls = [job.arguments(plan.variant, seed) for seed in seeds for plan in failures.plans]
+    runs: dict[tuple[str | None, int], ScenarioRun] = {}
+
+    def add(done: ScenarioRun) -> None:
+        runs[done.variant, done.seed] = done
+
+    worker.submit(_run_all, calls, None if job.on == "sim" else 1, on_progress=add).result()
+    return FailureRuns(results, [runs[plan.variant, seed] for seed in seeds for plan in failures.plans])
+
+
+def _run_all(calls: Sequence[tuple[Any, ...]], jobs: int | None) -> None:
+    with open_pool(worker_count(len(calls), jobs)) as pool:
+        for done in pool.map_unordered(_run, calls):
+            report_progress(done)
 
 
 def _sweep(planned: SweepPlan, jobs: int | None, scheduler: str) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from html import escape
 from os import PathLike
 from pathlib import Path
 from typing import Any
@@ -14,6 +15,7 @@ from fencepost.analysis.report.html.templates import environment
 from fencepost.analysis.report.remarks import sentences
 from fencepost.analysis.report.terminal import closing_line, counts_line
 from fencepost.scenario.run.output.records import RecordRow
+from fencepost.scenario.sweep.failure_results import FailureResults
 from fencepost.scenario.sweep.page import notebook_html, save_sweep, sweep_text
 from fencepost.scenario.sweep.results import SweepResults
 from fencepost.scenario.tune.result import TuneResult
@@ -27,6 +29,7 @@ class ScenarioRun:
         self._result, figures = result, figures.with_applications()
         self.verdict: str = result.verdict
         """`as-expected`, `different` or `inconclusive`."""
+        self.variant, self.seed = result.variant, result.seed
         self.figures: dict[str, float | None] = figures.by_name()
         """By name, such as `lost` or `wait_s(shop)`. A figure that is unknown is None."""
         self.lower_bounds: list[str] = figures.lower_bound_names()
@@ -52,6 +55,24 @@ class ScenarioRun:
         return template.render(
             overview=overview(self._result), counts=counts_line(self._result), warnings=self.warnings
         )
+
+
+class FailureRuns(ScenarioRun):
+    """The runs of the standard failures. Apart from `runs`, it has the attributes of the worst one."""
+
+    def __init__(self, results: FailureResults, runs: list[ScenarioRun]) -> None:
+        results.results = [run._result for run in runs]
+        worst = results.worst_run()
+        vars(self).update(vars(next(run for run in runs if run._result is worst)))
+        self._results = results
+        self.runs = runs
+        """One for each case and seed."""
+
+    def __repr__(self) -> str:
+        return "\n".join([*self._results.lines(), self._results.closing_line()])
+
+    def _repr_html_(self) -> str:
+        return f"<pre>{escape(repr(self))}</pre>"
 
 
 class Sweep:

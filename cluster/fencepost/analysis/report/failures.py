@@ -47,6 +47,14 @@ def cause_of(account: Account) -> str:
     return " ".join(f"{part.text} That took {wait_text(part.wait_s or 0)}." for part in (longest, *major))
 
 
+def blamed_settings(check: CheckResult, result: RunResult) -> tuple[str, ...]:
+    """Return the settings that decided the longest part of the wait that a check is about, if it is about one."""
+    for account in result.accounts:
+        if account.harm and account.parts and _is_about(check, account.harm):
+            return tuple(map(str, max(account.parts, key=lambda part: part.wait_s or 0).configs))
+    return ()
+
+
 def _finding(check: CheckResult) -> str:
     detail = check.detail.removesuffix(".")
     if check.outcome == "unknown":

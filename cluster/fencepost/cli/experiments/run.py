@@ -33,7 +33,8 @@ from fencepost.lab.targets.docker.engine import IMAGE
 from fencepost.runtime.collector import keep_existing_objects
 
 if TYPE_CHECKING:
-    from fencepost.scenario import World
+    from fencepost.scenario import Document, World
+    from fencepost.scenario.sweep.failure_cases import ChosenFailures
 
 _EXAMPLE = "fencepost run demo --variant acks-1 --why"
 _EPILOG = "Exit codes: 0 as expected, 1 failed, 2 usage, 3 inconclusive, 4 could not start."
@@ -107,7 +108,7 @@ def run(
         Path | None,
         typer.Option(metavar="FILE", dir_okay=False, help="With --why: write the changes that helped as a scenario."),
     ] = None,
-    variant: Annotated[str | None, typer.Option(help="Run one variant.")] = None,
+    variant: Annotated[str | None, typer.Option(help="Run one variant, or one kind of `failures`.")] = None,
     all_variants: Annotated[bool, typer.Option("--all-variants", help="Run and compare all variants.")] = False,
     jobs: Annotated[
         int | None, typer.Option(help="Simulate at most this many runs at once. Default: by core count.", min=1)
@@ -128,14 +129,23 @@ def run(
     """Run a scenario, undo its faults, and look for lost records."""
     from fencepost.cli.runs.run_request import RunRequest
     from fencepost.scenario import ScenarioError, make_all_plans, make_plan
+    from fencepost.scenario.language.planning.standard_failures import SEEDS as FAILURE_SEEDS
 
     if (folder := saved_run_folder(file)) is not None:
         file = folder / "scenario.yaml"
     default_backend = "local" if name else "sim"
     backends = _backends(default_backend if on is None else on)
     is_sweep, has_backends = bool(vary) or sweep, len(backends) > 1
-    has_seeds = seeds is not None and not why and not is_sweep
-    is_batch = has_seeds or is_sweep
+    overrides = tuple(override or ())
+    try:
+        document = load(file)
+        failures = _chosen_failures(document, variant, overrides, backends, vary or (), is_stated_sweep=sweep)
+    except ScenarioError as error:
+        exit_with_problems(file, error.problems, (*overrides, *(vary or ())))
+    has_one_answer = failures is not None and not (is_sweep or as_csv or has_backends)
+    has_seeds = seeds is not None and not (why or is_sweep or has_one_answer)
+    is_batch = has_seeds or is_sweep or (failures is not None and as_csv)
+    is_real = backends != ("sim",)
     for is_misused, message in (
         (no_report and report is not None, "--report and --no-report are mutually exclusive."),
         (ui and (no_report or has_seeds), "--ui needs a saved run: omit --no-report and --seeds."),
@@ -147,7 +157,9 @@ def run(
         (is_sweep and (why or ui), "--why and --ui are for one run: choose its values with --set."),
         (is_sweep and has_backends, "A sweep runs on one backend: choose it with --on."),
         (records and (is_batch or all_variants or has_backends), "--records is for one run: replay the one you want."),
-        (scheduler and not (is_batch or why), "--scheduler requires --seeds, a sweep or --why."),
+        (records and failures, "--records is for one run: choose a case with --variant."),
+        (has_one_answer and is_real and seeds and (report or ui), "--seeds on a real cluster saves no report."),
+        (scheduler and not (is_batch or why or has_one_answer), "--scheduler requires --seeds, a sweep or --why."),
         (scheduler and backends != ("sim",), "--scheduler runs simulations: leave out --on."),
         (scheduler and jobs, "--jobs cannot be combined with --scheduler: Dask workers set their own concurrency."),
         (all_variants and variant is not None, "--variant and --all-variants are mutually exclusive."),
@@ -159,11 +171,12 @@ def run(
         if is_misused:
             raise typer.BadParameter(message)
     prepare()
-    overrides = tuple(override or ())
     _warn_of_repeats(overrides)
     try:
-        document = load(file)
-        plans = make_all_plans(document, overrides) if all_variants else [make_plan(document, variant, overrides)]
+        if failures is not None:
+            plans = failures.plans
+        else:
+            plans = make_all_plans(document, overrides) if all_variants else [make_plan(document, variant, overrides)]
         stated = plans[0].scenario.sweep
         if sweep and stated and stated.variants and variant is None and not all_variants:
             plans = [make_plan(document, variant, overrides) for variant in dict.fromkeys(stated.variants)]
@@ -208,7 +221,9 @@ def run(
             summary,
             all_variants,
             save_variants,
+            None if failures is None else ["--variant", variant] if variant else [],
         )
+        failure_seeds = None if failures is None else 1 if is_real else FAILURE_SEEDS
         if is_batch:
             from fencepost.cli.runs.sweep_output import SweepRequest
 
@@ -216,7 +231,7 @@ def run(
                 request=request,
                 vary=vary or (),
                 is_stated=sweep,
-                seeds=seeds,
+                seeds=seeds or (None if sweep else failure_seeds),
                 scheduler=scheduler,
                 as_json=as_json,
                 as_csv=as_csv,
@@ -227,15 +242,52 @@ def run(
             raise typer.Exit(batch.run())
         keep_existing_objects()
         request.require_backends()
-        saved = request.prepare_outputs(report, is_saved=not no_report)
-        code = request.run(saved, as_json=as_json, verbose=verbose, compares_variants=all_variants, explain=explain)
+        saved = request.prepare_outputs(report, is_saved=not (no_report or (has_one_answer and is_real and seeds)))
+        if failures is not None and has_one_answer:
+            from fencepost.cli.runs.failures_output import FailuresRequest
+
+            code = FailuresRequest(
+                request=request,
+                chosen=failures,
+                seeds=(None if why else seeds) or failure_seeds or 1,
+                scheduler=scheduler,
+                as_json=as_json,
+                verbose=verbose,
+                saves_every_row=ui or report is not None,
+                explain=explain,
+            ).run(saved)
+        else:
+            code = request.run(saved, as_json=as_json, verbose=verbose, compares_variants=all_variants, explain=explain)
     except ScenarioError as error:
         exit_with_problems(file, error.problems, (*overrides, *(vary or ())))
     if ui and saved is not None and saved.newest is not None:
         from fencepost.cli.clusters.ui import serve_page
 
-        serve_page({"run": str(saved.place if all_variants else saved.newest)})
+        serve_page({"run": str(saved.place if len(plans) > 1 else saved.newest)})
     raise typer.Exit(code)
+
+
+def _chosen_failures(
+    document: Document,
+    variant: str | None,
+    overrides: tuple[str, ...],
+    backends: Sequence[World],
+    vary: Sequence[str],
+    *,
+    is_stated_sweep: bool,
+) -> ChosenFailures | None:
+    """Return the standard failures to run, if the command is about all of them or about one kind."""
+    from fencepost.scenario import make_plan
+    from fencepost.scenario.language.planning.planner import has_failures
+
+    if not has_failures(document, overrides):
+        return None
+    from fencepost.scenario.sweep.combinations import stated_sweep
+    from fencepost.scenario.sweep.failure_cases import choose_failures
+    from fencepost.scenario.sweep.variations import parse_variation
+
+    stated = stated_sweep(make_plan(document, None, overrides)).variations if is_stated_sweep else ()
+    return choose_failures(document, variant, overrides, backends, [*stated, *map(parse_variation, vary)])
 
 
 def _warn_of_repeats(overrides: Sequence[str]) -> None:

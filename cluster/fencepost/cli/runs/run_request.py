@@ -53,6 +53,8 @@ class RunRequest:
     runs_all_variants: bool = False
     variants_file: Path | None = None
     """The file of `--save-variants`."""
+    failure_options: Sequence[str] | None = None
+    """If the plans are the standard failures, the options that chose them."""
 
     def require_backends(self) -> None:
         """Raise ScenarioError before the first run if a later one needs what its backend lacks."""
@@ -133,6 +135,8 @@ class RunRequest:
         words += ["--seed", str(self.seed_of(first))] if has_one_seed else []
         if self.runs_all_variants:
             words.append("--all-variants")
+        elif self.failure_options is not None:
+            words += self.failure_options
         elif len(self.plans) == 1 and first.variant is not None:
             words += ["--variant", first.variant]
         words += (word for override in self.overrides for word in ("--set", saved_override(override)))
@@ -148,25 +152,37 @@ class RunRequest:
         return FindingsOutput(runs=len(self.plans), plan=first, survival=SurvivalResults(first), **options)
 
     def _run_variants(self, saved: SavedRuns | None, output: ResultOutput) -> tuple[int, str]:
-        (backend,) = self.backends
-
-        def run_here(index: int) -> None:
-            plan = self.plans[index]
-            narrates = backend != "sim" and not self.bootstrap and not output.as_json
-            self.run_one(backend, plan, self.seed_of(plan), saved, output.add, narrates=narrates)
-
         try:
-            if backend == "sim" and (workers := worker_count(len(self.plans), self.jobs)) > 1:
-                run_on_pool([self._job(plan) for plan in self.plans], workers, saved, output.add, run_here)
-            else:
-                for index in range(len(self.plans)):
-                    run_here(index)
+            runs = [(plan, self.seed_of(plan)) for plan in self.plans]
+            self.run_each(runs, saved, output.add, narrates=not output.as_json)
         finally:
             output.finish(saved)
         return output.exit_code(), output.closing_line()
 
-    def _job(self, plan: Plan) -> VariantJob:
-        seed = self.seed_of(plan)
+    def run_each(
+        self,
+        runs: Sequence[tuple[Plan, int]],
+        saved: SavedRuns | None,
+        show: Callable[[Finished], None],
+        scheduler: str = "",
+        *,
+        narrates: bool = False,
+    ) -> None:
+        """Run each plan with its seed, and show the runs in that order. Simulations use all cores, or a scheduler."""
+        (backend,) = self.backends
+
+        def run_here(index: int) -> None:
+            is_narrated = narrates and backend != "sim" and not self.bootstrap
+            self.run_one(backend, *runs[index], saved, show, narrates=is_narrated)
+
+        workers = worker_count(len(runs), self.jobs)
+        if backend == "sim" and (workers > 1 or scheduler):
+            run_on_pool([self._job(*run) for run in runs], workers, saved, show, run_here, scheduler=scheduler)
+        else:
+            for index in range(len(runs)):
+                run_here(index)
+
+    def _job(self, plan: Plan, seed: int) -> VariantJob:
         return VariantJob(
             self.document, plan.variant, self.overrides, seed, self.replay("sim", plan, seed), plan.scenario.duration
         )

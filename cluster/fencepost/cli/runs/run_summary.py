@@ -12,6 +12,7 @@ from fencepost.analysis.report.figures.one_table import summary_table
 from fencepost.analysis.report.markdown import Failure, MarkdownSummary
 from fencepost.analysis.report.variants import brief_table, name_of, remark_sentences
 from fencepost.analysis.verdicts import BY_EXIT_CODE, PASS
+from fencepost.scenario.sweep.failure_results import FailureResults
 from fencepost.scenario.sweep.one_table import brief
 from fencepost.scenario.sweep.remarks import settings_of
 from fencepost.scenario.sweep.results import SweepResults
@@ -48,6 +49,24 @@ def summary_of_runs(results: Sequence[RunResult], exit_code: int, closing_line: 
     )
 
 
+def summary_of_failures(results: FailureResults, command: str) -> MarkdownSummary:
+    """Return the summary of the standard failures."""
+    table, first = results.table(), results.results[0]
+    seeds = sorted({result.seed for result in results.results})
+    return MarkdownSummary(
+        verdict=results.verdict,
+        reason=results.headline(),
+        basis=_basis(first.scenario, [first.target], _seeds_text(seeds)),
+        tables=[summary_table(table, [row.verdict != PASS.word for row in table.rows])],
+        failures=[
+            failure._replace(subject=f"{failure.subject}, seed {result.seed}")
+            for failure, result, _ in results.broken_checks()
+        ],
+        notes=[" ".join(results.notes()), *bound_legend(table.columns, table.runs), *_remarks(results.remarks())],
+        command=command,
+    )
+
+
 def summary_of_sweep(
     results: SweepResults, command: str, explain: Callable[[MeasuredRun], Sequence[Failure]]
 ) -> MarkdownSummary:
@@ -63,7 +82,7 @@ def summary_of_sweep(
         failures += [
             failure._replace(subject=subject) for failure in own or [Failure("", f"{run.label}: {run.problem}")]
         ]
-    seeds_text = f"seed {seeds[0]}" if len(seeds) == 1 else f"seeds {seeds[0]} to {seeds[-1]}"
+    seeds_text = _seeds_text(seeds)
     headlines = results.headline().splitlines() if results.plan.variations else []
     if ranges := results.ranges():
         seeds_text = f"up to {len(seeds)} seeds for each value"
@@ -82,6 +101,10 @@ def summary_of_sweep(
         notes=[*notes, *_remarks([*results.warnings(), results.moments_hint("--set step-jitter=500ms")])],
         command=command,
     )
+
+
+def _seeds_text(seeds: Sequence[int]) -> str:
+    return f"seed {seeds[0]}" if len(seeds) == 1 else f"seeds {seeds[0]} to {seeds[-1]}"
 
 
 def _unexplained_differences(results: Sequence[RunResult]) -> Iterator[Failure]:

@@ -11,7 +11,7 @@ from fencepost.cli.runs.single_run import Finished, run_and_save
 from fencepost.lab.errors import LabError
 from fencepost.runtime.sim import SimulationError
 from fencepost.scenario import Document, ScenarioError, make_plan
-from fencepost.scenario.explore.process_pool import ProcessPool
+from fencepost.scenario.explore.pools import open_pool
 
 
 @dataclass(frozen=True)
@@ -35,6 +35,8 @@ def run_on_pool(
     saved: SavedRuns | None,
     on_finished: Callable[[Finished], None],
     run_here: Callable[[int], None],
+    *,
+    scheduler: str = "",
 ) -> None:
     """Report each run in order. After Ctrl-C, also report those that had finished ahead of their turn.
 
@@ -52,7 +54,7 @@ def run_on_pool(
     turn = 0
     try:
         draw_progress(0, len(jobs))
-        with ProcessPool(workers) as pool:
+        with open_pool(workers, scheduler) as pool:
             for index, arrived in pool.map_unordered(_run_job, calls):
                 waiting[index] = arrived
                 clear_progress()

@@ -37,6 +37,7 @@ FAULTS_S_MIN = 4
 
 NOT_EXPLORED = (
     "steps",
+    "failures",
     "step-jitter",
     "expect",
     "observations",

@@ -13,8 +13,9 @@ from fencepost.lab.quantities import SEEDS_MAX
 from fencepost.lab.selectors import did_you_mean
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document, patched
+from fencepost.scenario.language.planning.failure_documents import with_long_form
 from fencepost.scenario.language.planning.plan import Plan
-from fencepost.scenario.language.planning.planner import make_plan, with_failures
+from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.language.planning.step_jitter import movable_steps
 from fencepost.scenario.language.programs.secret_values import saved_labels
 from fencepost.scenario.language.setting_names import full_paths, with_setting
@@ -292,8 +293,9 @@ def check_size(combination_count: int, seed_count: int) -> None:
 
 
 def _overridden_paths(document: Document, variant: str | None, overrides: Sequence[str]) -> Iterator[str]:
-    if variant is not None:
-        document = patched(document, with_failures(document, tuple(overrides))["variants"][variant].get("patch", {}))
+    if variant is not None and overrides:
+        variants = make_plan(document, variant, tuple(overrides)).scenario.variants  # they include generated ones
+        document = patched(with_long_form(document), variants[variant].patch)
     for override in overrides:
         yield from full_paths(override.partition("=")[0], document)
         document = with_setting(document, override)

@@ -142,6 +142,8 @@ class Scenario(Strict):
     """Whether the faults stay beyond `duration` while something waits. By default they do, but a lesson or an imported
     scenario has overtime only for an open check."""
     step_jitter: DurationUs = Field(0, description="each seed delays each timed step by up to this much, such as 500ms")
+    step_times: Literal["varied"] | None = None
+    """Whether each seed but the file's own delays all steps by one short time, and draws the phases of timers."""
     measure: Measure | None = None
     cluster: ClusterSection = Field(default_factory=ClusterSection)
     all_clients: dict[str, AnyClient] = Field(default_factory=dict, alias="clients")

@@ -14,6 +14,7 @@ from fencepost.lab.operations.models import Operation
 from fencepost.lab.spec import ClusterSpec
 from fencepost.scenario.language.conditions.expressions import Expression
 from fencepost.scenario.language.document import Document, told_patch
+from fencepost.scenario.language.keys.failures import FAILURE_STEP
 from fencepost.scenario.language.keys.field_types import VerdictWord
 from fencepost.scenario.language.keys.reconfiguration import Reconfiguration
 from fencepost.scenario.language.keys.rollout import RestartSettings
@@ -161,7 +162,7 @@ class Plan:
         is_own_seed = seed == self.scenario.seed
         original = self.original_expects_violation
         states_violation = self.expects_violation if original is None else original
-        may_need_exact_race = states_violation and not self.scenario.step_jitter
+        may_need_exact_race = states_violation and not (self.scenario.step_jitter or self.scenario.step_times)
         return not (is_own_seed or may_need_exact_race)
 
     @property
@@ -192,11 +193,19 @@ class Plan:
         return client if client in self.scenario.all_clients else client.rpartition("-")[0]
 
     @property
+    def failure_step(self) -> PlannedStep:
+        """The failure of a case of the standard failures."""
+        return next(step for step in self.steps if step.id == FAILURE_STEP)
+
+    @property
     def changes(self) -> tuple[str, ...]:
         """The variant's changes to the base scenario, in the syntax of `--set`."""
         if self.variant is None:
             return ()
-        return tuple(map(saved_override, told_patch(self.scenario.variants[self.variant].patch)))
+        variant = self.scenario.variants[self.variant]
+        if variant.failure is not None and isinstance(steps := variant.patch.get("steps"), dict):
+            return tuple(told_patch({"steps": list(steps.values())}))  # the other changes are those of every case
+        return tuple(map(saved_override, told_patch(variant.patch)))
 
     @property
     def varied(self) -> tuple[tuple[str, str], ...]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from itertools import combinations
 from typing import Any, TypeVar
@@ -49,7 +49,7 @@ from fencepost.scenario.language.planning.restart_configs import (
     feature_properties,
     restart_properties,
 )
-from fencepost.scenario.language.planning.standard_failures import StandardFailures, generate
+from fencepost.scenario.language.planning.standard_failures import FailureCase, StandardFailures, generate
 from fencepost.scenario.language.planning.step_order import never_fired
 from fencepost.scenario.language.planning.step_planner import StepPlanner, bound_names
 from fencepost.scenario.language.planning.what_if import OBSERVATIONS, observation_problems, without_expected_failures
@@ -67,7 +67,7 @@ PARTITION_COUNTS = {
 def make_plan(document: Document, variant: str | None = None, overrides: tuple[str, ...] = ()) -> Plan:
     """Patch a document with a variant and overrides, and validate it. Raises ScenarioError."""
     document = with_default_ids(document)
-    if _has_failures(document, overrides):
+    if has_failures(document, overrides):
         return _plan_with_failures(document, variant, overrides)
     return _variant_plan(document, variant, overrides)
 
@@ -105,28 +105,32 @@ def _made_plan(document: Document, base: Scenario, variant: str | None, override
     return plan
 
 
-def _has_failures(document: Document, overrides: tuple[str, ...]) -> bool:
+def has_failures(document: Document, overrides: tuple[str, ...]) -> bool:
+    """Whether a scenario has the key `failures`, or gets it from an override."""
     return FAILURES in document or any(sets_failures(override) for override in overrides)
 
 
 def _plan_with_failures(document: Document, variant: str | None, overrides: tuple[str, ...]) -> Plan:
     """Plan a case of the standard failures, the baseline, or one of the scenario's own variants."""
     changed, later = with_early_overrides(document, overrides)
-    changed = with_failures(changed)
-    variants = changed.get("variants", {})
-    if variant is not None and variant not in variants and overrides:
-        # The overrides have removed the case, as acks=all does with lagging followers. It can still show their effect.
-        stated = with_failures(document).get("variants", {})
-        variants = variants | {name: stated[name] for name in stated if name == variant}
-    if "failure" not in variants.get(variant, {}):
-        return _variant_plan(with_long_form(document) | {"variants": variants}, variant, overrides)
-    plan = _variant_plan(changed | {"variants": variants}, variant, later)
-    return replace(plan, is_overridden=bool(overrides))
+    failures = standard_failures(changed)
+    variants = _variants_with(failures.cases, changed)
+    cases = [*failures.cases, *failures.spare_cases]
+    if overrides and variant not in (None, *variants, *(case.name for case in cases)):
+        cases += standard_failures(document).cases  # a search keeps its cases, even if a change makes one redundant
+    case = next((case for case in cases if case.name == variant), None)
+    if case is None:
+        plan = _variant_plan(with_long_form(document) | {"variants": variants}, variant, overrides)
+        if variant is None:  # its document can be changed, and then gets the cases for those changes
+            return replace(plan, document=plan.document | {"variants": document.get("variants", {})})
+        return plan
+    plan = _variant_plan(changed | {"variants": variants | {case.name: case.variant}}, variant, later)
+    return replace(plan, is_overridden=bool(overrides), warnings=(case.note,) if case.note else ())
 
 
 def standard_failures(document: Document, overrides: tuple[str, ...] = ()) -> StandardFailures:
     """Return the cases of a scenario's `failures`, of which there are none without that key. Raises ScenarioError."""
-    if not _has_failures(document, overrides):
+    if not has_failures(document, overrides):
         return StandardFailures()
     document, _ = with_early_overrides(with_default_ids(document), overrides)
     wanted = check_schema(document).failures
@@ -137,12 +141,16 @@ def standard_failures(document: Document, overrides: tuple[str, ...] = ()) -> St
 
 def with_failures(document: Document, overrides: tuple[str, ...] = ()) -> Document:
     """Return a document whose `variants` begin with the cases of its `failures`. Raises ScenarioError."""
-    if not (cases := standard_failures(document, overrides).cases):
-        return document
-    own = {name: variant for name, variant in document.get("variants", {}).items() if "failure" not in variant}
-    if taken := [case.name for case in cases if case.name in own]:
+    cases = standard_failures(document, overrides).cases
+    return document | {"variants": _variants_with(cases, document)} if cases else document
+
+
+def _variants_with(cases: Sequence[FailureCase], document: Document) -> Document:
+    """Return the cases, and then the scenario's own variants."""
+    generated, own = {case.name: case.variant for case in cases}, document.get("variants", {})
+    if taken := [name for name in own if name in generated and own[name] != generated[name]]:
         raise ScenarioError([f"variants/{name}: a standard failure has this name: choose another" for name in taken])
-    return document | {"variants": {case.name: case.variant for case in cases} | own}
+    return generated | own
 
 
 def make_all_plans(document: Document, overrides: tuple[str, ...] = ()) -> tuple[Plan, ...]:

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from fencepost.scenario.language.document import Document
+from fencepost.scenario.language.document import Document, patched
 from fencepost.scenario.language.keys.imported import ONLY_FAILURE
 from fencepost.scenario.language.planning.failure_documents import without_failure
 from fencepost.scenario.language.planning.plan import Plan
+from fencepost.scenario.language.planning.step_jitter import exact_times_patch
 from fencepost.scenario.language.planning.what_if import WHAT_IF
 from fencepost.scenario.language.programs.secret_values import without_secrets
 from fencepost.scenario.language.solutions import without_solution
@@ -28,6 +29,8 @@ def resolved_document(plan: Plan, seed: int) -> Document:
         document.pop("incident", None)
     expected = {check.id: check.expected for check in plan.checks}
     document["expect"] = [{**check, "verdict": expected[check["id"]]} for check in document.get("expect") or ()]
+    if plan.scenario.step_times:  # a file's own seed would not move the steps
+        document = patched(document, exact_times_patch(plan, seed))
     document["seed"] = seed
     if plan.varies_phases(seed):  # a file's own seed would not
         document["timer-phases"] = "varied"

@@ -17,6 +17,7 @@ from fencepost.base.units import US_PER_SECOND
 from fencepost.client.consumer.config import ConsumerConfig
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document
+from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.language.keys.failures import FAILURE_STEP, KINDS, Failures, StandardKind
 from fencepost.scenario.language.planning import failure_targets as targets
 from fencepost.scenario.language.planning.failure_targets import Target, Zone
@@ -64,6 +65,9 @@ class StandardFailures:
 
     cases: Sequence[FailureCase] = ()
     left_out: Mapping[StandardKind, str] = field(default_factory=dict)
+    spare_cases: Sequence[FailureCase] = ()
+    """The cases with lagging followers, if every producer has acks=all. They serve to compare other values."""
+    is_all: bool = False
 
 
 @dataclass(frozen=True)
@@ -108,6 +112,10 @@ def generate(plan: Plan, wanted: Failures, document: Document) -> StandardFailur
 
     Raises ScenarioError if a listed kind does not apply, or a check could not see a failure.
     """
+    if plan.programs:
+        raise ScenarioError(
+            ["failures: it needs built-in clients. To break things around a program, use fencepost test"]
+        )
     generator = _Generator(plan, wanted, document)
     cases: list[FailureCase] = []
     left_out: dict[StandardKind, str] = {}
@@ -120,7 +128,8 @@ def generate(plan: Plan, wanted: Failures, document: Document) -> StandardFailur
             cases += generator.cases(kind)
     if wanted.kinds is not None and left_out:
         raise ScenarioError([f"failures: {kind} does not apply: {reason}" for kind, reason in left_out.items()])
-    return StandardFailures(cases, left_out)
+    spare = [] if generator.has_weak_acks else [case for case in cases if case.lags]
+    return StandardFailures([case for case in cases if case not in spare], left_out, spare, wanted.kinds is None)
 
 
 class _Generator:
@@ -157,15 +166,21 @@ class _Generator:
     def cases(self, kind: StandardKind) -> list[FailureCase]:
         """Return the cases of a kind that applies."""
         failures = list(self._failures(kind))
-        if kind in ("broker-crash", "zone-crash") and self._can_lose_by_lag():
+        if kind in ("broker-crash", "zone-crash") and self._replicating_producers():
             lagging = (failure for failure in failures if self._hits_brokers(kind, failure))
             failures += [replace(failure, target=f"{failure.target}-lagging", lags=True) for failure in lagging]
         return [self._case(kind, failure) for failure in failures]
 
-    def _can_lose_by_lag(self) -> bool:
-        topics = self._plan.scenario.cluster.topics
-        weak = (client.produce for client in self._clients.values() if client.produce and client.acks != "all")
-        return any(topics[name].replication_factor > 1 for name in weak if name in topics)
+    @property
+    def has_weak_acks(self) -> bool:
+        """Whether a record can count as acknowledged before a follower has it."""
+        return any(client.acks != "all" for client in self._replicating_producers())
+
+    def _replicating_producers(self) -> list[Client]:
+        replicated = {
+            name for name, topic in self._plan.scenario.cluster.topics.items() if topic.replication_factor > 1
+        }
+        return [client for client in self._clients.values() if client.produce in replicated]
 
     def _hits_brokers(self, kind: StandardKind, failure: _Failure) -> bool:
         racks = {broker.rack for broker in self._plan.cluster.brokers if not broker.joins_later}
