@@ -1,7 +1,8 @@
-"""CRC-32C (Castagnoli), from the native library where it exists. The browser has none."""
+"""CRC-32C (Castagnoli), from the native library, except in the browser, which has none."""
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable
 from functools import cache
 
@@ -27,9 +28,9 @@ def portable_crc32c(data: Buffer, value: int = 0) -> int:
 
 
 crc32c: Callable[..., int]
-try:
+if sys.platform == "emscripten":
+    crc32c = portable_crc32c
+else:
     import crc32c as _native
 
     crc32c = _native.crc32c
-except ImportError:
-    crc32c = portable_crc32c

@@ -47,13 +47,13 @@ def failure(cause: str, remedy: str) -> LabError:
 @contextmanager
 def kafka_errors(error_prefix: str) -> Iterator[None]:
     """Convert confluent-kafka's exceptions to LabError."""
-    from confluent_kafka import KafkaException
+    from confluent_kafka import KafkaError, KafkaException
 
     try:
         yield
     except KafkaException as error:
         reason = error.args[0]
-        name = reason.name() if hasattr(reason, "name") else ""
+        name = reason.name() if isinstance(reason, KafkaError) else ""
         raise failure(f"{error_prefix}: {reason_of(reason)}", remedy_for(name)) from error
     except OverflowError as error:  # the values come from a command line
         raise usage(f"{error_prefix}: a number is too large: {error}.", "Use a smaller one.") from error
@@ -61,8 +61,10 @@ def kafka_errors(error_prefix: str) -> Iterator[None]:
 
 def reason_of(error: Any) -> str:
     """Return the message of a librdkafka error, without its code."""
-    inner = error.args[0] if isinstance(error, Exception) and error.args else error
-    return str(inner.str() if hasattr(inner, "str") else inner).removeprefix("Local: ")
+    from confluent_kafka import KafkaError, KafkaException
+
+    inner = error.args[0] if isinstance(error, KafkaException) else error
+    return str(inner.str() if isinstance(inner, KafkaError) else inner).removeprefix("Local: ")
 
 
 def remedy_for(error_name: str) -> str:

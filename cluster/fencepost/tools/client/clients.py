@@ -14,6 +14,7 @@ from fencepost.lab.topic_names import similar_topic
 from fencepost.tools.client.client_properties import Role, kafka_name, nearest, not_accepted, translate
 from fencepost.tools.client.openssl_config import LISTS
 from fencepost.tools.client.rejections import RetriedErrors
+from fencepost.tools.errors import reason_of
 
 if TYPE_CHECKING:
     from confluent_kafka import Consumer, Producer, ShareConsumer
@@ -143,7 +144,7 @@ def _create(
         try:
             return kind(config)
         except (KafkaException, ValueError, TypeError) as error:
-            reason = str(error.args[0].str() if hasattr(error.args[0], "str") else error.args[0])
+            reason = reason_of(error)
             clamped = nearest(reason, properties)
             if clamped is None or config[clamped[0]] == clamped[1]:
                 raise not_accepted(reason, properties) from error
