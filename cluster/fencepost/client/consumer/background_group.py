@@ -106,6 +106,7 @@ class BackgroundCommits(Membership):
         self.stored: dict[TopicPartition, FetchPosition] = {}
         """The offsets that the next commit includes."""
         self._commits: set[asyncio.Task[None]] = set()
+        self._retry_order = asyncio.Lock()  # an older commit must not overtake a newer one
         self._is_releasing = False
         self._timer = Alarm(self._on_timer)
         if config.enable_auto_commit and config.auto_commit_interval_ms:
@@ -146,8 +147,10 @@ class BackgroundCommits(Membership):
             except ClientError as error:
                 if not error.is_retriable or attempt == _COMMIT_ATTEMPTS:
                     raise
-            await self._background.back_off(attempt - 1)
-            await self.coordinator.wait()
+            due_ms = now_ms() + self._config.retry_backoff(attempt - 1, self._background.network.rng)
+            async with self._retry_order:
+                await asyncio.sleep(max(0, due_ms - now_ms()) / 1000)
+                await self.coordinator.wait()
         for partition, position in offsets.items():
             if self.stored.get(partition) == position:
                 del self.stored[partition]

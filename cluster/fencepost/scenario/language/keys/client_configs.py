@@ -150,7 +150,8 @@ def _ignored_by_librdkafka(name: str, client: Client, *, is_simulated: bool) -> 
         if config not in own:
             yield f"{config} of {name} is ignored: it is for a {PROPERTIES[config].role}"
         elif config == "max.poll.records":
-            yield f"max.poll.records of {name} is ignored: a poll of librdkafka returns one record"
+            if client.transact is None:  # a copier collects that many for a transaction
+                yield f"max.poll.records of {name} is ignored: a poll of librdkafka returns one record"
         elif support == "ignored":
             yield f"{config} of {name} is ignored: it cannot affect a run"
         elif support == "ignored-by-model" and is_simulated:

@@ -148,6 +148,14 @@ COUNTERPARTS: Mapping[str, str] = {
 }
 """The config that does the job of one of Java's, if it has another name. librdkafka may use Java's name otherwise."""
 
+OFF_AT_ZERO = {
+    "connections.max.idle.ms",
+    "message.timeout.ms",
+    "queue.buffering.max.messages",
+    "topic.metadata.refresh.interval.ms",
+}
+"""The limits and intervals that 0 turns off."""
+
 _SET_BY_THE_RUN = re.compile(
     r"(ssl|sasl|https|security|enable\.ssl|enable\.sasl)\..*|bootstrap\.servers|metadata\.broker\.list|client\.id"
 )

@@ -12,10 +12,23 @@ from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.base.features import ELR_CONFIG, INITIAL_LEVEL_CONFIGS, version_of_release
 from fencepost.runtime.links import RAFT_MESSAGES
 from fencepost.scenario.errors import ScenarioError
+from fencepost.scenario.language.keys.library_configs import model_refusal
 from fencepost.scenario.language.planning.plan import Plan
 
 _BY_FEATURE = (ELR_CONFIG, *INITIAL_LEVEL_CONFIGS.values(), INITIAL_VOTERS)
 """Fencepost configs that correspond to options of `kafka-storage format`."""
+
+
+def _unmodeled_clients(plan: Plan) -> list[str]:
+    """Return an error for each client that the simulator lacks, as it is stated or as a step restarts it."""
+    clients = [(f"clients/{name}", client) for name, client in plan.stated_clients.items()]
+    clients += [
+        (f"steps/{step.id}", settings.applied_to(plan.clients[name]))
+        for step in plan.steps
+        for name, settings in step.restart_settings.items()
+    ]
+    refusals = ((where, model_refusal(client)) for where, client in clients)
+    return list(dict.fromkeys(f"{where}: {'. '.join(refusal)}" for where, refusal in refusals if refusal))
 
 
 def unsupported_features(plan: Plan, backend: str, *, is_attached: bool = False) -> list[str]:
@@ -26,7 +39,14 @@ def unsupported_features(plan: Plan, backend: str, *, is_attached: bool = False)
         for step in plan.steps
         if step.verb in BY_VERB and (reason := BY_VERB[step.verb].why_lacking(backend, settings.get(step.id, ())))
     ]
-    if backend != "sim":
+    if backend == "sim":
+        reasons += _unmodeled_clients(plan)
+    else:
+        reasons += [
+            f"clients/{name}: partitioner: sticky is not available with the real librdkafka: remove it, or use --on sim"
+            for name, client in plan.stated_clients.items()
+            if client.library == "librdkafka" and client.partitioner == "sticky"
+        ]
         reasons += [
             f"steps/{step.id}: via is not available on {backend}: remove it, or use --on sim"
             for step in plan.scenario.steps

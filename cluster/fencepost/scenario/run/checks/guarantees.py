@@ -121,10 +121,14 @@ def _weakest_version(name: str, plan: Plan) -> Client:
     return min(versions, key=lambda version: (ACKS.index(str(version.acks)), not version.commits_before_work))
 
 
+def _commits_polled_records(client: Client) -> bool:
+    return client.commits_automatically and not client.stores_after_work
+
+
 def _commits_poison(client: Client, plan: Plan) -> bool:
     """Whether a member may exit at a poison record. Closing its client then commits the whole batch."""
     has_poison = any(producer.poison and producer.produce in client.read_topics for producer in plan.clients.values())
-    return has_poison and client.on_poison == "crash" and client.commits_automatically
+    return has_poison and client.on_poison == "crash" and _commits_polled_records(client)
 
 
 def _client(name: str, plan: Plan) -> ClientSetting:
@@ -137,5 +141,6 @@ def _client(name: str, plan: Plan) -> ClientSetting:
         group=(client.group or "") if client.consume else "",  # a copier does not report the records that it reads
         commit="before" if client.commits_before_work or _commits_poison(client, plan) else "after",
         offset_reset=client.offset_reset,
+        stores_offsets_early=client.library == "librdkafka" and _commits_polled_records(client),
         application="" if stated_name == name else stated_name,
     )

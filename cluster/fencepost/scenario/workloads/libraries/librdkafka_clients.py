@@ -25,7 +25,6 @@ from fencepost.lab.targets.interface import HasCertificates
 from fencepost.lab.targets.producers import own_transactional_id
 from fencepost.runtime.python_process import python_environment
 from fencepost.scenario.language.keys.clients import Client
-from fencepost.scenario.language.keys.library_configs import model_refusal
 from fencepost.scenario.language.keys.librdkafka_configs import PROPERTIES, Role, names_for
 from fencepost.scenario.workloads.libraries import RETRY_S, java_clients
 from fencepost.scenario.workloads.libraries.librdkafka_model import ModelConsumer, ModelProducer
@@ -54,13 +53,8 @@ class _RemoteRecord(NamedTuple):
 
 def check_support(target: Target, name: str, client: Client) -> None:
     """Raise LabError if librdkafka cannot run on the backend or rejects the client's configs."""
-    if target.kind == "sim":
-        if refusal := model_refusal(client):
-            raise LabError(f"{name}: {refusal[0]}.", refusal[1], USAGE)
+    if target.kind == "sim":  # planning has checked the client against the model
         return
-    if client.partitioner == "sticky":
-        cause = f"{name}: partitioner: sticky needs the simulator: the real librdkafka reveals a partition too late."
-        raise LabError(cause, "Run the scenario with --on sim, or leave partitioner out.", USAGE)
     # the safeguards for its topics and transactions cannot intercept librdkafka
     if isinstance(target, ExternalCluster):
         cause = f"{name}: librdkafka workloads cannot run on an external cluster."

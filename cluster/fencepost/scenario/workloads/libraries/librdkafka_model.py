@@ -16,7 +16,7 @@ from fencepost.lab import Target
 from fencepost.lab.targets.admin_client import client_security
 from fencepost.lab.targets.producers import bootstrap_of
 from fencepost.scenario.language.keys.clients import Client
-from fencepost.scenario.language.keys.librdkafka_configs import Settings
+from fencepost.scenario.language.keys.librdkafka_configs import OFF_AT_ZERO, Settings
 from fencepost.scenario.workloads.libraries.java_consumer import JavaConsumer
 
 _COMMON = {
@@ -64,12 +64,6 @@ _CONSUMER = {
     "prefetch.records": "queued.min.messages",
     "session.timeout.ms": "session.timeout.ms",
 }
-_OFF_AT_ZERO = {
-    "connections.max.idle.ms",
-    "message.timeout.ms",
-    "queue.buffering.max.messages",
-    "topic.metadata.refresh.interval.ms",
-}
 _OFF = NEVER // 4  # it stays below NEVER when it is added to a time
 _LEVELS_MAX = {"gzip": 9, "lz4": 12, "zstd": 12}
 
@@ -83,7 +77,7 @@ def _fields(name: str, settings: Settings, numbers: Mapping[str, str]) -> dict[s
     }
     for field, config in numbers.items():
         number = settings.number(config) * (1024 if config.endswith(".kbytes") else 1)
-        fields[field.replace(".", "_")] = _OFF if config in _OFF_AT_ZERO and number <= 0 else number
+        fields[field.replace(".", "_")] = _OFF if config in OFF_AT_ZERO and number <= 0 else number
     return fields
 
 

@@ -1,0 +1,162 @@
+"""`library: librdkafka` takes that library's configs, with their meanings and defaults."""
+
+import confluent_kafka
+import pytest
+
+from fencepost.scenario import ScenarioError, make_plan, read_document
+from fencepost.scenario.language.keys.client_configs import ignored_client_configs
+from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.language.keys.library_configs import counterpart, definition, value_in_effect
+from fencepost.scenario.language.keys.librdkafka_configs import PROPERTIES
+from fencepost.scenario.run.backends.launch import require_backend
+from fencepost.scenario.workloads.libraries.librdkafka_model import consumer_config, producer_config
+
+PRODUCER, MEMBER = "produce: orders", "consume: orders, group: g"
+
+
+def planned(keys: str, steps: str = ""):
+    cluster = "lab: v2\nname: t\nduration: 9s\ncluster: {topics: {orders: {partitions: 1}, out: {partitions: 1}}}\n"
+    return make_plan(read_document(f"{cluster}clients: {{c: {{library: librdkafka, {keys}}}}}\nsteps: [{steps}]"))
+
+
+def client(keys: str) -> Client:
+    return planned(keys).clients["c"]
+
+
+def test_defaults_are_those_of_librdkafka():
+    producer, consumer = producer_config("c", client(PRODUCER)), consumer_config("c", client(MEMBER))
+    assert (producer.enable_idempotence, producer.linger_ms, producer.delivery_timeout_ms) == (False, 5, 300_000)
+    assert (producer.request_timeout_ms, producer.produce_timeout_ms) == (60_000, 30_000)
+    assert (consumer.enable_auto_commit, consumer.auto_offset_reset, consumer.reads_committed) == (True, "latest", True)
+    assert consumer.assignors == ["range", "roundrobin"]
+
+
+@pytest.mark.parametrize("name", ["message.timeout.ms", "delivery.timeout.ms"])
+def test_limit_has_the_spelling_of_the_user(name):
+    config = producer_config("c", client(f"{PRODUCER}, config: {{{name}: 900}}"))
+    assert config.limit("delivery.timeout.ms") == f"{name}=900"
+    assert config.limit("request.timeout.ms") == "socket.timeout.ms=60000"
+
+
+@pytest.mark.parametrize(
+    ("keys", "is_automatic", "may_skip"),
+    [
+        ("work: 1s", True, True),
+        ("commit: after", False, False),
+        ("commit: before", False, True),
+        ("config: {enable.auto.commit: false}", False, False),
+        ("config: {enable.auto.offset.store: false}", True, False),
+    ],
+)
+def test_commit_key_and_own_offset_store_decide_what_is_committed(keys, is_automatic, may_skip):
+    member = client(f"{MEMBER}, {keys}")
+    assert (member.commits_automatically, member.commits_before_work) == (is_automatic, may_skip)
+
+
+@pytest.mark.parametrize(
+    ("keys", "config", "error", "valid"),
+    [
+        (PRODUCER, "buffer.memory: 1024", "counterpart is queue.buffering.max.kbytes", "queue.buffering.max.kbytes: 1"),
+        (PRODUCER, "max.request.size: 2000", "counterpart is message.max.bytes", "message.max.bytes: 2000"),
+        (MEMBER, "fetch.max.wait.ms: 9", "counterpart is fetch.wait.max.ms", "fetch.wait.max.ms: 9"),
+        (MEMBER, "exclude.internal.topics: true", "has no counterpart", "check.crcs: true"),
+        (PRODUCER, "socket.timeout: 900", "did you mean", "socket.timeout.ms: 900"),
+        (PRODUCER, "sasl.password: x", "the run sets", "client.rack: x"),
+        (PRODUCER, "request.required.acks: 1", "use the key acks", "message.send.max.retries: 1"),
+        (PRODUCER, "socket.timeout.ms: 9", "from 10 to 300000", "socket.timeout.ms: 10"),
+        (PRODUCER, "retries: 0.5", "write a number", "linger.ms: 0.5"),
+        (PRODUCER, "partitioner: fnv1a", "write consistent or", "partitioner: murmur2_random"),
+        (PRODUCER, "linger.ms: 1, queue.buffering.max.ms: 2", "another name", "queue.buffering.max.ms: 2"),
+        (PRODUCER, "linger.ms: 50, message.timeout.ms: 50", "at least 51", "linger.ms: 50, message.timeout.ms: 0"),
+        (PRODUCER, "reconnect.backoff.ms: 10001", "at least 10001", "reconnect.backoff.ms: 10000"),
+        (PRODUCER, "enable.idempotence: true, max.in.flight: 6", "at most 5", "max.in.flight: 6"),
+        (PRODUCER, "enable.idempotence: true, retries: 0", "at least 1", "retries: 0"),
+        (
+            MEMBER,
+            "max.poll.interval.ms: 9000",
+            "at least 45000",
+            "max.poll.interval.ms: 45000",
+        ),
+        (MEMBER, "auto.offset.reset: none", "write earliest or", "auto.offset.reset: error"),
+        (MEMBER, "partition.assignment.strategy: sticky", "write range", "partition.assignment.strategy: range"),
+        (MEMBER, "topic.blacklist: a", "need its default", "offset.store.method: broker"),
+        (
+            f"{PRODUCER}, transactional-id: t, transaction: 1s",
+            "message.timeout.ms: 60001",
+            "transaction.timeout.ms: 60000 must be at least 60001",
+            "message.timeout.ms: 60000",
+        ),
+    ],
+)
+def test_wrong_config_is_rejected_and_its_neighbor_accepted(keys, config, error, valid):
+    with pytest.raises(ScenarioError, match=f"(?i){error}"):
+        planned(f"{keys}, config: {{{config}}}")
+    assert client(f"{keys}, config: {{{valid}}}").config
+
+
+@pytest.mark.parametrize(
+    ("keys", "in_simulator", "elsewhere"),
+    [
+        (f"{PRODUCER}, config: {{request.timeout.ms: 900}}", "that is socket.timeout.ms=60000", True),
+        (f"{PRODUCER}, config: {{request.timeout.ms: 900, socket.timeout.ms: 900}}", "", False),
+        (f"{PRODUCER}, config: {{session.timeout.ms: 900}}", "it is for a consumer", True),
+        (f"{PRODUCER}, config: {{statistics.interval.ms: 900}}", "statistics.interval.ms of c is ignored", True),
+        (f"{PRODUCER}, config: {{socket.nagle.disable: false}}", "socket.nagle.disable of c is ignored", False),
+        (f"{MEMBER}, config: {{max.poll.records: 9}}", "returns one record", True),
+    ],
+)
+def test_config_without_the_expected_effect_is_named(keys, in_simulator, elsewhere):
+    clients = planned(keys).clients
+    assert [in_simulator in text for text in ignored_client_configs(clients)] == [True] * bool(in_simulator)
+    assert any(ignored_client_configs(clients, is_simulated=False)) == elsewhere
+
+
+@pytest.mark.parametrize(
+    ("keys", "steps", "named"),
+    [
+        (f"{PRODUCER}, transactional-id: t, transaction: 1s", "", "transactions"),
+        ("transact: orders, to: out", "", "transactions"),
+        (f"{PRODUCER}, config: {{socket.keepalive.enable: true}}", "", "socket.keepalive.enable"),
+        (PRODUCER, "{at: 1s, rolling-restart: c, set: {config: {socket.max.fails: 3}}}", "socket.max.fails"),
+    ],
+)
+def test_simulator_refuses_by_name_what_only_the_real_library_has(keys, steps, named):
+    plan = planned(keys, steps)
+    with pytest.raises(ScenarioError, match=f"{named}.*--on local"):
+        require_backend(plan, "sim")
+    require_backend(plan, "local")
+
+
+def test_simulator_accepts_the_default_of_a_config_that_it_lacks():
+    require_backend(planned(f"{PRODUCER}, config: {{socket.max.fails: 1}}"), "sim")
+
+
+def test_sticky_partitioner_needs_the_simulator():
+    with pytest.raises(ScenarioError, match="--on sim"):
+        require_backend(planned(f"{PRODUCER}, partitioner: sticky"), "local")
+
+
+def test_definitions_and_counterparts_follow_the_library():
+    assert counterpart("librdkafka", "request.timeout.ms") == "socket.timeout.ms"
+    assert counterpart("librdkafka", "max.poll.records") is None
+    assert counterpart("aiokafka", "retries") is None
+    assert definition("librdkafka", "delivery.timeout.ms").names == ("message.timeout.ms", "delivery.timeout.ms")
+    assert definition("java", "delivery.timeout.ms").default == "120000"
+    assert value_in_effect(client(f"{PRODUCER}, config: {{enable.idempotence: true}}"), "max.in.flight") == "5"
+
+
+@pytest.mark.thorough
+def test_installed_library_has_every_number_with_the_same_range():
+    """An invalid second config makes the library stop before it creates a client."""
+
+    def rejection(name: str, value: object) -> str:
+        with pytest.raises(confluent_kafka.KafkaException) as raised:
+            confluent_kafka.Producer({name: value, "unknown": 0})
+        return raised.value.args[0].str()
+
+    checked_only_at_creation = {"fetch.min.bytes", "auto.commit.interval.ms"}
+    for name, known in PROPERTIES.items():
+        if known.bounds is not None and name not in checked_only_at_creation:
+            lowest, highest = known.bounds
+            assert '"unknown"' in rejection(name, lowest) and '"unknown"' in rejection(name, highest), name
+            assert "outside allowed range" in rejection(name, lowest - 1), name

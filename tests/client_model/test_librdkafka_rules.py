@@ -1,0 +1,121 @@
+"""The rules of the model of librdkafka that its measured faults do not show."""
+
+from itertools import pairwise
+from zlib import crc32
+
+import pytest
+
+from fencepost.base.trace.events import RecordAcknowledged, RecordConsumed, RecordFailed, RecordSent, RecordUnknown
+from fencepost.base.trace.groups import LeaveDecided
+from fencepost.base.trace.waits import ConnectionFailed
+from fencepost.client.producer.partitioner import key_hash
+from fencepost.scenario import make_plan, read_document, run_in
+
+pytestmark = pytest.mark.thorough
+
+CLUSTER = """
+lab: v2
+name: rules
+overtime: false
+cluster:
+  brokers: 1
+  controllers: 1
+  config: {offsets.topic.num.partitions: 1, auto.create.topics.enable: false}
+  topics: {one: {partitions: 1, config: {max.message.bytes: 3000}}, many: {partitions: 5}}
+"""
+
+
+def simulate(seconds: int, clients: dict[str, str], *steps: str):
+    listed = ", ".join(f"{name}: {{library: librdkafka, {keys}}}" for name, keys in clients.items())
+    text = f"{CLUSTER}duration: {seconds}s\nclients: {{{listed}}}\nsteps: [{', '.join(steps)}]"
+    return run_in("sim", make_plan(read_document(text)), 1, "")
+
+
+def traced(run, kind, client):
+    """Return a client's events of a kind, with their times in seconds."""
+    return [(each.time_us / 1e6, each.event) for each in run.trace if type(each.event) is kind and each.node == client]
+
+
+def errors(run, kind, client):
+    return {(event.error, *event.limits) for _, event in traced(run, kind, client)}
+
+
+def test_each_record_expires_by_itself_and_a_full_queue_fails_at_once():
+    clients = {
+        "late": "produce: one, rate: 4/s, config: {delivery.timeout.ms: 2000}",
+        "full": "produce: one, rate: 4/s, config: {queue.buffering.max.messages: 3}",
+        "safe": "produce: one, rate: 4/s, config: {message.timeout.ms: 2000, enable.idempotence: true}",
+    }
+    run = simulate(12, clients, "{at: 1s, kill: b1, for: 6s}")
+    for name in ("late", "safe"):
+        sent_s = {event.value: at_s for at_s, event in traced(run, RecordSent, name)}
+        ages_s = [at_s - sent_s[event.value] for at_s, event in traced(run, RecordFailed, name)]
+        assert len(ages_s) > 10 and min(ages_s) > 1.99 and max(ages_s) < 3.01
+    assert errors(run, RecordFailed, "late") == {("MSG_TIMED_OUT", "delivery.timeout.ms=2000")}
+    assert errors(run, RecordFailed, "full") == {("QUEUE_FULL", "queue.buffering.max.messages=3")}
+    assert run.result.verdict == "as-expected", "every producer recovers"
+
+
+def test_request_times_out_with_its_record_and_names_that_config():
+    run = simulate(5, {"p": "produce: one, rate: 4/s, config: {message.timeout.ms: 2000}"}, "{at: 1s, pause: b1}")
+    assert traced(run, ConnectionFailed, "p")[0][1].limit == "message.timeout.ms=2000"
+
+
+@pytest.mark.parametrize(("error", "fails"), [("NOT_LEADER_OR_FOLLOWER", False), ("NOT_ENOUGH_REPLICAS", True)])
+def test_only_a_leader_error_is_retried_without_retries(error, fails):
+    step = f"{{at: 1s, fail: b1, apis: [Produce], error: {error}, count: 1}}"
+    run = simulate(2, {"p": "produce: one, rate: 4/s, config: {retries: 0}"}, step)
+    assert errors(run, RecordFailed, "p") == ({(error, "retries=0")} if fails else set())
+
+
+def test_batch_that_is_too_large_for_the_topic_is_not_split():
+    producer = "produce: one, rate: 100/s, count: 8, size: 1KB, config: {linger.ms: 200"
+    run = simulate(1, {"whole": f"{producer}}}", "small": f"{producer}, batch.num.messages: 2}}"})
+    assert errors(run, RecordFailed, "whole") == {("MESSAGE_TOO_LARGE",)}
+    assert len(traced(run, RecordAcknowledged, "small")) == 8
+
+
+def test_records_for_a_missing_topic_fail_after_the_propagation_time():
+    producer = "produce: one, rate: 4/s, starts: 1s, config: {topic.metadata.propagation.max.ms: 2000}"
+    run = simulate(5, {"p": producer}, "{at: 0s, delete-topic: {topic: one}}")
+    (first_s, _), (failed_s, failure) = traced(run, RecordSent, "p")[0], traced(run, RecordFailed, "p")[0]
+    assert failure.error == "UNKNOWN_TOPIC" and 2 <= failed_s - first_s < 3.5
+    assert not traced(run, RecordUnknown, "p")
+
+
+def test_keys_are_hashed_with_crc32_and_records_without_one_switch_by_time():
+    keyed = "produce: many, count: 4, keys: [alice, bob, carol, dave]"
+    sticky = "produce: many, rate: 100/s, partitioner: sticky, config: {sticky.partitioning.linger.ms: 200}"
+    run = simulate(2, {"crc": keyed, "murmur": f"{keyed}, config: {{partitioner: murmur2_random}}", "sticky": sticky})
+    for name, hashed in (("crc", crc32), ("murmur", key_hash)):
+        assert [hashed(sent.key.encode()) % 5 - sent.partition for _, sent in traced(run, RecordSent, name)] == [0] * 4
+    partitions = [sent.partition for _, sent in traced(run, RecordSent, "sticky")][10:]
+    assert 3 <= sum(one != other for one, other in pairwise(partitions)) <= 10
+    assert run.result.verdict == "as-expected"
+
+
+def test_member_works_through_its_queue_without_a_broker():
+    member = "consume: one, committed: end, work: 100ms, group"
+    clients = {
+        "p": "produce: one, rate: 50/s, count: 40",
+        "deep": f"{member}: deep",
+        "shallow": f"{member}: shallow, config: {{queued.min.messages: 1, max.partition.fetch.bytes: 1}}",
+    }
+    run = simulate(5, clients, "{at: 1s, kill: b1}")
+    end_s = traced(run, RecordSent, "p")[0][0] + 4.8
+    deep, shallow = (sum(at_s < end_s for at_s, _ in traced(run, RecordConsumed, name)) for name in ("deep", "shallow"))
+    assert deep == 40 and shallow < 12
+
+
+def test_poll_interval_limits_one_record_and_not_a_batch():
+    config = "config: {session.timeout.ms: 6000, max.poll.interval.ms: 6000}"
+    clients = {"p": "produce: one, count: 10", "w": f"consume: one, group: g, committed: end, work: 1s, {config}"}
+    run = simulate(12, clients)
+    assert len(traced(run, RecordConsumed, "w")) == 10 and not traced(run, LeaveDecided, "w")[:-1]
+
+
+@pytest.mark.parametrize(("stores", "skipped"), [("true", 1), ("false", 0)])
+def test_poison_record_is_skipped_unless_the_application_stores_offsets(stores, skipped):
+    member = f"consume: one, group: g, committed: end, config: {{enable.auto.offset.store: {stores}}}"
+    (group,) = simulate(8, {"p": "produce: one, count: 5, poison: [2]", "w": member}).result.groups
+    assert group.skipped == skipped
