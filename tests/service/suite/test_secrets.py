@@ -471,6 +471,8 @@ LOGINS = [
     "./mysql-sink -usebastian -p %s",
     "app --mode docker -u shop -p %s",
     "cargo run -p billing -- -u shop -p %s",
+    "timeout -k 5 1m app -u shop -p %s",
+    "beeline -u jdbc:hive2://db:10000 -n shop -p %s",
 ]
 SCRIPTS = [
     "mkdir -p out && app -u shop -p %s >log 2>&1; mkdir -p done",
@@ -503,7 +505,15 @@ def test_password_after_a_user_is_saved_as_a_variable(monkeypatch, command, secr
     assert with_secrets(saved) == program and saved_program(saved) == saved
 
 
-@pytest.mark.parametrize("secret", [AWKWARD, "correct horse", "a;b&c|d>e", "$ecret", "/Example+77="])
+@pytest.mark.parametrize("user", ["acme:shop", "arn:aws:iam::1:user/shop"])
+def test_password_after_a_user_with_a_colon_is_not_saved(user):
+    assert PASSWORD not in str(saved_program({"run": ["app", "-u", user, "-p", PASSWORD]}))
+
+
+@pytest.mark.parametrize(
+    "secret",
+    [AWKWARD, "correct horse", "a;b&c|d>e", "$ecret", "/Example+77=", "-Example+77x", "47114711", "1234-5678-9012"],
+)
 @pytest.mark.parametrize("has_shell", [False, True])
 def test_password_after_a_user_may_have_any_characters(secret, has_shell):
     command = ["app", "-u", "shop", "-p", secret]
@@ -533,6 +543,13 @@ def test_password_after_a_user_may_have_any_characters(secret, has_shell):
         "docker run -u 1000 -p 80:80 shop/app",
         "docker run -it -e MODE=fast -u app shop/app -p orders",
         "docker compose -p shop exec -u root db true",
+        "timeout 5 docker compose -p shop exec -u root db true",
+        "nice -n 5 sudo -u shop app -p orders",
+        "app -u shop -p 65535 -p 9000-9010:9000-9010 -p 80,443",
+        "app -u shop -p --verbose",
+        "app -u shop -p -Xmx512m",
+        "app -u http://localhost:8080 -n 5 -p orders",
+        "app --topic gho_statistics --group sk_test_orders_reader",
         "app -u shop -p ${PORT:-8080}",
         "docker exec -u postgres db mkdir -p data",
         "sudo -u shop app -p orders",
@@ -593,3 +610,7 @@ def test_password_in_a_compose_command_is_masked(tmp_path, keys):
     (tmp_path / "compose.yaml").write_text("services:\n  app:\n    " + keys % "example$$77")
     mask = Mask.for_logs({"cwd": str(tmp_path), "compose": {"files": ["compose.yaml"], "services": ["app"]}})
     assert mask.in_text("shop example$77") == "shop **********"
+
+
+def test_number_just_above_the_last_port_is_a_password():
+    assert saved_program({"run": ["app", "-u", "shop", "-p", "65536"]})["run"][-1] == "{env:PASSWORD}"

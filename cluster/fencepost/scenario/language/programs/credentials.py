@@ -70,7 +70,7 @@ _WITH_VALUES = (
     re.compile(r"""\w:(?P<value>[^\s"':]{1,256})@(?:tcp|unix)\("""),  # Go's MySQL driver
     re.compile(r"""(?:oracle:\w+:|sqlplus +)\w+/(?P<value>[^\s"']{1,256})@"""),
     re.compile(r"://(?P<value>[\w-]{16,})@"),
-    re.compile(r"""(?<!\S)(?:-u|--user)[ =]["']?(?!\d+:)[^\s:"']+:(?!//)(?P<value>[^\s"']+)"""),
+    re.compile(r"""(?<!\S)(?:-u|--user)[ =]["']?(?!\d+:|jdbc:)[^\s:"']+:(?!//)(?P<value>[^\s"']+)"""),
     re.compile(r"""\bcurl\b[^|;&\n]{0,500}? -u[\w.@-]+:(?P<value>[^\s"']+)"""),
     re.compile(r"<(?P<name>[\w.-]{1,100})>(?P<value>[^<\n]+)</"),
 )
@@ -87,8 +87,9 @@ _TOKEN_FORMS = (
     r"cflt[A-Za-z0-9+/]{56,}",  # Confluent Cloud
     r"eyJ[\w-]{8,}\.[\w-]{3,}\.[\w-]+",  # JWT
 )
-_TOKEN = re.compile(rf"(?:(?<![\w-])|(?<=(?<!\S)-[A-Za-z]))(?:{'|'.join(_TOKEN_FORMS)})", re.ASCII)
-"""A token whose issuer gives it a recognizable prefix. It may be attached to a short option."""
+_PLAIN_NAME = r"[a-z_-]{1,23}(?![\w.+/-])"
+_TOKEN = re.compile(rf"(?:(?<![\w-])|(?<=(?<!\S)-[A-Za-z]))(?!{_PLAIN_NAME})(?:{'|'.join(_TOKEN_FORMS)})", re.ASCII)
+"""A token whose issuer gives it a recognizable prefix, unlike `gho_statistics`. It may follow a short option."""
 _SETTING = re.compile(rf"""\s*(?:export |- )?{_NAME}(?:\s*=|:\s)\s*{_SCHEME}?(?P<value>[^\s"'].*?)\s*""")
 _PRIVATE_KEY = re.compile(r"PRIVATE KEY-----(.*?)-----END", re.DOTALL)
 _BASE64 = re.compile(r"[A-Za-z0-9+/]{10,}={0,2}")

@@ -17,8 +17,8 @@ _USER_OPTION = re.compile(
     r"|-[uU](?!r[il]|se\b|ser-|pdate|pload|pstream|ntil|nsafe|nique|nit|t[cf]|dp)(?P<attached>[\w.@-]{2,}|[$\"'{].+)"
 )
 """The excluded endings are those of options with one dash, as in Go's `-url`."""
-_NO_USER = re.compile(r"-.*|\.*/.*|[^${]*:.*|.*\.(py|sh|js|rb|php)")
-"""Another option, a path, a URL, or the script in `python -u app.py`."""
+_NO_USER = re.compile(r"-.*|\.*/.*|[\w+.-]+://.*|[\w.-]*:(\d+|[${].*)(/.*)?|.*\.(py|sh|js|rb|php)")
+"""Another option, a path, a URL, an address, or the script in `python -u app.py`. A JDBC URL does imply a login."""
 
 _LONG_OPTION = re.compile(
     r"-(?:p[a-z_.-]+=[^=].*|pass|passwd|pwd?|pid|prod)"
@@ -27,22 +27,25 @@ _LONG_OPTION = re.compile(
     r"[a-z_.-]*"
 )
 """An option with one dash, which is not `-p` with a password attached."""
-_PORT_NUMBER = r"(?:0|[1-9]\d{0,3}|[1-5]\d{4}|6[0-4]\d{3}|65[0-5]\d\d)"
+_DASHED_PASSWORD = re.compile(r"-(?!-)(?=.*\d)[^=]{9,}=*")
+"""A generated password can begin with a dash. Any shorter word, such as `-Xmx512m`, is the next option."""
+_PORT_NUMBER = r"(?:0|[1-9]\d{0,3}|[1-5]\d{4}|6[0-4]\d{3}|65[0-4]\d\d|655[0-2]\d|6553[0-5])"
 _PORT = rf"(?:{_PORT_NUMBER}|\$[A-Z_]+|\$\{{\w+(?::?-{_PORT_NUMBER})?\}}|\{{[\w.:-]+\}})"
-_PORTS = re.compile(rf"(?:(?:\d+(?:\.\d+){{3}}|\[[\w:]*\]|localhost|):+)?{_PORT}(?:[-:,]{_PORT})*(?:/(?:tcp|udp))?")
+_RANGE = rf"{_PORT}(?:-{_PORT})?"
+_PORTS = re.compile(rf"(?:(?:\d+(?:\.\d+){{3}}|\[[\w:]*\]|localhost|):+)?{_RANGE}(?:[:,]{_RANGE})*(?:/(?:tcp|udp))?")
 _RELATIVE_PATH = re.compile(r"(?:\.{1,2}|~|\{dir\})(?:/.*)?")
 
-_PREFIX = re.compile(r"\w+=(?!-).*|[\w.-]+:|-|exec|nohup|time|then|do|until|while|if|!|CMD(?:-SHELL)?")
-"""A variable, a shell keyword or a YAML key, which comes before a program's name."""
+_PREFIX = re.compile(r"\w+=(?!-).*|[\w.-]+:|-|[\d.]+[smhd]?|exec|nohup|time|then|do|until|while|if|!|CMD(?:-SHELL)?")
+"""A variable, a shell keyword, a YAML key or the time of `timeout`, which comes before a program's name."""
 _INTERPRETER = re.compile(r"python[\d.]*|(?:ba|da|z)?sh")
-_LAUNCHERS = ("sudo", "doas", "env", "runuser")
+_LAUNCHERS = ("sudo", "doas", "env", "runuser", "timeout", "nice")
 _CONTAINER_TOOLS = ("docker", "docker-compose", "podman", "podman-compose", "nerdctl")
 _CONTAINER_COMMANDS = ("compose", "container", "run", "exec")
 _LAUNCHER_OPTION_WITH_VALUE = re.compile(
     r"-[efgpuvw]|--(?:env|env-file|file|name|net|network|platform|profile|project-name|publish|user|volume|workdir)"
 )
 _WITHOUT_PASSWORD_OPTION = re.compile(
-    r"mkdir|cp|rsync|ps|mvnw?|gradlew?|cargo|pip[\d.]*|gunicorn|psql|pg_(?:dump|restore|isready)"
+    r"mkdir|cp|curl|rsync|ps|mvnw?|gradlew?|cargo|pip[\d.]*|gunicorn|psql|pg_(?:dump|restore|isready)"
     r"|(?:mysql|mariadb-?)(?:admin|dump|import)?"
 )
 """MySQL's `-p shop` prompts for the password of the database `shop`. Its `-pSECRET` is found by the program's name."""
@@ -147,7 +150,8 @@ def _values(option: str, words: list[Word]) -> Iterator[Word]:
     for word, following in zip(words, [*words[1:], Word("")], strict=True):
         bare = _unquoted(word)
         if bare.text == option:
-            value = Word("") if following.text.startswith("-") else following
+            is_option = following.text.startswith("-") and not _DASHED_PASSWORD.fullmatch(following.text)
+            value = Word("") if is_option else following
         elif bare.text.startswith(f"{option}="):
             value = bare.after(len(option) + 1)
         elif bare.text.startswith(option) and not _LONG_OPTION.fullmatch(bare.text):
