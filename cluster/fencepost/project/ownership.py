@@ -49,14 +49,25 @@ def require_ownership(state: ClusterState, desired: DesiredState) -> None:
         raise _rejection([cause, *others], "Keep the brokers' value, and set it for the file's own topics.")
 
 
+def other_files(state: ClusterState, desired: DesiredState) -> Iterator[str]:
+    """Yield a line for each other file that was applied to the cluster."""
+    for path, file in (state.applied.files or {}).items():
+        if path != desired.file:
+            yield f"  The cluster follows {_shown(path)}, with {_names(file.topics) or 'no topics'}."
+
+
+def other_owners(state: ClusterState, desired: DesiredState, topic: str) -> list[str]:
+    """Return the other files that declare a topic. Each of them may reset it."""
+    files = {} if desired.adopts else state.applied.files or {}
+    return [_shown(path) for path, file in files.items() if path != desired.file and topic in file.topics]
+
+
 def _require_applied(state: ClusterState, desired: DesiredState) -> None:
     files = state.applied.files
     if files is None or desired.file in files:  # without a record, the topics decide
         return
-    lines = [f"{_shown(desired.file)} was never applied to cluster {state.name}, so it cannot reset it."]
-    for path, file in files.items():
-        lines.append(f"  The cluster follows {_shown(path)}, with {_names(file.topics) or 'no topics'}.")
-    raise _rejection(lines)
+    cause = f"{_shown(desired.file)} was never applied to cluster {state.name}, so it cannot reset it."
+    raise _rejection([cause, *other_files(state, desired)])
 
 
 def _require_own_topics(state: ClusterState, desired: DesiredState) -> None:

@@ -11,7 +11,7 @@ from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.home import SCHEMAS_FILE, name_flag, naming_cluster
 from fencepost.lab.spec import TopicSpec
 from fencepost.project.brokers import ConfigPlan, brokers_to_add, node_differences, plan_configs
-from fencepost.project.ownership import recorded_files, require_ownership
+from fencepost.project.ownership import other_files, recorded_files, require_ownership
 from fencepost.project.reset import ResetPlan, plan_reset, require_no_members
 from fencepost.project.state import AppliedFile, ClusterState, DesiredState
 from fencepost.project.topics import TopicChange, TopicPlanner
@@ -54,7 +54,8 @@ def plan_changes(state: ClusterState, desired: DesiredState) -> Plan:
             command = f"fencepost down --purge{name_flag(state.name)}"
             remedy = f"Start a new one: choose another --name, or delete this one with `{command}`."
             raise LabError("A cluster of containers cannot grow.", remedy, USAGE)
-    problems.raise_any()  # the topics' problems would only follow from that
+    # The topics' problems would only follow from these. The remedies remove brokers or data, so name whose they are.
+    problems.raise_any(*other_files(state, desired))
     if desired.resets:
         with problems.collected():
             require_no_members(state.usage)
@@ -164,9 +165,9 @@ class _Problems:
         except LabError as error:
             self.errors.append(error)
 
-    def raise_any(self) -> None:
+    def raise_any(self, *context: str) -> None:
         if self.errors:
             lines = [str(error) for error in self.errors[:_PROBLEMS_MAX]]
             if len(self.errors) > _PROBLEMS_MAX:
                 lines.append(f"... and {len(self.errors) - _PROBLEMS_MAX} more.")
-            raise LabError("\n".join(lines), "Nothing was changed.", self.errors[0].exit_code)
+            raise LabError("\n".join([*lines, *context]), "Nothing was changed.", self.errors[0].exit_code)

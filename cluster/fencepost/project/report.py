@@ -9,6 +9,7 @@ from fencepost.analysis.cluster.wording import count
 from fencepost.base.ids import is_internal_topic
 from fencepost.lab.home import name_flag
 from fencepost.project.brokers import broker_config_text
+from fencepost.project.ownership import other_owners
 from fencepost.project.plan import Plan
 from fencepost.project.progress import BROKERS, Change, Step
 from fencepost.project.state import ClusterState, DesiredState
@@ -88,10 +89,14 @@ def _restored_topics(state: ClusterState, plan: Plan) -> dict[str, list[str]]:
 
 def _notes(state: ClusterState, desired: DesiredState, plan: Plan) -> Iterator[str]:
     for name in plan.unwritten:
-        yield (
-            f"{name} was created with other records, and `up` writes them only once. "
-            "To start over, add --reset, which returns the whole cluster to the file."
-        )
+        if owners := other_owners(state, desired, name):
+            advice = (
+                f"{owners[0]} also declares {name}, so the records may be another project's. "
+                "For a cluster of your own, add --name NAME and --port 0."
+            )
+        else:
+            advice = "To start over, add --reset, which returns the whole cluster to the file."
+        yield f"{name} was created with other records, and `up` writes them only once. {advice}"
     for fault in state.usage.faults:
         yield f"Fault {fault} is still active. A reset does not heal it: fencepost heal all{name_flag(state.name)}"
     for broker in desired.spec.brokers:

@@ -16,6 +16,7 @@ from fencepost.cli.clusters.settings import ClusterSettings, load_settings, save
 from fencepost.cli.clusters.up_spec import choose_cluster
 from fencepost.lab import LabError
 from fencepost.project.plan import plan_changes
+from fencepost.project.report import report
 from fencepost.project.state import Applied, ClusterState
 from fencepost.server.metadata import MetadataImage, PartitionState, TopicState
 from fencepost.server.raft.storage import METADATA_DIRECTORY
@@ -41,7 +42,9 @@ class PlannedCluster:
         topics = {name: TopicState(name, topic_id, (PartitionState(topic_id, (1,), (1,), 1),)) for name in self.topics}
         image, spec = MetadataImage(1, 1, "c", topics=topics), replace(chosen.spec, topics=())
         state = ClusterState(spec, stored.applied, image, self.data, {"b1": "member"}, ("b1",))
-        plan = plan_changes(state, desired_state(chosen, spec, stored))
+        desired = desired_state(chosen, spec, stored)
+        plan = plan_changes(state, desired)
+        self.notes = "\n".join(report(state, desired, plan)["notes"])
         self.topics = (self.topics - {*plan.reset.topics}) | {topic.name for topic in chosen.spec.topics}
         save_settings(self.data, replace(chosen.settings, applied=replace(chosen.settings.applied, files=plan.files)))
         return self.topics
@@ -83,6 +86,31 @@ def test_file_that_was_never_applied_is_rejected_even_with_the_same_topics(clust
         cluster.reset(copy)
     cluster.up(copy)
     assert cluster.reset(copy) == cluster.reset(shop) == {"orders"}
+
+
+def test_file_with_other_records_for_a_shared_topic_is_not_advised_to_reset(cluster, shop, tmp_path):
+    def with_records(file):
+        (file.parent / "orders.jsonl").write_text('{"value": "a"}\n')
+        file.write_text(file.read_text().replace('"orders": {}', '"orders": {"records": "orders.jsonl"}'))
+        return file
+
+    cluster.up(with_records(shop))
+    assert "add --reset" in cluster.notes and "shop/dev.yaml" not in cluster.notes
+    cluster.up(with_records(write_project(tmp_path / "returns", "orders")))
+    assert "add --reset" not in cluster.notes
+    assert "shop/dev.yaml also declares orders" in cluster.notes and "--name" in cluster.notes
+
+
+def test_advice_to_purge_names_the_project_that_would_lose_its_data(cluster, shop, payroll):
+    spec = choose_cluster({"scenario": shop}, None, None, print).spec
+    stored = load_settings(cluster.data)
+    image = MetadataImage(1, 1, "c")
+    state = ClusterState(spec, stored.applied, image, cluster.data, {"b1": "member"}, ("b1",))
+    for folder in (shop.parent, payroll.parent):
+        chosen = choose_cluster({"scenario": write_project(folder, controllers=3)}, None, None, print)
+        with pytest.raises(LabError, match="--purge") as raised:
+            plan_changes(state, desired_state(chosen, spec, stored))
+        assert ("shop/dev.yaml, with orders" in str(raised.value)) == (folder == payroll.parent)
 
 
 def test_topics_of_another_file_block_a_reset_until_they_are_deleted(cluster, shop, payroll):
