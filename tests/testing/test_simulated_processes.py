@@ -14,6 +14,7 @@ from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
 from tests.testing.test_random_faults import SMALL
 
 from fencepost import CheckFailed, Inconclusive, PartialPass, simulated
+from fencepost.testing.processes.assertions import may_assert
 
 
 @pytest.fixture
@@ -498,7 +499,7 @@ def test_total_that_two_instances_share_is_inconclusive(write):
 
 @pytest.mark.thorough
 @pytest.mark.filterwarnings("ignore::fencepost.PartialPass")
-@pytest.mark.parametrize("assertion", ["no-lost-acks", "acked == 3", "reads back"])
+@pytest.mark.parametrize("assertion", ["no-lost-acks", "acked == 3", "reads back", "asserts"])
 def test_restarted_producer_passes_if_only_the_brokers_are_checked(write, assertion):
     shop = """
         from aiokafka import AIOKafkaProducer
@@ -518,14 +519,62 @@ def test_restarted_producer_passes_if_only_the_brokers_are_checked(write, assert
         await sim.kill("worker", for_="1s")
         await asyncio.sleep(10)
         sim.check("no-lost-acks")
-        if assertion == "reads back":
-            async with AIOKafkaConsumer("orders", auto_offset_reset="earliest") as orders:
-                assert [(await orders.getone()).value for _ in range(3)] == [b"3", b"2", b"1"]
-        else:
-            sim.check(assertion)
+        await conclude(sim)
 
+    async def check(sim):
+        sim.check(assertion)
+
+    async def read_back(sim):
+        async with AIOKafkaConsumer("orders", auto_offset_reset="earliest") as orders:
+            await orders.getone()
+
+    async def require_all_sent(sim):
+        assert not import_module("store.worker").UNSENT
+
+    conclude = {"reads back": read_back, "asserts": require_all_sent}.get(assertion, check)
     write(store__worker=shop)
     with nullcontext() if assertion == "no-lost-acks" else pytest.raises(Inconclusive, match="has no goal"):
+        run(test)
+
+
+def require_three_orders():
+    assert import_module("store.worker").METRICS["orders"] == 3
+
+
+@pytest.mark.thorough
+@pytest.mark.filterwarnings("ignore::fencepost.PartialPass")
+@pytest.mark.parametrize("asserts", [False, True])
+def test_restarted_function_without_a_goal_passes_unless_the_test_asserts(write, asserts):
+    worker = """
+        from collections import Counter
+        from aiokafka import AIOKafkaConsumer
+
+        METRICS = Counter()
+
+        async def main(processed):
+            options = {"auto_offset_reset": "earliest", "enable_auto_commit": False, "session_timeout_ms": 6000}
+            async with AIOKafkaConsumer("orders", group_id="billing", **options) as orders:
+                async for order in orders:
+                    assert order.value
+                    METRICS["orders"] += 1
+                    processed(order, group="billing")
+                    await orders.commit()
+    """
+    write(store__worker=worker)
+    program, conclude = import_module("store.worker"), require_three_orders if asserts else str
+
+    async def test(sim):
+        start(sim, main=program.main, args=[sim.processed])
+        async with AIOKafkaProducer() as shop:
+            for number in range(3):
+                await shop.send_and_wait("orders", b"tea")
+                await asyncio.sleep(15)
+                if number == 0:
+                    await sim.kill("worker", for_="1s")
+        sim.check("worked-at-least-once")
+        conclude()
+
+    with pytest.raises(Inconclusive, match="has no goal") if asserts else nullcontext():
         run(test)
 
 
@@ -565,3 +614,33 @@ def test_program_continues_after_it_has_stopped_its_own_loop(write, capsys):
     write(store__worker=worker)
     run(start)
     assert capsys.readouterr().out == "3\n"
+
+
+def fails_without_orders():
+    raise LookupError
+
+
+class Checks:
+    def calls_a_method(self):
+        self.compare()
+
+    def compare(self):
+        assert self
+
+    def calls_the_program(self):
+        fails_without_orders()
+
+
+def test_assertion_is_found_in_methods_modules_and_fixtures_but_not_in_the_program():
+    module, fixtures, program = (
+        sys.modules[__name__],
+        {"check": require_three_orders},
+        f"{__name__}:fails_without_orders",
+    )
+    assert may_assert(Checks.calls_a_method, ())
+    assert may_assert(lambda: module.require_three_orders(), ())  # noqa: PLW0108
+    assert may_assert(lambda: fixtures["check"](), ())  # noqa: PLW0108
+    assert may_assert(lambda: pytest.fail("no orders"), ())
+    assert may_assert(Checks.calls_the_program, ())
+    assert not may_assert(Checks.calls_the_program, [program])
+    assert may_assert(dedent, ())

@@ -125,7 +125,7 @@ class SimulatedRun:
         assert self._sim is not None
         assert self._run is not None
         invariants = {check.statement for check in self._run.result.checks if check.outcome == "holds"}
-        reliances = self._supervisor.activity.reliances(invariants, self._sim.checked)
+        reliances = self._supervisor.activity.reliances(invariants, self._sim.checked, self._test)
         if not reliances:
             return None
         doubt = Inconclusive(reliances[0].message())

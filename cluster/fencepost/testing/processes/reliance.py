@@ -8,7 +8,7 @@ That is the case for a program that was given as a function, if one of these is 
     The test has no goal, so its own assertions may compare anything, and the program had several processes.
 
 The last rule spares a closure or a bound method, whose variables a test may use as a fake database on purpose. It also
-spares a producer whose records the test only checks with `no-lost-acks`, which depends on the brokers alone.
+spares a test that asserts nothing itself, and only checks invariants that the other rules or the brokers decide.
 """
 
 from __future__ import annotations
@@ -27,9 +27,13 @@ from fencepost.service.recording.records import ServiceRecord
 from fencepost.service.verdict.comparison.assessment import Assessment
 from fencepost.service.verdict.evidence.facts import WriteStored
 from fencepost.testing.goals.goal import Goal
+from fencepost.testing.processes.assertions import may_assert
 
 _Position = tuple[str, int, int]
 """A record's topic, partition and offset."""
+
+_TRACED_INVARIANTS = frozenset({"no-lost-acks", "worked-at-least-once", "worked-at-most-once"})
+"""The trace shows whether one of these rests on memory."""
 
 
 @dataclass(eq=False, slots=True)
@@ -170,29 +174,26 @@ class ProcessActivity:
                 sources = [position for position in positions if position[0] != output.topic]
                 self._in_goals += self._in_output(sources, self._senders(output), forbids_repeats, forbids_losses)
 
-    def reliances(self, invariants: Collection[str], checked: set[str]) -> list[Reliance]:
+    def reliances(self, invariants: Collection[str], checked: set[str], test: object) -> list[Reliance]:
         """Return where the goals, the `invariants` that hold, or the test's own assertions can rest on memory.
 
-        `checked` has everything that the test passed to `sim.check`.
+        `checked` has everything that the function `test` passed to `sim.check`.
         """
         forbids_repeats, forbids_losses = "worked-at-most-once" in invariants, "worked-at-least-once" in invariants
         topics = {topic for topic, _, _ in self._reporters}
         found = [*self._in_goals, *self._in_reports(topics, forbids_repeats, forbids_losses)]
         if not self._has_met_goal:
-            found += self._in_assertions(checked)
+            found += self._in_assertions(checked, test)
         return found
 
-    def _in_assertions(self, checked: set[str]) -> Iterator[Reliance]:
-        def can_affect_test(process: FunctionProcess) -> bool:
-            if process.subscriptions:
-                return True
-            is_read_back = not self._polled_topics.isdisjoint(process.written_topics)
-            is_only_checked_for_loss = checked == {"no-lost-acks"} and not is_read_back
-            return bool(process.written_topics) and not is_only_checked_for_loss
-
-        named = [process for process in self._processes if process.name is not None and can_affect_test(process)]
+    def _in_assertions(self, checked: set[str], test: object) -> Iterator[Reliance]:
+        named = [each for each in self._processes if each.name and (each.subscriptions or each.written_topics)]
+        names = {process.name for process in self._processes if process.name}
+        has_only_traced_checks = bool(checked) and checked <= _TRACED_INVARIANTS
         for processes in self._with_counterparts(named):
-            yield Reliance("the test has no goal, and its assertions span several processes", processes)
+            is_read_back = any(not self._polled_topics.isdisjoint(each.written_topics) for each in processes)
+            if is_read_back or not has_only_traced_checks or may_assert(test, names):
+                yield Reliance("the test has no goal, and its assertions span several processes", processes)
 
     def _in_values(self, goal: Goal) -> Iterator[Reliance]:
         if not _compares_values(goal):
