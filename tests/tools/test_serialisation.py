@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from fencepost.cli.tools.serialisation_options import chosen_format
 from fencepost.lab import LabError
 from fencepost.lab.schemas.formats import load_schema
 from fencepost.lab.schemas.protobuf_format import read_indexes, write_indexes
@@ -345,3 +346,22 @@ def test_imports_in_subfolders_are_resolved(tmp_path: Path, name: str, files: di
     assert decode(make_encoder(chosen, "s")(line)) == line.encode()
     with pytest.raises(LabError):
         make_encoder(chosen, "s")(line.replace('"EUR"', "3.5"))
+
+
+@pytest.mark.parametrize(
+    ("given", "file", "expected"),
+    [
+        (None, None, "string"),
+        (None, "order.avsc", "avro"),
+        (None, "order.JSON", "json"),
+        (None, "shop.proto#Order.Line", "protobuf"),
+        ("avro", "order.json", "avro"),
+    ],
+)
+def test_schema_file_implies_the_format_unless_one_is_given(given: str | None, file: str | None, expected: str) -> None:
+    assert chosen_format(given, Path(file) if file else None) == expected
+
+
+def test_schema_file_of_an_unknown_format_is_not_ignored() -> None:
+    with pytest.raises(LabError, match=r"(?s)order\.schema is unknown.*--value-format"):
+        chosen_format(None, Path("order.schema"))

@@ -90,8 +90,8 @@ def console_producer(
     command_property: kafka_options.CommandPropertyOption = None,
     producer_config: kafka_options.ProducerConfigOption = None,
     command_config: kafka_options.CommandConfigOption = None,
-    key_format: serialisation_options.KeyFormatOption = "string",
-    value_format: serialisation_options.ValueFormatOption = "string",
+    key_format: serialisation_options.KeyFormatOption = None,
+    value_format: serialisation_options.ValueFormatOption = None,
     key_schema: serialisation_options.KeySchemaOption = None,
     value_schema: serialisation_options.ValueSchemaOption = None,
     key_message: serialisation_options.KeyMessageOption = None,
@@ -126,6 +126,8 @@ def console_producer(
         )
     chosen = kafka_options.with_servers(chosen, bootstrap_server, broker_list)
     reader = _reader(line_reader, reader_config, reader_property)
+    key_format = serialisation_options.chosen_format(key_format, key_schema)
+    value_format = serialisation_options.chosen_format(value_format, value_schema)
     keys = Serialization(key_format, key_schema, key_message, schema_registry)
     values = Serialization(value_format, value_schema, value_message, schema_registry)
     keys, values = serialisation_options.with_cluster_registry(keys, values, chosen["bootstrap.servers"])

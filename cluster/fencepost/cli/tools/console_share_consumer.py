@@ -47,8 +47,8 @@ def console_share_consumer(
     command_property: kafka_options.CommandPropertyOption = None,
     consumer_config: record_printing.ConsumerConfigOption = None,
     command_config: kafka_options.CommandConfigOption = None,
-    key_format: serialisation_options.KeyFormatOption = "string",
-    value_format: serialisation_options.ValueFormatOption = "string",
+    key_format: serialisation_options.KeyFormatOption = None,
+    value_format: serialisation_options.ValueFormatOption = None,
     key_schema: serialisation_options.KeySchemaOption = None,
     value_schema: serialisation_options.ValueSchemaOption = None,
     key_message: serialisation_options.KeyMessageOption = None,
@@ -66,6 +66,8 @@ def console_share_consumer(
     named = named_group(group, given) or DEFAULT_GROUP
     properties = kafka_options.with_servers({"client.id": DEFAULT_GROUP, **given, "group.id": named}, bootstrap_server)
     deserializers = {"key.deserializer": key_deserializer, "value.deserializer": value_deserializer}
+    key_format = serialisation_options.chosen_format(key_format, key_schema)
+    value_format = serialisation_options.chosen_format(value_format, value_schema)
     keys = Serialization(key_format, key_schema, key_message, schema_registry)
     values = Serialization(value_format, value_schema, value_message, schema_registry)
     keys, values = serialisation_options.with_cluster_registry(keys, values, properties["bootstrap.servers"])

@@ -11,11 +11,11 @@ import typer
 if TYPE_CHECKING:
     from fencepost.tools.schemas.serialization import Serialization
 
-_FORMATS = "string, json, avro or protobuf."
+_FORMATS = "string, json, avro or protobuf. Default: that of the schema file, or string."
 _SCHEMAS = ".avsc, JSON Schema, .proto or .proto#Message."
 
-KeyFormatOption = Annotated[str, typer.Option("--key-format", help=f"Key format: {_FORMATS}")]
-ValueFormatOption = Annotated[str, typer.Option("--value-format", help=f"Value format: {_FORMATS}")]
+KeyFormatOption = Annotated[str | None, typer.Option("--key-format", help=f"Key format: {_FORMATS}")]
+ValueFormatOption = Annotated[str | None, typer.Option("--value-format", help=f"Value format: {_FORMATS}")]
 KeySchemaOption = Annotated[
     Path | None, typer.Option("--key-schema", help=f"The keys' schema: {_SCHEMAS}", metavar="FILE")
 ]
@@ -36,6 +36,15 @@ RegistryOption = Annotated[
         metavar="URL",
     ),
 ]
+
+
+def chosen_format(given: str | None, schema: Path | None) -> str:
+    """Return the format of keys or values. Raises LabError (usage)."""
+    from fencepost.lab.schemas.formats import implied_format
+
+    if given is not None:
+        return given
+    return "string" if schema is None else implied_format(schema, "Name it with --value-format or --key-format.")
 
 
 def with_cluster_registry(

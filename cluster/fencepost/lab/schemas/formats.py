@@ -4,8 +4,13 @@ from __future__ import annotations
 
 import struct
 from collections.abc import Mapping
+from pathlib import Path
 from typing import Protocol
 
+from fencepost.lab.errors import USAGE, LabError
+from fencepost.lab.schemas.message_names import split_message
+
+SCHEMA_FORMATS = {".avsc": "avro", ".json": "json", ".proto": "protobuf"}
 REGISTRY_KINDS = {"json": "JSON", "avro": "AVRO", "protobuf": "PROTOBUF"}
 FRAME = struct.Struct(">bi")
 MAGIC = 0
@@ -24,6 +29,14 @@ class Schema(Protocol):
     def decode(self, payload: bytes, *, framed: bool) -> str:
         """Turn bytes into a line. Raises ValueError."""
         ...
+
+
+def implied_format(schema: Path, remedy: str) -> str:
+    """Return the format that a schema file's suffix implies. Raises LabError (usage)."""
+    file, _ = split_message(schema)
+    if file.suffix.lower() not in SCHEMA_FORMATS:
+        raise LabError(f"The format of {schema} is unknown.", remedy, USAGE)
+    return SCHEMA_FORMATS[file.suffix.lower()]
 
 
 def is_tombstone(name: str, text: str) -> bool:

@@ -24,13 +24,13 @@ from fencepost.base.trace.events import RecordSent
 from fencepost.client.producer.batch import record_size_upper_bound
 from fencepost.client.producer.partitioner import key_hash
 from fencepost.lab.errors import USAGE, LabError, sentence
-from fencepost.lab.schemas.formats import FRAME, MAGIC, Schema
+from fencepost.lab.schemas.formats import FRAME, MAGIC, SCHEMA_FORMATS, Schema
 from fencepost.lab.schemas.message_names import split_message
 from fencepost.lab.schemas.schema_files import load_schema_file, selection_advice
 from fencepost.lab.schemas.schema_tree import SchemaTree
 from fencepost.lab.spec import ClusterSpec
 from fencepost.lab.text_files import file_lines, note_input
-from fencepost.scenario.language.keys.cluster import SCHEMA_FORMATS, Topic
+from fencepost.scenario.language.keys.cluster import Topic
 
 _NULL = Raw(b"null")
 _EXAMPLE = '{"key": "a", "value": {"id": 1}, "headers": {"source": "web"}, "partition": 0, "timestamp": 1800000000000}'

@@ -15,11 +15,10 @@ from fencepost.base.errors import KafkaError
 from fencepost.base.features import VERSION_CONFIG, parse_version, version_of_release
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.quantities import parse_duration_us
-from fencepost.lab.schemas.message_names import split_message
+from fencepost.lab.schemas.formats import implied_format
 from fencepost.lab.text_files import read_text
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document
-from fencepost.scenario.language.keys.cluster import SCHEMA_FORMATS
 from fencepost.scenario.language.programs.program import Program
 from fencepost.scenario.language.validation_errors import describe_error_detail
 from fencepost.service.running.config_files import read_templates
@@ -122,12 +121,7 @@ def describe_problem(error: ValidationError) -> str:
 
 def format_of(schema: Path | None, remedy: str = "Name it with --format or --output-format.") -> str | None:
     """Return the format that a schema file's suffix implies. Raises LabError (usage)."""
-    if schema is None:
-        return None
-    file, _ = split_message(schema)
-    if file.suffix.lower() not in SCHEMA_FORMATS:
-        raise LabError(f"The format of {schema} is unknown.", remedy, USAGE)
-    return SCHEMA_FORMATS[file.suffix.lower()]
+    return None if schema is None else implied_format(schema, remedy)
 
 
 def read_samples(path: Path) -> list[str]:

@@ -10,6 +10,7 @@ from fencepost.analysis.scenario_defaults import DEFAULT_PARTITIONS, with_counts
 from fencepost.base.capacity import CapacityRule, check_capacity
 from fencepost.base.features import parse_version
 from fencepost.lab.quantities import parse_bandwidth
+from fencepost.lab.schemas.formats import SCHEMA_FORMATS
 from fencepost.lab.schemas.message_names import split_message
 from fencepost.lab.strict_models import ANY_CASE_BOOLEANS, ConfigText, Strict
 from fencepost.scenario.language.keys.field_types import DurationUs, Flag, Identifier, RecordSize, SizeBytes
@@ -22,8 +23,6 @@ FROM = "from"
 
 FILE_KEYS = ("records", "key-schema", "value-schema")
 """The keys of a topic that can name a file."""
-
-SCHEMA_FORMATS = {".avsc": "avro", ".json": "json", ".proto": "protobuf"}
 
 _GENERATED_RECORDS_MAX = 1_000_000
 _HOUR_US = 3_600_000_000
