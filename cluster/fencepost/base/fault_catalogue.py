@@ -157,6 +157,7 @@ OPTIONS: Mapping[str, Option] = {
         Option("rate", "share", "fraction of messages, requests or disk operations to affect, such as 20%"),
         Option("direction", "direction", "forward, backward or both; a network partition defaults to both", "forward"),
         Option("ending", "ending", "what healing does to the connections: reset them, or leave them silent", "reset"),
+        Option("idle", "duration", "silence each client connection only once it has carried no data for this long"),
         Option("bandwidth", "bandwidth", "bytes per second, such as 64KB/s"),
         Option("request-time", "duration", "time for which each request occupies a request handler"),
         Option("handler-rate", "bandwidth", "bytes of requests that one handler processes per second, such as 1MB/s"),
@@ -374,7 +375,8 @@ CATALOGUE: tuple[FaultKind, ...] = (
     ),
     FaultKind(
         "blackhole", "network", "link", "silently drop all traffic on open connections; new ones work",
-        "resets those connections", ("ending",), example="blackhole: p1 -> brokers", spares_processes=True,
+        "resets those connections", ("ending", "idle"), example="blackhole: p1 -> brokers",
+        limits="`idle` also covers new connections, and TCP keepalives do not count as data", spares_processes=True,
         ends_process="no", loses_responses=True,
     ),
     FaultKind(

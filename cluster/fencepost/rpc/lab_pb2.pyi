@@ -43,6 +43,7 @@ class LinkRule(_message.Message):
     BLACKHOLES_FIELD_NUMBER: _builtins.int
     WAITS_FOR_DISK_FIELD_NUMBER: _builtins.int
     STAYS_SILENT_FIELD_NUMBER: _builtins.int
+    IDLE_US_FIELD_NUMBER: _builtins.int
     source: _builtins.str
     target: _builtins.str
     cut: _builtins.bool
@@ -58,6 +59,7 @@ class LinkRule(_message.Message):
     blackholes: _builtins.bool
     waits_for_disk: _builtins.bool
     stays_silent: _builtins.bool
+    idle_us: _builtins.int
     @_builtins.property
     def apis(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
@@ -82,10 +84,11 @@ class LinkRule(_message.Message):
         blackholes: _builtins.bool = ...,
         waits_for_disk: _builtins.bool = ...,
         stays_silent: _builtins.bool = ...,
+        idle_us: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["apis", b"apis", "bandwidth", b"bandwidth", "blackholes", b"blackholes", "cut", b"cut", "distribution", b"distribution", "drop_rate", b"drop_rate", "duplicate_rate", b"duplicate_rate", "exempt", b"exempt", "fault", b"fault", "held", b"held", "jitter_ms", b"jitter_ms", "latency_ms", b"latency_ms", "reorder_rate", b"reorder_rate", "source", b"source", "stays_silent", b"stays_silent", "target", b"target", "waits_for_disk", b"waits_for_disk"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["apis", b"apis", "bandwidth", b"bandwidth", "blackholes", b"blackholes", "cut", b"cut", "distribution", b"distribution", "drop_rate", b"drop_rate", "duplicate_rate", b"duplicate_rate", "exempt", b"exempt", "fault", b"fault", "held", b"held", "idle_us", b"idle_us", "jitter_ms", b"jitter_ms", "latency_ms", b"latency_ms", "reorder_rate", b"reorder_rate", "source", b"source", "stays_silent", b"stays_silent", "target", b"target", "waits_for_disk", b"waits_for_disk"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -61,7 +61,8 @@ class LinkRule:
 
     Either end may be ANY_CLIENT, which covers every name except those in `exempt`. Hits are counted under `fault`.
     `blackholes` silences the connections that are open when the rule arrives. Its removal resets them, unless it has
-    `stays_silent`. With `waits_for_disk`, a message is sent only after the sender's slow disk has finished.
+    `stays_silent`. With `idle_us`, it silences old and new client connections, each once it has been idle that long.
+    With `waits_for_disk`, a message is sent only after the sender's slow disk has finished.
     """
 
     source: str
@@ -81,6 +82,12 @@ class LinkRule:
     blackholes: bool = False
     stays_silent: bool = False
     waits_for_disk: bool = False
+    idle_us: int = 0
+
+    @property
+    def silences_at_once(self) -> bool:
+        """Whether the rule silences the open connections when it arrives."""
+        return self.blackholes and not self.idle_us
 
     @property
     def effect(self) -> Effect:
@@ -185,6 +192,11 @@ def verdict_for(rules: Iterable[LinkRule], source: str, target: str, api: str | 
         waits_for_disk=any(rule.waits_for_disk for rule in matching),
         rules=tuple(matching),
     )
+
+
+def idle_rules(rules: Iterable[LinkRule], client: str, broker: str) -> dict[str, LinkRule]:
+    """Return the rules that silence a client's connections to a broker when they are idle, by fault ID."""
+    return {rule.fault: rule for rule in rules if rule.idle_us and rule.covers(client, broker)}
 
 
 def raft_message_name(message: Any) -> str:

@@ -200,7 +200,7 @@ class ConditionService:
         """Describe each of the given faults that has had no effect."""
         await self._supervisor.faults.refresh()
         faults = [entry.fault for entry in self._supervisor.faults.history if entry.fault_id in request["ids"]]
-        return [f"{fault.verb} {describe_miss(fault.report())}" for fault in faults if fault.has_missed]
+        return [f"{fault.verb} {describe_miss(fault.report(final=True))}" for fault in faults if fault.has_missed]
 
     async def _unplanned_failovers(self, _request: dict[str, Any]) -> list[str]:
         """Describe the failovers since the mark that no fault caused."""

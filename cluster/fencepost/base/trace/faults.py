@@ -21,6 +21,30 @@ class FaultHits(TraceEvent, frozen=True):
     reason: str = ""
 
 
+class IdleTimeoutBegan(TraceEvent, frozen=True):
+    """A `blackhole` has begun that silences each connection only once it has been idle for `idle_us`."""
+
+    step: str
+    idle_us: int
+
+
+class ConnectionSilenced(TraceEvent, frozen=True):
+    """Such a `blackhole` has silenced a client's connection. Neither end knows that."""
+
+    step: str
+    client: str
+    broker: str
+
+
+class SilentConnectionUsed(TraceEvent, frozen=True):
+    """Such a connection has dropped its first data: a request, or else a response. Many are never used again."""
+
+    step: str
+    client: str
+    broker: str
+    is_request: bool
+
+
 class HealingBegan(TraceEvent, frozen=True):
     """The lab is about to undo a fault. `StepEnded` follows once every node has confirmed that.
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -13,6 +13,7 @@ from fencepost.base.trace.faults import FaultHits
 from fencepost.lab.faults.instances import Rollout
 from fencepost.lab.faults.resolved_fault import ResolvedFault
 from fencepost.lab.faults.rules import Rules
+from fencepost.lab.quantities import seconds_text
 from fencepost.lab.targets import damage
 
 DOWN = tuple(kind.verb for kind in CATALOGUE if kind.takes_down)
@@ -33,6 +34,9 @@ class FaultRecord:
     order: ResolvedFault
     targets: tuple[str, ...]
     non_clients: tuple[str, ...]
+    now_us: Callable[[], int]
+    began_us: int = 0
+    ended_us: int | None = None
     rules: Rules = field(default_factory=Rules)
     hits: Hits | None = None
     has_hit: bool = False
@@ -71,7 +75,14 @@ class FaultRecord:
             return FaultHits(self.fault_id, hits.count, final=final, reason=reason)
         hit = tuple(name for name in hits.peers_hit if name not in self.non_clients)
         seen = tuple(name for name in hits.peers_seen | hits.peers_hit if name not in self.non_clients)
+        if final and self._lasted_us < self.order.idle_us:
+            reason = f"lasted {seconds_text(self._lasted_us)}, less than its idle of {seconds_text(self.order.idle_us)}"
+            return FaultHits(self.fault_id, 0, clients_seen=seen, final=True, reason=reason)
         return FaultHits(self.fault_id, hits.count, hit, seen, final)
+
+    @property
+    def _lasted_us(self) -> int:
+        return (self.now_us() if self.ended_us is None else self.ended_us) - self.began_us
 
     @property
     def is_counting(self) -> bool:
@@ -81,7 +92,7 @@ class FaultRecord:
     @property
     def has_missed(self) -> bool:
         """Whether the fault is known to have had no effect so far."""
-        return (self.is_counting or self.verb in NEED_EFFECT) and not self.report().hits
+        return (self.is_counting or self.verb in NEED_EFFECT) and not self.report(final=True).hits
 
     def _shortfall(self) -> str:
         names = self.order.names

@@ -431,6 +431,7 @@ class FaultMethods(Generic[_R]):
         targets: str | None = None,
         *,
         ending: Literal["reset", "silent"] | None = None,
+        idle: str | None = None,
         as_: str | None = None,
         selector: str | None = None,
         for_: str | None = None,
@@ -439,7 +440,7 @@ class FaultMethods(Generic[_R]):
         optional: bool | None = None,
         client_ids: _Names | None = None,
     ) -> _R:
-        """Silently drop all traffic on open connections; new ones work. Options: ending."""
+        """Silently drop all traffic on open connections; new ones work. Options: ending, idle."""
     def throttle(
         self,
         targets: str | None = None,

@@ -35,7 +35,7 @@ from fencepost.base.log_dirs import TOP
 from fencepost.base.own_clients import OPERATOR
 from fencepost.base.security.tls import CertificateRule
 from fencepost.base.trace.events import StepEnded
-from fencepost.base.trace.faults import ClientRetired, HealingBegan
+from fencepost.base.trace.faults import ClientRetired, HealingBegan, IdleTimeoutBegan
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.client.security import ClientSecurity
 from fencepost.lab.errors import USAGE, LabError, sentence
@@ -268,7 +268,8 @@ class FaultInjector:
     def prepare(self, fault_id: str, order: ResolvedFault) -> FaultRecord:
         """Return a fault for `inject`. It fixes the known clients, so that ANY_CLIENT covers all that appear later."""
         order = replace(order, clients=(*self._clients, *order.clients))
-        return FaultRecord(fault_id, order, order.targets, (*self._target.node_names, LAB, OPERATOR))
+        non_clients = (*self._target.node_names, LAB, OPERATOR)
+        return FaultRecord(fault_id, order, order.targets, non_clients, self._target.now_us)
 
     async def break_(
         self, fault_id: str, order: ResolvedFault, lasts_us: int | None = None, rollout: Rollout | None = None
@@ -328,6 +329,9 @@ class FaultInjector:
 
     async def _inject(self, fault: FaultRecord) -> FaultRecord:
         fault_id, order = fault.fault_id, fault.order
+        fault.began_us = self._target.now_us()
+        if order.idle_us:
+            self._target.emit(LAB, IdleTimeoutBegan(fault_id, order.idle_us))
         if BY_VERB[order.verb].counts_hits and self._counting is not None:
             fault.hits = self._counting.hits.track(fault_id)
             if order.setting("count") and order.verb != "hold":  # ending a hold would release what it holds
@@ -579,6 +583,7 @@ class FaultInjector:
     async def _undo(self, fault: FaultRecord) -> None:
         if self._target.kind != "sim":
             self._target.emit(LAB, HealingBegan(fault.fault_id))
+        fault.ended_us = self._target.now_us()
         failure = None if fault.task is None else await _ended(fault.task)
         await self._remove_rules(fault)
         if fault.is_counting:

@@ -41,8 +41,9 @@ def link_rules(
     apis: tuple[str, ...] = tuple(settings.get("apis", ()))
     of_clients = [way for way in directions if way[0] in clients or way[1] in clients]
     if verb == "blackhole":
-        stays_silent = settings.get("ending") == "silent"
-        return degrade(_connections(directions, clients), blackholes=True, stays_silent=stays_silent), ()
+        stays_silent, idle_us = settings.get("ending") == "silent", settings.get("idle", 0)
+        connections = _connections(directions, clients)
+        return degrade(connections, blackholes=True, stays_silent=stays_silent, idle_us=idle_us), ()
     if "nth" in settings:
         rpcs = tuple(RPC_OF_API.get(api, api) for api in apis)
         rules = (SingleMessageRule(*way, apis=rpcs, held=verb == "hold", nth=settings["nth"]) for way in directions)

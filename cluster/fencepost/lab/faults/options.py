@@ -62,6 +62,8 @@ def check_settings(kind: FaultKind, settings: Mapping[str, Any], spell: Callable
         topic_scope(settings)
     if settings.get("rate") == 0:
         raise ValueError(f"a {spell('rate')} of 0% affects nothing")
+    if settings.get("idle") == 0:
+        raise ValueError(f"{spell('idle')} must be longer than 0s: leave it out to silence open connections at once")
     if (error := settings.get("error")) in ERROR_SETS and (settings.get("topics") or settings.get("partitions")):
         raise ValueError(f"{error} fails whole requests: leave out {spell('topics')} and {spell('partitions')}")
     if settings.get("error") == "NONE":

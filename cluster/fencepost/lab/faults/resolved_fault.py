@@ -68,8 +68,14 @@ class ResolvedFault:
     @property
     def silenced(self) -> tuple[Cut, ...]:
         """The links on which every open connection falls silent. That is no cut, because new connections work."""
-        links = cuts.link(self.names, self.towards, "both") if self.verb == "blackhole" else ()
+        silences_at_once = self.verb == "blackhole" and not self.idle_us
+        links = cuts.link(self.names, self.towards, "both") if silences_at_once else ()
         return cuts.sparing(links, self.clients)
+
+    @property
+    def idle_us(self) -> int:
+        """How long a connection must be idle for a blackhole to silence it, or 0."""
+        return int(self.settings.get("idle", 0))
 
     def fired(self, fault_id: str) -> StepFired:
         """Return the trace event of the fault's start."""

@@ -12,6 +12,7 @@ from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.base.fault_hits import ANY_CLIENT
 from fencepost.base.own_clients import OPERATOR
 from fencepost.base.trace.cuts import EVERYONE
+from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.faults import links
 from fencepost.lab.faults.resolved_fault import ResolvedFault, named
 from fencepost.lab.faults.topic_scope import topic_scope
@@ -105,6 +106,9 @@ class RuleBuilder:
         if BY_VERB[order.verb].takes != "link":
             return links.degrade(ways, cut=True), ()
         names_client = any(name not in self._nodes for name in (*order.names, *order.towards))
+        if "idle" in order.settings and not names_client:
+            cause = "idle applies to the connections of clients, and this blackhole names only nodes."
+            raise LabError(cause, "Name a link such as `clients -> brokers`, or leave idle out.", USAGE)
         if order.verb == "blackhole" and names_client:
             ways = [way for way in ways if not self._is_between_nodes(way)]
         return links.link_rules(order.verb, [*filter(self._is_link, ways)], order.settings, self._clients)

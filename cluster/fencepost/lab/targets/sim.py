@@ -120,6 +120,7 @@ class SimTarget:
         self._simulation = simulation
         rejection = HandshakeFailed("certificate has expired")
         simulation.network.on_rejected_certificate = lambda name: simulation.emit(name, rejection)
+        simulation.network.emit = simulation.emit
         self.hits = simulation.network.hits
         self.now_us = simulation.now_us
         self.emit = simulation.trace.emit

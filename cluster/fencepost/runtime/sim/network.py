@@ -13,12 +13,15 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterable
 from contextvars import Context
+from functools import partial
 from random import Random
 from typing import Any
 
 from msgspec import Struct
 
 from fencepost.base.fault_hits import HitCounter
+from fencepost.base.trace.event import TraceEvent
+from fencepost.runtime.idle_timer import IdleTimer, WatchedConnection
 from fencepost.runtime.links import (
     MESSAGE_APIS,
     VANISHED_PEER_S,
@@ -26,6 +29,7 @@ from fencepost.runtime.links import (
     LinkRule,
     LinkVerdict,
     SingleMessageRule,
+    idle_rules,
     verdict_for,
 )
 from fencepost.runtime.sim.handles import SimHandle
@@ -308,6 +312,7 @@ class End:
         self.serves_client = False  # whether this is the accepting side of a byte stream
         self.pings_peer = False  # whether this is the accepting side of an RPC connection
         self.dead_link: Link | None = None  # replaces the machines' link once a blackhole has silenced this side
+        self.idle_timers: dict[str, IdleTimer] = {}  # by fault, and shared with the peer
         self.on_reset: Callable[[], None] | None = None
         self.carrier: Any = None  # the transport or RPC connection on this side
         self._lanes: dict[str | int | None, Pipe] = {}
@@ -324,6 +329,7 @@ class End:
         """Make two ends one connection."""
         self.peer = other
         other.peer = self
+        other.idle_timers = self.idle_timers
 
     def lane(self, api: str | None) -> Pipe:
         """Return the pipe to the peer for one RPC method, or for all other traffic if `api` is None."""
@@ -423,8 +429,10 @@ class SimulatedNetwork:
         self.make_lane: Callable[[SimulatedNetwork, End, End, str | None], Pipe] = Pipe
         self.hits = HitCounter()
         self.on_rejected_certificate: Callable[[str], None] = lambda _machine: None
+        self.emit: Callable[[str, TraceEvent], None] = lambda _machine, _event: None
         self.has_single_message_rules = False
         self._message_counts: Counter[str] = Counter()  # by fault, for those rules
+        self._has_idle_rules = False
         self._blackholed: dict[str, list[End]] = {}  # by fault: the ends to reset when it is healed
         self._seed = seed
         self._latency = latency
@@ -459,7 +467,7 @@ class SimulatedNetwork:
         self._apply_rules()
         for process in self._ends:
             self.hits.see(process.name)
-        if rule_id not in self._blackholed and any(rule.blackholes for rule in self._rules[rule_id]):
+        if rule_id not in self._blackholed and any(rule.silences_at_once for rule in self._rules[rule_id]):
             self._blackhole(rule_id)
 
     def count_message(self, lane: Pipe) -> SingleMessageRule | None:
@@ -474,15 +482,41 @@ class SimulatedNetwork:
         return next((rule for fault, rule in counting.items() if self._message_counts[fault] == rule.nth), None)
 
     def _blackhole(self, rule_id: str) -> None:
-        """Move the open connections that the rules cover onto links of their own, which never heal."""
+        """Silence the open connections that the rules cover."""
         rules = self._rules[rule_id]
         silenced: dict[End, None] = {}
-        for near in [end for ends in self._ends.values() for end in ends.values()]:
+        for near in self._open_ends():
             if any(rule.covers(near.machine_name, near.peer.machine_name) for rule in rules):
                 silenced |= dict.fromkeys((near, near.peer))
-        for end in silenced:
-            end.silence(Link(end.machine_name, end.peer.machine_name, self._latency, self._seed), rule_id)
-        self._blackholed[rule_id] = [] if any(rule.stays_silent for rule in rules) else list(silenced)
+        self._silence(list(silenced), rule_id, stays_silent=any(rule.stays_silent for rule in rules))
+
+    def _silence(self, ends: list[End], fault: str, *, stays_silent: bool) -> None:
+        """Move some ends onto links of their own, which never heal."""
+        for end in ends:
+            end.silence(Link(end.machine_name, end.peer.machine_name, self._latency, self._seed), fault)
+        self._blackholed.setdefault(fault, []).extend(() if stays_silent else ends)
+
+    def _update_idle_timers(self, end: End) -> None:
+        """Keep one timer for each fault with `idle`. The connection is a hit of that fault, even if it stays busy."""
+        client, broker = end.peer.machine_name, end.machine_name
+        for fault in end.idle_timers.keys() - self._rules.keys():
+            end.idle_timers.pop(fault).cancel()
+
+        def is_open() -> bool:
+            return end.is_open and end.peer.is_open
+
+        def silence(rule: LinkRule) -> None:
+            self._silence([end.peer, end], rule.fault, stays_silent=rule.stays_silent)
+
+        rules = (rule for group in self._rules.values() for rule in group)
+        for fault, rule in idle_rules(rules, client, broker).items():
+            if fault not in end.idle_timers and is_open():
+                watched = WatchedConnection(client, broker, is_open, silence, partial(self.emit, broker))
+                end.idle_timers[fault] = IdleTimer(rule, watched, self.loop, self.kernel)
+                self.hits.add(fault, (client, broker))
+
+    def _open_ends(self) -> list[End]:
+        return [end for ends in self._ends.values() for end in ends.values()]
 
     def clear_rules(self, rule_id: str) -> None:
         """Remove the link rules with this ID."""
@@ -503,12 +537,16 @@ class SimulatedNetwork:
         return tuple(rule for rule in rules if rule.covers(link.source, link.target))
 
     def _apply_rules(self) -> None:
-        rules = (rule for group in self._rules.values() for rule in group)
+        rules = [rule for group in self._rules.values() for rule in group]
         self.has_single_message_rules = any(isinstance(rule, SingleMessageRule) for rule in rules)
+        self._has_idle_rules = any(rule.idle_us for rule in rules)
         for link in self._links.values():
             before, link.rules = link.rules, self._rules_for(link)
             for lane in list(link.stalled):
                 lane.heal(was_cut=verdict_for(before, link.source, link.target, lane.api).cut)
+        for end in self._open_ends():
+            if end.idle_timers or self._has_idle_rules:
+                self._update_idle_timers(end)
 
     # --- connections ---
 
@@ -564,6 +602,8 @@ class SimulatedNetwork:
             return
         # The kernel completes the handshake, even for a process that is paused.
         far.belong_to(listener.process)
+        if self._has_idle_rules:
+            self._update_idle_timers(far)
         self.loop.call_soon(listener.accept, far, context=listener.process.context)
         far.lane(None).send(on_open)
 

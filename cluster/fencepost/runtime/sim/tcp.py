@@ -65,6 +65,9 @@ class SimTransport(asyncio.Transport):
         crc, size_bytes = crc32(data), len(data)
         if self._recorder.is_hashing:
             self._recorder.notes += self._lane.step_label, crc
+        if self._end.idle_timers:
+            for timer in self._end.idle_timers.values():
+                timer.on_data(is_request=self._server is None)
         self._outstanding_bytes += size_bytes
         if size_bytes > 1 and crc % SPLIT_ONE_IN == 0:
             middle = 1 + crc % (size_bytes - 1)

@@ -21,7 +21,7 @@ BLOCKED_US = 250_000
 
 _TIMING_CONFIGS = (
     *("request.timeout.ms", "retry.backoff.ms", "retry.backoff.max.ms", "reconnect.backoff.max.ms"),
-    *("socket.connection.setup.timeout.ms", "metadata.max.age.ms", "client.rack"),
+    *("socket.connection.setup.timeout.ms", "connections.max.idle.ms", "metadata.max.age.ms", "client.rack"),
     *("delivery.timeout.ms", "max.block.ms", "linger.ms", "retries", "transaction.timeout.ms"),
     *("heartbeat.interval.ms", "max.poll.interval.ms", "max.poll.records", "isolation.level", "auto.offset.reset"),
     *("fetch.min.bytes", "fetch.max.wait.ms", "max.partition.fetch.bytes", "fetch.max.bytes"),

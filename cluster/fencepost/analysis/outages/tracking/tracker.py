@@ -22,6 +22,7 @@ from fencepost.analysis.outages.wait_times import Waiting
 from fencepost.base.fault_catalogue import BY_VERB, kind_of
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import LoadStopped, OvertimeBegan, PhaseBegan, StepEnded, StepFired, Traced, base_step
+from fencepost.base.trace.faults import IdleTimeoutBegan
 from fencepost.base.trace.groups import OffsetCommitted
 from fencepost.base.trace.waits import WorkloadEnded, WorkloadStarted
 
@@ -74,6 +75,7 @@ class OutageTracker:
         self.last_commit_us: dict[str, int] = {}
         """By group."""
         self._fired_us: dict[str, int] = {}
+        self._first_silence_us: dict[str, int] = {}
         self._steps_at_healing: list[str] = []
         self._long_transactions: dict[str, Period] = {}
         """By topic: the planned time of a workload's first transaction, if that exceeds TRANSACTION_US_MAX."""
@@ -106,6 +108,7 @@ class OutageTracker:
                 self._model.subscribe(part.handlers)
             self._model.subscribe({StepFired.kind: self._on_step, OffsetCommitted.kind: self._on_commit})
             self._model.subscribe(dict.fromkeys((StepFired.kind, StepEnded.kind), self._note_faults))
+            self._model.subscribe({IdleTimeoutBegan.kind: self._on_idle_timeout})
             self._note_faults(traced, event)
             # A step that is active already counts as the first fault.
             self.first_fault_us = traced.time_us if self.state.active_steps else None
@@ -114,6 +117,9 @@ class OutageTracker:
             self._on_healing(traced.time_us)
             self.reads.is_run_ending = self.sends.is_run_ending = True
             self.sends.end_load(traced.time_us)
+
+    def _on_idle_timeout(self, traced: Traced, event: IdleTimeoutBegan) -> None:
+        self._first_silence_us[event.step] = traced.time_us + event.idle_us
 
     def _on_step(self, traced: Traced, event: StepFired) -> None:
         """Note the clients that a scenario's step creates or stops, and the time of the first fault."""
@@ -175,9 +181,15 @@ class OutageTracker:
         )
 
     def last_fault_us(self) -> int | None:
-        """Return the latest start among the faults that the final healing undid, or else among the active ones."""
+        """Return the latest start among the faults that the final healing undid, or else among the active ones.
+
+        A `blackhole` with `idle` starts again at the first time at which it can silence a connection.
+        """
         steps = self._steps_at_healing if "heal" in self.phases else self.state.active_steps
-        return max((self._fired_us.get(step, 0) for step in steps), default=None)
+        end_us = self.phases.get("heal", self.state.now_us)
+        starts_us = [self._fired_us.get(step, 0) for step in steps]
+        starts_us += (due_us for step, due_us in self._first_silence_us.items() if step in steps and due_us <= end_us)
+        return max(starts_us, default=None)
 
     def _paused(self) -> set[str]:
         pauses = (step for step in self.state.active_steps.values() if step.action == "pause")

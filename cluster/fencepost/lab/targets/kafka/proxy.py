@@ -131,7 +131,7 @@ class _FrameQueue:
 
     async def send(self, api: str, frame: bytes) -> None:
         """Queue a frame, to be delivered as the rules allow."""
-        if not self._connection.drops_message():
+        if self._connection.admit(self._ends[0]):
             await self._frames.put((self._links.due_s(*self._ends, api, len(frame)), api, frame))
 
     async def end(self) -> None:
@@ -184,7 +184,7 @@ class _ProxiedConnection:
         if self._proxy.new_observer is not None and not is_node:
             self._observer = self._proxy.new_observer(name, self._writer.get_extra_info("peername"))
         links, node = self._proxy.links, self._proxy.listener.node
-        connection = ClientConnection(links, name, node, self._writer.transport.abort)
+        connection = ClientConnection(links, name, node, self._writer.transport)
         inward = _FrameQueue(links, name, node, self._inner_writer, connection)
         outward = _FrameQueue(links, node, name, self._writer, connection)
         tasks = [

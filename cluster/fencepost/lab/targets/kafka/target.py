@@ -111,6 +111,7 @@ class KafkaTarget(KafkaBackend):
         self.broker_addresses: Mapping[str, str] = {name: f"{_HOST}:{port}" for name, port in fronts.items()}
         self.bootstrap = ",".join(self.broker_addresses[name] for name in fronts if name in spec.first_names)
         self._links = LinkTable(LAB, Random(0))
+        self._links.emit = partial(self._trace.emit, LAB)
         self.hits = self._links.hits
         self._requests = {name: RequestFaults(Random(0), self.hits) for name in self.node_names}
         names = {number: name for name, number in self.node_ids.items()}

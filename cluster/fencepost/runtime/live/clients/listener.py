@@ -161,7 +161,7 @@ class LinkFilter(asyncio.Protocol):
         self._inner = inner
         self._inward = Outbox(table, client_id, table.name, None)
         self._outward = Outbox(table, table.name, client_id, None)
-        self._connection = ClientConnection(table, client_id, table.name, bare.abort)
+        self._connection = ClientConnection(table, client_id, table.name, bare)
         self._held_bytes = 0
         self._closing = False
 
@@ -185,7 +185,7 @@ class LinkFilter(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         """Delay or drop the client's bytes according to the rules."""
-        if self._connection.drops_message():
+        if not self._connection.admit(self._client_id):
             return
         self._held_bytes += len(data)
         if self._held_bytes > _HELD_BYTES_MAX:
@@ -193,7 +193,7 @@ class LinkFilter(asyncio.Protocol):
         self._inward.post(lambda: self._deliver_inward(data), len(data))
 
     def _write(self, data: Any) -> None:
-        if self._connection.drops_message():
+        if not self._connection.admit(self._table.name):
             return
         content = bytes(data)  # the broker may reuse its buffer
         self._outward.post(lambda: self._deliver_outward(content), len(content))

@@ -17,8 +17,18 @@ from weakref import WeakKeyDictionary
 
 from fencepost.base.fault_hits import HitCounter
 from fencepost.base.ports import Rng, SilentTracer, Tracer
+from fencepost.base.trace.event import TraceEvent
 from fencepost.base.trace.messages import MessageLost
-from fencepost.runtime.links import MESSAGE_APIS, LinkRule, LinkVerdict, discarding_rule, rules_naming, verdict_for
+from fencepost.runtime.idle_timer import IdleTimer, WatchedConnection
+from fencepost.runtime.links import (
+    MESSAGE_APIS,
+    LinkRule,
+    LinkVerdict,
+    discarding_rule,
+    idle_rules,
+    rules_naming,
+    verdict_for,
+)
 from fencepost.runtime.live.tracing.logical_clocks import LogicalClocks
 from fencepost.runtime.live.tracing.message_capture import MessageCapture
 
@@ -43,7 +53,7 @@ class LinkTable:
         self.hits = hits or HitCounter()
         self.disk_wait_s: Callable[[], float] = lambda: 0.0
         self.name = name
-        self._tracer = tracer or SilentTracer()
+        self.emit: Callable[[TraceEvent], None] = (tracer or SilentTracer()).emit
         self.capture = MessageCapture(name, self.verdict)
         self.clocks = LogicalClocks()
         self.active = False
@@ -77,7 +87,12 @@ class LinkTable:
 
     def blackholes(self, client: str, node: str) -> dict[str, bool]:
         """Return the blackhole faults of the connections from `client` to `node`: `stays_silent` by fault ID."""
-        return {rule.fault: rule.stays_silent for rule in self._rules if rule.blackholes and rule.covers(client, node)}
+        rules = (rule for rule in self._rules if rule.silences_at_once and rule.covers(client, node))
+        return {rule.fault: rule.stays_silent for rule in rules}
+
+    def idle_rules(self, client: str, node: str) -> dict[str, LinkRule]:
+        """Return the rules that silence the idle connections from `client` to `node`, by fault ID."""
+        return idle_rules(self._rules, client, node)
 
     def has_reset(self, silenced_by: Mapping[str, bool]) -> bool:
         """Whether the `blackholes` that silenced a connection have all ended, and one of them resets it."""
@@ -98,7 +113,7 @@ class LinkTable:
         if rule is None:
             return False
         self.hits.add(rule.fault, (source, target))
-        self._tracer.emit(MessageLost(target, name, False))
+        self.emit(MessageLost(target, name, False))
         self.capture.on_discard(target, name, message, rule.fault)
         return True
 
@@ -118,7 +133,7 @@ class LinkTable:
         if timeout_s > _RETRANSMISSION_S:
             verdict.count(self.hits, source, target, "drop")
         if is_lost and api is not None and source == self.name:
-            self._tracer.emit(MessageLost(target, api, is_reply))
+            self.emit(MessageLost(target, api, is_reply))
         now_s = asyncio.get_running_loop().time()
         if verdict.bandwidth:
             begin_s = max(self._busy_until_s.get((source, target), 0.0), now_s)
@@ -167,16 +182,18 @@ class LinkTable:
 
 
 class ClientConnection:
-    """Follows the blackhole faults of one client connection. `reset` closes it once such a fault is healed."""
+    """Follows the blackhole faults of one client connection. It aborts the transport once such a fault is healed."""
 
-    def __init__(self, table: LinkTable, client: str, node: str, reset: Callable[[], None]) -> None:
+    def __init__(self, table: LinkTable, client: str, node: str, transport: asyncio.WriteTransport) -> None:
         self._table = table
         self._ends = (client, node)
-        self._reset = reset
+        self._transport = transport
         self._older = table.blackholes(client, node)  # a connection opened after the fault works
         self.silenced_by: dict[str, bool] = {}
+        self._idle_timers: dict[str, IdleTimer] = {}
         table.hits.see(client)
         table.watch(self)
+        self._update_idle_timers()
 
     def rules_changed(self) -> None:
         """Start dropping messages under a new blackhole fault, and reset the connection when it is healed."""
@@ -184,14 +201,34 @@ class ClientConnection:
         for fault, stays_silent in self._table.blackholes(*self._ends).items():
             if fault not in self._older:
                 self.silenced_by[fault] = stays_silent
+        self._update_idle_timers()
         if self._table.has_reset(self.silenced_by):
-            self._reset()
+            self._transport.abort()
 
-    def drops_message(self) -> bool:
-        """Whether a blackhole drops the next message, which counts as a hit."""
+    def _update_idle_timers(self) -> None:
+        """Keep one timer for each fault with `idle`. The connection is a hit of that fault, even if it stays busy."""
+        rules = self._table.idle_rules(*self._ends)
+        for fault in self._idle_timers.keys() - rules.keys():
+            self._idle_timers.pop(fault).cancel()
+        for fault, rule in rules.items():
+            if fault not in self._idle_timers and self._is_open():
+                watched = WatchedConnection(*self._ends, self._is_open, self._silence, self._table.emit)
+                self._idle_timers[fault] = IdleTimer(rule, watched, asyncio.get_running_loop())
+                self._table.hits.add(fault, self._ends)
+
+    def _is_open(self) -> bool:
+        return not self._transport.is_closing()
+
+    def _silence(self, rule: LinkRule) -> None:
+        self.silenced_by[rule.fault] = rule.stays_silent
+
+    def admit(self, sender: str) -> bool:
+        """Record that one end sends data. Return False if a blackhole drops it, which counts as a hit."""
+        for timer in self._idle_timers.values():
+            timer.on_data(is_request=sender == self._ends[0])
         for fault in self.silenced_by:
             self._table.hits.add(fault, self._ends)
-        return bool(self.silenced_by)
+        return not self.silenced_by
 
 
 class Outbox:

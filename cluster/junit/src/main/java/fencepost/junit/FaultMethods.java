@@ -468,6 +468,8 @@ public abstract class FaultMethods {
     public static final class BlackholeOptions extends Options<BlackholeOptions> {
         /** What healing does to the connections: reset them, or leave them silent. */
         public BlackholeOptions ending(String value) { return put(own, "ending", value); }
+        /** Silence each client connection only once it has carried no data for this long. */
+        public BlackholeOptions idle(Duration value) { return put(own, "idle", Api.text(value)); }
         /** Heal it after this long. */
         public BlackholeOptions lasting(Duration value) { return put(request, "for", Api.text(value)); }
     }
