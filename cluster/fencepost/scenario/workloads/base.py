@@ -70,6 +70,7 @@ class Workload(CoroutineClient, ABC):
         self._early_join: EarlyJoin | None = None  # exists until time 0
         self._backoff_us = 0
         self._recovery_deadline_us: int | None = None
+        self._extension_us = 0  # what `finish` has yet to add to its timeout
         self._children: list[Any] = []  # librdkafka clients, which have processes of their own
 
     def limits_of(self, error: BaseException) -> tuple[str, ...]:
@@ -244,12 +245,20 @@ class Workload(CoroutineClient, ABC):
         """Wait until the client has recovered and exited. Called when the cluster is healthy again."""
         self._recovery_deadline_us = self.target.now_us() + int((timeout_s - WIND_DOWN_S) * US_PER_SECOND)
         self.release_waiters()
-        try:
-            async with asyncio.timeout(timeout_s):
-                await self.wait()
-        except TimeoutError:
-            self.on_finish_timeout()
-            await self.kill()
+        left_s = timeout_s
+        while left_s:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(left_s):
+                    return await self.wait()
+            left_s, self._extension_us = self._extension_us / US_PER_SECOND, 0
+        self.on_finish_timeout()
+        await self.kill()
+
+    def extend_recovery(self, duration_us: int) -> None:
+        """Give the client more time to finish, if `finish` is waiting for it."""
+        if self._recovery_deadline_us is not None:
+            self._recovery_deadline_us += duration_us
+            self._extension_us += duration_us
 
     def on_finish_timeout(self) -> None:
         """Record that the client was still running when `finish` timed out."""

@@ -3,6 +3,9 @@
 By default, every seventh transaction is aborted on purpose. After an error, a new producer with the same transactional
 ID ends the open transaction, and the copy resumes at the committed offsets.
 
+It does its `work` on each record before it sends the copy. The coordinator learns of a transaction with its first send,
+so the work on the first record does not count against `transaction.timeout.ms`.
+
 aiokafka 0.14 ignores the group-level error in an OffsetFetch response, so a coordinator that has moved or is loading
 looks like one without offsets. The workload therefore remembers which partitions have commits, and rewinds by itself
 after an abort.
@@ -49,6 +52,9 @@ IDLE_POLLS = 10
 MARKER_TIMEOUT_US = 20 * US_PER_SECOND
 """How long to wait for the input's last transactions to end. One that hangs is not the copier's stall."""
 
+FINAL_ATTEMPTS_MAX = 3
+"""At the end of a run, how many transactions in a row get time for their work although none of them commits."""
+
 Polled = Mapping[Any, Sequence[Any]]
 """The records of one poll, by partition."""
 
@@ -62,6 +68,8 @@ class TransactionalCopy(Workload):
         super().__init__(target, name, client, seed)
         self._committed: set[tuple[str, int]] = set()
         self._markers_due_us: int | None = None  # set once the writers of the input have exited
+        self._attempts_since_commit = 0
+        self._work_ends_us = 0
         config = {"transaction.timeout.ms": "10000", "isolation.level": client.isolation, **client.config}
         if client.library == "aiokafka":
             config.setdefault("request.timeout.ms", str(REQUEST_TIMEOUT_MS[target.spec.profile]))
@@ -103,7 +111,9 @@ class TransactionalCopy(Workload):
     async def finish(self, timeout_s: float) -> None:
         """Copy the rest, now that the writers of the input have exited."""
         self._markers_due_us = self.target.now_us() + MARKER_TIMEOUT_US
-        await super().finish(timeout_s)
+        self._attempts_since_commit = 0
+        remaining_work_us = max(0, self._work_ends_us - self.target.now_us())
+        await super().finish(timeout_s + remaining_work_us / US_PER_SECOND)
 
     def abandon_pending(self, reason: str) -> None:
         """Report the open transaction."""
@@ -132,9 +142,12 @@ class TransactionalCopy(Workload):
         polled = await consumer.getmany(timeout_ms=POLL_MS, max_records=limit)
         if not any(polled.values()):
             return False
-        async with asyncio.timeout(self.batch_timeout_s):
+        work_s = sum(map(len, polled.values())) * self.client.work / US_PER_SECOND
+        self._attempts_since_commit += 1
+        async with asyncio.timeout(None if self.batch_timeout_s is None else self.batch_timeout_s + work_s):
             has_committed = await self._transact(producer, consumer, polled)
         if has_committed:
+            self._attempts_since_commit = 0
             self._committed.update(polled)
         else:
             for partition in polled:
@@ -145,6 +158,8 @@ class TransactionalCopy(Workload):
         """Write the copies and the offsets, and end the transaction. Return whether it was committed."""
         await self._log.begin(producer)
         for copy in self._copies([record for partition in sorted(polled) for record in polled[partition]]):
+            if self.client.work:
+                await self._work()
             await self._log.send(producer, copy)
         self.emit(TransactionWritten())
         await asyncio.gather(*self._log.deliveries)
@@ -153,6 +168,13 @@ class TransactionalCopy(Workload):
         commit = self._log.attempt % (self.client.abort_every or ABORTS_EVERY) != 0
         await self._log.end(producer, commit=commit)
         return commit
+
+    async def _work(self) -> None:
+        """Work on one record. That does not use up the time to finish the run, unless the copier keeps failing."""
+        self._work_ends_us = self.target.now_us() + self.client.work
+        if self._attempts_since_commit <= FINAL_ATTEMPTS_MAX:
+            self.extend_recovery(self.client.work)
+        await asyncio.sleep(self.client.work / US_PER_SECOND)
 
     def _committer(self, consumer: Any) -> object:
         """Return on whose behalf the offsets are committed: a group, or a member of one."""
