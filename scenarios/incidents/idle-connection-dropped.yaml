@@ -8,21 +8,20 @@ incident:
   chart:
     wait: p1
     title: How long a write waited
-    steps: {dropped: Idle connections are dropped}
+    steps: {balancer: The load balancer drops connections after 6 idle seconds}
   source: https://github.com/confluentinc/librdkafka/issues/2845
 duration: 24s
 cluster: {brokers: 1, controllers: 1, topics: {orders: {partitions: 1}}}
 clients:
   p1: {produce: orders, rate: 6/m, config: {request.timeout.ms: 5000}}
 steps:
-  - {id: dropped, at: 8s, blackhole: p1 -> brokers}
+  - {id: balancer, at: 1s, blackhole: p1 -> brokers, idle: 6s}
 expect:
-  - {id: second-write-is-prompt, eventually: acked(p1) == 2, within: 6s, of: dropped, verdict: violated}
+  - {id: writes-are-prompt, finally: delay(p1) < 1s, verdict: violated}
   - {id: metric, never: "metric(TotalTimeMs, Produce, max) > 1s", optional: true}
 observations: [metric]
 variants:
   fix:
     patch:
       clients: {p1: {config: {connections.max.idle.ms: 3000}}}
-      steps: {dropped: {optional: true}}    # there is no connection left to drop
-    verdicts: {second-write-is-prompt: holds}
+    verdicts: {writes-are-prompt: holds}
