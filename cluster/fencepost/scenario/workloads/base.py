@@ -249,7 +249,8 @@ class Workload(CoroutineClient, ABC):
         while left_s:
             with suppress(TimeoutError):
                 async with asyncio.timeout(left_s):
-                    return await self.wait()
+                    await self.wait()
+                return
             left_s, self._extension_us = self._extension_us / US_PER_SECOND, 0
         self.on_finish_timeout()
         await self.kill()
