@@ -65,5 +65,5 @@ class Clients:
 
     def _keep_failure(self, send: Send) -> None:
         """Keep a record that its own producer reports as not acknowledged. A call without a record has the count 0."""
-        if send.outcome != "acknowledged" and send.count and send.producer.source != "brokers":
+        if send.outcome != "acknowledged" and send.count and send.producer.source != "brokers" and not send.is_lost:
             (self._failed_probes if send.is_probe else self.failures).append(send)

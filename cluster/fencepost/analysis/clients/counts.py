@@ -63,6 +63,9 @@ class Counts:
     def _on_workload_send(self, send: Send) -> None:
         """Count the outcome of a built-in producer's send, and its latency if the trace also has its call."""
         report = self._state.client(send.producer.name)
+        if send.is_lost:
+            report.sent -= not send.is_probe
+            return
         if send.record is not None:
             report.latency.at(send.ended_us).add(send.ended_us - send.called_us)
         if send.outcome == "acknowledged":

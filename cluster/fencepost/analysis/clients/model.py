@@ -143,6 +143,8 @@ class Send(Struct, eq=False):
     """In the stage `blocked`: how long the call had blocked. `called_us` may include the start of its producer too."""
     is_cut_off: bool = False
     """The run ended while it was pending. That is not a failure."""
+    is_lost: bool = False
+    """It was pending when its producer was lost with its machine. It is in no count, and no limit applies to it."""
     is_abandoned: bool = False
     """Its client closed or exited first. An outcome may still be reported, but no caller waits for it."""
 

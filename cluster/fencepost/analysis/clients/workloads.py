@@ -26,7 +26,14 @@ from fencepost.base.trace.events import (
 from fencepost.base.trace.faults import ClientFaulted
 from fencepost.base.trace.shares import ShareRecordProcessed
 from fencepost.base.trace.transactions import TransactionDecided, TransactionResolved
-from fencepost.base.trace.waits import COMMIT, TransactionWritten, WorkloadBlocked, WorkloadEnded, WorkloadStarted
+from fencepost.base.trace.waits import (
+    COMMIT,
+    TransactionWritten,
+    WorkloadBlocked,
+    WorkloadEnded,
+    WorkloadLost,
+    WorkloadStarted,
+)
 
 _BLOCKED_CALL = ""
 """The key of a pending call that has no record yet. Its wait belongs to the workload's next record."""
@@ -57,6 +64,8 @@ class Workloads:
         """By workload: the topic that it writes."""
         self._is_run_ending = False
         """Whether the run has begun to stop its clients, so that a send which ends with an exit is no failure."""
+        self._lost: set[str] = set()
+        """The workloads that were lost with their machine, until they start again."""
         self._without_offset: dict[str, Send] = {}
         """By value: the sends whose offset is not known. A consumer may receive a record before its producer knows."""
         self._awaiting_response: defaultdict[tuple[str, TopicPartition], deque[Send]] = defaultdict(deque)
@@ -69,6 +78,7 @@ class Workloads:
             WorkloadBlocked.kind: self._on_blocked,
             WorkloadEnded.kind: self._on_ended,
             ClientFaulted.kind: self._on_faulted,
+            WorkloadLost.kind: self._on_lost,
             RecordSent.kind: self._on_sent,
             RecordAcknowledged.kind: self._on_acknowledged,
             RecordFailed.kind: self._on_failed,
@@ -108,6 +118,7 @@ class Workloads:
         client.group, client.transactional_id = event.group, event.transactional_id
         self._topics[traced.node] = event.writes
         self.running[traced.node] = event
+        self._lost.discard(traced.node)
 
     def _on_blocked(self, traced: Traced, event: WorkloadBlocked) -> None:
         """Add a pending send for a producer's call that blocks, as it does while it waits for metadata.
@@ -137,6 +148,10 @@ class Workloads:
         if event.client in self.clients and event.state in ("paused", *CLIENT_EXITS):
             client = self.clients[event.client]
             self._subscribers.interrupt(client, traced.time_us, "paused" if event.state == "paused" else "exited")
+
+    def _on_lost(self, traced: Traced, event: WorkloadLost) -> None:
+        self._lost.add(traced.node)
+        self.client(traced.node, traced.time_us).pending.pop(_BLOCKED_CALL, None)
 
     def _on_sent(self, traced: Traced, event: RecordSent) -> None:
         """Add a pending send of a built-in producer. If its call had blocked, its wait began with that call.
@@ -187,6 +202,7 @@ class Workloads:
         send = self._end(traced, event, "failed" if isinstance(event, RecordFailed) else "unknown")
         send.error = event.error
         send.is_cut_off = event.error == _CANCELLED or (self._is_run_ending and event.error in CLIENT_EXITS)
+        send.is_lost = traced.node in self._lost and event.error in CLIENT_EXITS
         if isinstance(event, RecordFailed):
             self._without_offset.pop(event.value, None)
             if event.blocked_us:  # the call to send it never returned, so its wait began when that call did

@@ -46,6 +46,10 @@ class WorkloadEnded(TraceEvent, frozen=True):
     problem: str = ""
 
 
+class WorkloadLost(TraceEvent, frozen=True):
+    """A step is about to kill a workload together with its machine, so nothing waits for its unanswered records."""
+
+
 class WorkloadBlocked(TraceEvent, frozen=True):
     """A call has not returned for `waited_us`. It waits for METADATA, to initialize TRANSACTIONS, or to COMMIT offsets.
 

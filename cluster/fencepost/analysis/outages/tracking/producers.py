@@ -551,7 +551,7 @@ class ProducerOutages:
 
         Fencepost's internal clients are not measured.
         """
-        if send.is_abandoned:
+        if send.is_abandoned or send.is_lost:
             return
         if (producer := self._by_client.get(send.producer)) is not None:
             producer.ended(send)

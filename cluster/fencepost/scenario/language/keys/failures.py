@@ -59,7 +59,7 @@ class SlowDisk(Strict):
 class BrokerRestart(Strict):
     """How long each broker stays down."""
 
-    down: _Length = 5_000_000
+    down: _Length = 2_000_000
 
 
 class ConsumerCrash(Strict):

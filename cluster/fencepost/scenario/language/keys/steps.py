@@ -95,6 +95,9 @@ class Step(Strict):
         None, description="with rolling-restart: how many instances may be missing, such as 1 or 25% (rounded down)"
     )
     set_: RestartSettings | None = Field(None, description="with rolling-restart: keys for the restarted clients")
+    lost: bool = Field(
+        False, description="with kill: the clients are gone, so their own waits and records do not count"
+    )
     for_: DurationUs | None = None
     as_: Identifier | None = None
     optional: bool = Field(False, description="whether the run can pass if this step has no effect")
@@ -136,6 +139,8 @@ class Step(Strict):
         return self
 
     def _check_instance_keys(self) -> None:
+        if self.lost and ("kill" not in self.actions or self.for_ is not None):
+            raise ValueError("lost is for a kill without for")
         if (self.scale is None) != (self.to is None):
             raise ValueError("scale: CLIENT and to: NUMBER must be used together")
         if "rolling-restart" not in self.actions and (self.strategy is not None or self.set_ is not None):

@@ -119,14 +119,6 @@ def _coordinators(plan: Plan) -> list[Target]:
     return list(targets.values())
 
 
-def controller_targets(plan: Plan) -> list[Target]:
-    """Return the active controller, and one of the others."""
-    active = Target("active", "active-controller")
-    if len(plan.cluster.controllers) == 1:
-        return [active]
-    return [active, Target("standby", "one(controllers - active-controller)")]
-
-
 def zones(plan: Plan) -> list[Zone]:
     """Return every rack that has a node or a client, because a seed decides which of them hold the moving roles."""
     spec, clients = plan.cluster, running_clients(plan)
@@ -153,6 +145,13 @@ def group_members(plan: Plan) -> dict[str, list[str]]:
         if client.restarts_after_crash:
             members.setdefault(plan.stated_name(name), []).append(name)
     return members
+
+
+def deployments(plan: Plan) -> dict[str, int]:
+    """Return the number of instances of each stated client that is in a group."""
+    stated = plan.stated_clients
+    members = group_members(plan).items()
+    return {name: len(instances) for name, instances in members if stated[name].group or stated[name].share_group}
 
 
 def member_targets(plan: Plan) -> list[Target]:

@@ -88,6 +88,7 @@ class PlannedStep:
     strategy: Strategy | None = None
     restart_settings: Mapping[str, RestartSettings] = field(default_factory=dict)
     """What a rolling restart sets, for each client that it may start."""
+    loses_clients: bool = False
 
     @property
     def ends_by_itself(self) -> bool:

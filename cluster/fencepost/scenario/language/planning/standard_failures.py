@@ -1,7 +1,6 @@
 """Generates the standard failures of a scenario. Each case is an ordinary variant, whose name begins with its kind.
 
-A case keeps the load for as long as its failure can cause a new wait, as when a silent controller gets a healthy broker
-fenced. Overtime then lets the open waits end.
+`failure_targets` chooses what fails, and `failure_loads` for how long the clients go on afterwards.
 """
 
 from __future__ import annotations
@@ -11,17 +10,18 @@ from dataclasses import dataclass, field, replace
 from math import ceil
 from typing import Any
 
+from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.invariants.registry import INVARIANTS
 from fencepost.base.config.configs import Configs
 from fencepost.base.units import US_PER_SECOND
-from fencepost.client.consumer.config import ConsumerConfig
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.language.keys.failures import FAILURE_STEP, KINDS, Failures, StandardKind
 from fencepost.scenario.language.planning import failure_targets as targets
+from fencepost.scenario.language.planning.failure_loads import REACTION_US, Loads
 from fencepost.scenario.language.planning.failure_targets import Target, Zone
-from fencepost.scenario.language.planning.plan import Plan, PlannedCheck, PlannedStep
+from fencepost.scenario.language.planning.plan import Plan, PlannedCheck, PlannedStep, StepTime
 from fencepost.scenario.language.planning.startup import startup_end_us
 
 SEEDS = 3
@@ -30,12 +30,10 @@ SEEDS = 3
 LAG_US = 2 * US_PER_SECOND
 """How long replication stalls before a crash, to show what acks=0 or acks=1 can lose."""
 
-_AT_US = 3 * US_PER_SECOND
+_AT_US = 2 * US_PER_SECOND
 _JITTER_US = 3 * US_PER_SECOND
 """The longest of the usual heartbeat intervals, so that a failure can come at any phase of one."""
 _FIRST_COMMIT_US = 5 * US_PER_SECOND
-_REACTION_US = 3 * US_PER_SECOND
-_ROUND_US_MAX = 120 * US_PER_SECOND
 _KUBERNETES_SHARE = 0.25
 
 Step = dict[str, Any]
@@ -135,19 +133,11 @@ def generate(plan: Plan, wanted: Failures, document: Document) -> StandardFailur
 class _Generator:
     def __init__(self, plan: Plan, wanted: Failures, document: Document) -> None:
         self._plan, self._wanted, self._document = plan, wanted, document
-        self._configs = Configs.of({**plan.cluster.presets, **plan.cluster.properties}, plan.cluster.profile)
+        self._loads = Loads(plan)
         self._clients = targets.running_clients(plan)
-        self._round_us = self._longest_round_us()
-        self._outage_us = outage_us(self._configs)
         self._jitter_us = plan.scenario.step_jitter if "step-jitter" in document else _JITTER_US
-        self._lag_us = min(max(LAG_US, self._round_us), self._configs.integer("replica.lag.time.max.ms") * 1000 // 2)
+        self._lag_us = min(max(LAG_US, self._loads.round_us), self._loads.replica_lag_us // 2)
         self._at_us = wanted.at or self._settled_us()
-
-    def _longest_round_us(self) -> int:
-        """Return how long the slowest producer takes to send a record to each of its partitions."""
-        producers = [client for client in self._clients.values() if client.produce]
-        rounds_s = (len(targets.written_partitions(self._plan, client)) / client.rate for client in producers)
-        return min(ceil(max(rounds_s, default=0)) * US_PER_SECOND, _ROUND_US_MAX)
 
     def _settled_us(self) -> int:
         """Return when every client has started, and every new group has joined and committed once."""
@@ -159,7 +149,9 @@ class _Generator:
         """Return why a kind does not apply, or nothing."""
         if kind in ("zone-crash", "zone-silent") and not targets.zones(self._plan):
             return "no node has a rack"
-        if kind in ("consumer-crash", "consumer-pause", "deploy") and not targets.group_members(self._plan):
+        if kind == "deploy" and not targets.deployments(self._plan):
+            return "no client is in a group"
+        if kind in ("consumer-crash", "consumer-pause") and not targets.group_members(self._plan):
             return "no client is in a group"
         return ""
 
@@ -187,18 +179,22 @@ class _Generator:
         return kind == "broker-crash" or failure.target in racks
 
     def _failures(self, kind: StandardKind) -> Iterator[_Failure]:
-        plan, wanted = self._plan, self._wanted
+        plan, wanted, loads = self._plan, self._wanted, self._loads
+        is_silent = kind in ("broker-silent", "controller-silent", "zone-silent")
+        verb = "isolate" if is_silent else "kill"
         match kind:
-            case "broker-crash":
-                yield from (self._loss("kill", target) for target in targets.broker_targets(plan))
-            case "broker-silent":
-                yield from (self._loss("isolate", target) for target in targets.broker_targets(plan))
-            case "controller-crash":
-                yield from (self._loss("kill", target) for target in targets.controller_targets(plan))
-            case "controller-silent":
-                yield from (self._loss("isolate", target) for target in targets.controller_targets(plan))
+            case "broker-crash" | "broker-silent":
+                for target in targets.broker_targets(plan):
+                    load_us = loads.of_nodes(is_silent=is_silent, has_controller=plan.cluster.combined)
+                    if is_silent and target.is_coordinator:
+                        load_us = max(load_us, loads.of_silent_coordinator())
+                    yield _Failure(target.name, {verb: target.selector}, load_us)
+            case "controller-crash" | "controller-silent":
+                yield _Failure(
+                    "", {verb: "active-controller"}, loads.of_nodes(is_silent=is_silent, has_controller=True)
+                )
             case "zone-crash" | "zone-silent":
-                yield from (self._zone_loss(zone, is_silent=kind == "zone-silent") for zone in targets.zones(plan))
+                yield from (self._zone_loss(zone, is_silent=is_silent) for zone in targets.zones(plan))
             case "broker-pause":
                 for target in targets.broker_targets(plan):
                     yield _temporary(target, {"pause": target.selector}, wanted.broker_pause.for_)
@@ -206,42 +202,37 @@ class _Generator:
                 options = {"operations": ["write"], "latency": time_text(wanted.slow_disk.latency)}
                 for target in targets.broker_targets(plan):
                     yield _temporary(target, {"disk-slow": target.selector, **options}, wanted.slow_disk.for_)
-            case "broker-restart":  # the run waits for the end of this step
+            case "broker-restart":  # the run waits for the end of this step, which takes at least this long
                 roll = {"rolling-restart": "brokers", **roll_options(wanted.broker_restart.down)}
-                yield _Failure(
-                    "", roll, (wanted.broker_restart.down + US_PER_SECOND) * len(targets.first_brokers(plan))
-                )
+                lasts_us = (wanted.broker_restart.down + US_PER_SECOND) * len(targets.first_brokers(plan))
+                yield _Failure("", roll, lasts_us, lasts_us)
             case "consumer-crash":
                 for target in targets.member_targets(plan):
-                    yield _temporary(target, {"kill": target.selector}, wanted.consumer_crash.down)
+                    crash = _temporary(target, {"kill": target.selector}, wanted.consumer_crash.down)
+                    yield replace(crash, load_us=crash.lasts_us + loads.of_members())
             case "consumer-pause":
                 for target in targets.member_targets(plan):
                     yield _temporary(target, {"pause": target.selector}, wanted.consumer_pause.for_)
             case "deploy":
-                yield from (self._deployment(name, len(own)) for name, own in targets.group_members(plan).items())
-
-    def _loss(self, verb: str, target: Target) -> _Failure:
-        load_us = self._outage_us
-        if verb == "isolate" and target.is_coordinator:  # a member may work on until it gives up its session
-            load_us = max(load_us, self._longest_session_us() + _REACTION_US)
-        return _Failure(target.name, {verb: target.selector}, load_us)
-
-    def _longest_session_us(self) -> int:
-        default = ConsumerConfig.session_timeout_ms
-        members = (client for client in self._clients.values() if client.restarts_after_crash)
-        return max(int(client.config.get("session.timeout.ms", default)) for client in members) * 1000
+                yield from (self._deployment(name, count) for name, count in targets.deployments(plan).items())
 
     def _zone_loss(self, zone: Zone, *, is_silent: bool) -> _Failure:
-        lost, further = [*zone.nodes, *zone.clients], []
-        if is_silent and zone.clients:  # nobody outside sees their connections close, and nothing of theirs waits
-            further = [{"id": "lost-clients", "after": FAILURE_STEP, "kill": list(zone.clients)}]
-        action: Step = {"isolate" if is_silent else "kill": lost}
+        action: Step = {"isolate" if is_silent else "kill": [*zone.nodes, *zone.clients]}
+        further = []
+        if zone.clients and is_silent:  # they are cut off by then, so nobody sees their connections close
+            further = [{"id": "lost-clients", "after": FAILURE_STEP, "kill": list(zone.clients), "lost": True}]
+        elif zone.clients:
+            action["lost"] = True
         note = ""
         if zone.survivors:
-            owners = ", ".join(map(self._plan.stated_name, zone.survivors))
-            note = f"Zone {zone.name} holds every instance of {owners}, so one of each keeps working from outside it."
+            owners = listed([self._plan.stated_name(name) for name in zone.survivors])
+            kept = "one" if len(zone.survivors) == 1 else "one of each"
+            note = f"Zone {zone.name} holds every instance of {owners}, so {kept} keeps working from outside it."
             action["note"] = note
-        return _Failure(zone.name, action, self._outage_us, further_steps=further, note=note)
+        load_us = self._loads.of_nodes(is_silent=is_silent, has_controller=True)
+        if zone.clients:
+            load_us = max(load_us, self._loads.of_members())
+        return _Failure(zone.name, action, load_us, further_steps=further, note=note)
 
     def _deployment(self, name: str, count: int) -> _Failure:
         up_us, share = self._wanted.deploy.up, f"{_KUBERNETES_SHARE:.0%}"
@@ -249,7 +240,7 @@ class _Generator:
         lasts_us = ceil(count / at_once) * up_us
         action = {"rolling-restart": name, "surge": share, "unavailable": share, "up": time_text(up_us)}
         changes = {} if self._plan.stated_clients[name].instances else {"clients": {name: {"instances": 1}}}
-        return _Failure(name, action, lasts_us + _REACTION_US, lasts_us, changes=changes)
+        return _Failure(name, action, lasts_us + REACTION_US, lasts_us, changes=changes)
 
     def _case(self, kind: StandardKind, failure: _Failure) -> FailureCase:
         at_us = max(self._at_us, self._lag_us + US_PER_SECOND) if failure.lags else self._at_us
@@ -257,11 +248,12 @@ class _Generator:
         if failure.lags:  # the crash follows this step, so that a seed moves both
             steps[0] = {"id": FAILURE_STEP, "after": f"followers-lag + {time_text(self._lag_us)}", **failure.action}
             steps.insert(0, lag_step(at_us, self._lag_us))
-        end_us = at_us + max(failure.load_us, failure.lasts_us + self._round_us)
+        end_us = at_us + max(failure.load_us, failure.lasts_us + self._loads.round_us)
         own_ends_us = (_end_us(step, self._plan, at_us, failure.lasts_us) for step in self._plan.steps)
+        windows_us = (_window_end_us(check, self._plan, at_us, failure.lasts_us) for check in self._plan.checks)
         stated_us = self._plan.scenario.duration if "duration" in self._document else 0
         patch = {
-            "duration": time_text(max(end_us, stated_us, *own_ends_us)),
+            "duration": time_text(max(end_us, stated_us, *own_ends_us, *windows_us)),
             "steps": {step["id"]: step for step in steps},
             **failure.changes,
         }
@@ -291,7 +283,7 @@ class _Generator:
 
 
 def _temporary(target: Target, action: Step, lasts_us: int) -> _Failure:
-    return _Failure(target.name, {**action, "for": time_text(lasts_us)}, lasts_us + _REACTION_US, lasts_us)
+    return _Failure(target.name, {**action, "for": time_text(lasts_us)}, lasts_us + REACTION_US, lasts_us)
 
 
 def _judges_records(check: PlannedCheck) -> bool:
@@ -301,13 +293,28 @@ def _judges_records(check: PlannedCheck) -> bool:
 
 def _end_us(step: PlannedStep, plan: Plan, failure_us: int, failure_lasts_us: int) -> int:
     """Return until when the load must last for one of the scenario's own steps."""
-    by_id = {each.id: each for each in plan.steps}
-    time_us = (step.lasts_us or 0) + _REACTION_US
-    if step.every is not None:
-        time_us += step.every.period_us * (step.every.count or 1)
-    while step.after is not None:
-        before = by_id[step.after.step]
-        lasts_us = failure_lasts_us if before.id == FAILURE_STEP else before.lasts_us or 0
-        time_us += step.after.plus_us + (lasts_us if step.after.is_end else 0)
-        step = before
-    return time_us + (failure_us if step.id == FAILURE_STEP else step.at_us or 0)
+    if step.id == FAILURE_STEP:
+        return 0
+    repeats_us = 0 if step.every is None else step.every.period_us * (step.every.count or 1)
+    awaits_us = 0 if step.when is None else step.timeout_us
+    end = StepTime(step.id, is_end=True, plus_us=repeats_us + awaits_us + REACTION_US)
+    return _time_us(end, plan, failure_us, failure_lasts_us)
+
+
+def _window_end_us(check: PlannedCheck, plan: Plan, failure_us: int, failure_lasts_us: int) -> int:
+    """Return until when the load must last for a check's window. Overtime awaits the deadline of an `eventually`."""
+    end = check.of if check.between is None else check.between[1]
+    if end is None or check.kind == "eventually":
+        return 0
+    return _time_us(end, plan, failure_us, failure_lasts_us) + (check.within_us or 0) + US_PER_SECOND
+
+
+def _time_us(moment: StepTime, plan: Plan, failure_us: int, failure_lasts_us: int) -> int:
+    """Return the earliest time of a moment, given when the failure begins and how long it lasts."""
+    if not moment.step:
+        return moment.plus_us
+    if moment.step == FAILURE_STEP:
+        return failure_us + (failure_lasts_us if moment.is_end else 0) + moment.plus_us
+    step = next(step for step in plan.steps if step.id == moment.step)
+    fired_us = step.at_us or 0 if step.after is None else _time_us(step.after, plan, failure_us, failure_lasts_us)
+    return fired_us + (step.lasts_us or 0 if moment.is_end else 0) + moment.plus_us

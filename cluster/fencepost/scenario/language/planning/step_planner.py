@@ -76,7 +76,13 @@ class StepPlanner:
             note=step.note,
             strategy=self._strategy(step),
             restart_settings=self._restart_settings(step),
+            loses_clients=step.lost,
         )
+
+    def reads_alone(self, name: str) -> bool:
+        """Whether a client is a built-in consumer without a group."""
+        client = self._workloads.get(name)
+        return client is not None and client.consume is not None and not client.restarts_after_crash
 
     def _strategy(self, step: Step) -> Strategy | None:
         for name in _rolled_names(step) if step.strategy else ():

@@ -45,8 +45,8 @@ from fencepost.base.trace.events import (
     StepFired,
     base_step,
 )
-from fencepost.base.trace.faults import FaultHits
-from fencepost.base.trace.waits import OperationRequested
+from fencepost.base.trace.faults import ClientRetired, FaultHits
+from fencepost.base.trace.waits import OperationRequested, WorkloadLost
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab import LAB, LabError, Target
 from fencepost.lab.client.router import Rejected
@@ -560,12 +560,18 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         )
         self.fired[fault_id] = step
         self._target.emit(LAB, fired)
+        lost = [name for name in targets if step.loses_clients and name not in self._target.node_names]
+        for name in lost:
+            self._target.emit(name, WorkloadLost())
         if order.setting("drain"):
             with self._reporting_outcome(step.id, fault_id):
                 async with self._operator.decommissioning(fault_id, order.names):
                     await self.faults.break_(fault_id, order)
             return targets
         fault = await self.faults.break_(fault_id, order, step.lasts_us, self._rollout(step))
+        for name in filter(self._planner.reads_alone, lost):  # healing must not start it, with records to catch up on
+            self.faults.instances.retire(name)
+            self._target.emit(LAB, ClientRetired(name))
         self.idle_steps.record(step, fault)
         if fault.hits is not None:
             self._hits[fault_id] = fault.hits

@@ -2,7 +2,9 @@
 
 That lasts until nothing waits, or the longest timeout of what waits has passed without a sign that the wait may end:
 see `RunningTimers`. What still waits then has not recovered, and every other wait is exact. A real cluster waits only
-briefly. Each fault with a `for` lasts as stated. A record that a producer sends after the duration is a probe: its wait
+briefly, unless the scenario states `overtime: true`.
+
+Each fault with a `for` lasts as stated. A record that a producer sends after the duration is a probe: its wait
 is measured, but it is in no count.
 """
 
@@ -115,7 +117,7 @@ class OvertimePhase:
         if self._is_simulated and checks.of_waits:
             await self._try_last_fault()
         await self.let_faults_end()
-        if not self._is_simulated:
+        if not (self._is_simulated or self._plan.scenario.overtime):
             until_us = self._target.now_us() + round(REAL_WAITS_S_MAX * US_PER_SECOND)
         self._evaluation.end.has_outlasted_timeouts = await self._let_waits_end(until_us)
 
