@@ -71,6 +71,8 @@ class ObservedWriter:
     """When it was last served, if its partition has been in trouble from then until `last_s`."""
     has_left: bool = False
     """Whether it disconnected after its last batch, before any trouble."""
+    software: str = ""
+    """The name and version of the library that it announced, if any."""
 
 
 @dataclass(slots=True)
@@ -84,6 +86,8 @@ class ObservedReader:
     first_s: float
     last_s: float
     is_read_committed: bool = False
+    software: str = ""
+    """The name and version of the library that it announced, if any."""
 
 
 @dataclass(slots=True)

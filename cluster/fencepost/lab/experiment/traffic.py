@@ -15,6 +15,7 @@ from fencepost.analysis.logs.batch import LedgerBatch
 from fencepost.analysis.outages.write_waits import AttemptWait, WriteWaits
 from fencepost.base.ids import TopicPartition
 from fencepost.base.own_clients import OWN_CLIENTS
+from fencepost.base.trace.clients import RecordsFetched
 from fencepost.base.trace.events import TopicDeleted, Traced
 from fencepost.base.trace.groups import OffsetCommitted
 from fencepost.base.units import US_PER_SECOND
@@ -34,6 +35,7 @@ class TrafficObserver:
     ) -> None:
         self._cluster = model.state
         self._writes = model.ledger.writes
+        self._connections = model.ledger.connections
         self._recording = recording
         self._origin_s = origin_s
         self._began_s = now_s
@@ -51,6 +53,8 @@ class TrafficObserver:
         self._groups: dict[tuple[str, str], str] = {}
         """The group of each client ID and topic."""
         self._read_committed: set[tuple[str, str]] = set()
+        self._fetching_software: dict[tuple[str, str], str] = {}
+        """By client ID and topic: the library of the connection that fetched last."""
         self._share_groups: set[str] = set()
         self._recent_waits: deque[tuple[ObservedWriter, AttemptWait]] = deque()
         """The attempts of which it is not known yet whether their producers had abandoned them."""
@@ -62,11 +66,16 @@ class TrafficObserver:
     def add_connected(self, activity: Activity) -> None:
         """Add a broker's present clients. The first fault may keep them from sending another request."""
         self._share_groups.update(share.group for share in activity.shares)
+        software = {connection.number: connection.software for connection in activity.connections}
+        for connection in activity.connections:
+            for position in connection.fetched:
+                self._fetching_software[connection.client, position.topic] = connection.software
         self.list_members(self._began_s)
         for write in activity.writes:
             if write.client not in OWN_CLIENTS:
                 key = TopicPartition(write.topic, write.partition)
-                self._writer(write.client, key, write.acks, write.producer_id, self._began_s).was_connected = True
+                writer = self._writer(write.client, key, write.acks, write.producer_id, self._began_s)
+                writer.was_connected, writer.software = True, software.get(write.connection, "")
         for read in activity.reads:
             if read.client not in OWN_CLIENTS:
                 key, offsets = TopicPartition(read.topic, read.partition), range(read.offset, read.offset)
@@ -141,6 +150,7 @@ class TrafficObserver:
         self._reading_since_s = {name: self._reading_since_s[name] for name in names}
         self._groups = {key: group for key, group in self._groups.items() if key in subscriptions}
         self._read_committed &= subscriptions
+        self._fetching_software = {key: name for key, name in self._fetching_software.items() if key in subscriptions}
         self._share_groups &= names
         self._stopped_groups &= names
         self._restarts = {name: restart for name, restart in self._restarts.items() if name in names}
@@ -158,6 +168,7 @@ class TrafficObserver:
         if event.client in OWN_CLIENTS or batch.log.removal is not None:
             return
         writer = self._writer(event.client, key, event.acks, event.producer_id, now_s)
+        writer.software = batch.connection.software
         writer.is_transactional |= bool(event.transactional_id)
         writer.record_bytes = event.size_bytes // max(1, event.count)
         first_s, records = writer.sent.get(int(now_s), (now_s, 0))
@@ -196,8 +207,11 @@ class TrafficObserver:
             self._reader(client, key.topic, group, 0, now_s).protocol = "share"
             if not delivery.is_redelivery:
                 self._note_read_wait(group, key, offsets.start, now_s)
-        else:
-            self._note_fetch(client, key, offsets, now_s, committed_only=delivery.committed_only)
+            return
+        if (traced := delivery.traced) is not None and isinstance(traced.event, RecordsFetched):
+            connection = self._connections.get(traced.node, traced.event.connection, client)
+            self._fetching_software[client, key.topic] = connection.software
+        self._note_fetch(client, key, offsets, now_s, committed_only=delivery.committed_only)
 
     def _note_fetch(
         self, client: str, key: TopicPartition, offsets: range, now_s: float, *, committed_only: bool
@@ -236,7 +250,7 @@ class TrafficObserver:
     ) -> ObservedWriter:
         key = client, partition.topic, acks, producer_id >= 0
         if key not in self._writers:
-            self._writers[key] = ObservedWriter(*key, now_s, now_s)
+            self._writers[key] = ObservedWriter(*key, now_s, now_s, software=self._common_software(client))
             self._recording.writers.append(self._writers[key])
         writer = self._writers[key]
         writer.partitions.add(partition.partition)
@@ -257,7 +271,18 @@ class TrafficObserver:
             self._recording.restarts.append(self._restarts[group])
         reader = self._readers[key]
         reader.last_s, reader.is_read_committed = now_s, (client, topic) in self._read_committed
+        if (client, topic) in self._fetching_software:
+            reader.software = self._fetching_software[client, topic]
+        elif not reader.software:
+            reader.software = self._common_software(client)
         return reader
+
+    def _common_software(self, client: str) -> str:
+        """Return the library that all open connections of a client ID announced. Several programs can share an ID."""
+        observed = self._cluster.observed.get(client)
+        connections = () if observed is None else observed.connections
+        names = {self._connections.get(node, number, client).software for node, number in connections}
+        return names.pop() if len(names) == 1 else ""
 
     def _seconds(self, time_us: int) -> float:
         return self._origin_s + time_us / US_PER_SECOND

@@ -3,6 +3,7 @@
 period      which steps are saved, and at which times
 producers   workloads for the observed producers
 consumers   workloads for the observed consumers
+libraries   the library of each workload
 operations  steps for what was done to topics and to groups' offsets
 cluster     nodes, configs and topics
 waits       the longest wait on the cluster

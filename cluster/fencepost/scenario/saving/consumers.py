@@ -9,6 +9,7 @@ from typing import Any
 
 from fencepost.lab.experiment.recording import ExperimentRecording, ObservedReader
 from fencepost.scenario.saving.draft import ScenarioDraft, seconds_text
+from fencepost.scenario.saving.libraries import use_announced_library
 
 _ABSENCE_S = 5.0
 """A consumer has left if brokers have not seen it for this long."""
@@ -66,6 +67,7 @@ def _add_consumer(draft: ScenarioDraft, reader: ObservedReader, *, is_sample: bo
         if reader.client in draft.workloads and not is_sample:
             draft.assumptions.append(f"The consumer that starts at {keys['starts']} is new, and has not rejoined.")
     name = draft.add_client(reader.client, keys)
+    use_announced_library(draft, name, reader.software)
     for reset_s in _distinct([reset_s for reset_s in resets_s if first_s < reset_s < last_s]):
         pause = {"stop": name, "for": seconds_text(_RESET_PAUSE_S), "optional": True}
         draft.add_step(f"stop-{name}", reset_s - _RESET_MARGIN_S, pause)

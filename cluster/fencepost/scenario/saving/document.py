@@ -32,8 +32,8 @@ from fencepost.scenario.saving.producers import ASSUMED_RATE, add_earlier_produc
 from fencepost.scenario.saving.waits import longest_wait
 
 _CLIENT_DEFAULTS = (
-    "Clients have the Java client's default timeouts, retries and batching. Producers use their partitions in turn, "
-    "and consumers need no time for a record."
+    "Clients have the default timeouts, retries and batching of their library, which is java unless the file states "
+    "another. Producers use their partitions in turn, and consumers need no time for a record."
 )
 
 

@@ -17,6 +17,7 @@ from fencepost.analysis.report.figures.measurement import NOTABLE_WAIT_S
 from fencepost.lab.experiment.recording import ExperimentRecording, ObservedWriter, TopicLayout
 from fencepost.lab.supervisor.samples import PRODUCER
 from fencepost.scenario.saving.draft import ScenarioDraft, seconds_text
+from fencepost.scenario.saving.libraries import use_announced_library
 from fencepost.scenario.saving.period import FIRST_STEP_S, PRODUCERS_START_S, SavedPeriod, began_s, ended_s
 
 ASSUMED_RATE = 10.0
@@ -52,6 +53,7 @@ class _Burst:
     is_rate_assumed: bool = False
     is_rate_averaged: bool = False
     ends_blocked: bool = False
+    software: str = ""
 
     def records(self, duration_s: float) -> float:
         ends_s = [*(setting.at_s for setting in self.settings[1:]), self.end_s or duration_s]
@@ -81,7 +83,7 @@ def add_producers(draft: ScenarioDraft, recording: ExperimentRecording, topics: 
 def add_earlier_producer(draft: ScenarioDraft, writer: ObservedWriter, topic: TopicLayout) -> None:
     """Add a producer whose settings are known, although none of its records arrived in the draft's period."""
     setting = _Setting(PRODUCERS_START_S, ASSUMED_RATE, _acks(writer))
-    burst = _Burst(writer.client, _keys(writer, topic), [setting], is_rate_assumed=True)
+    burst = _Burst(writer.client, _keys(writer, topic), [setting], is_rate_assumed=True, software=writer.software)
     _add_workload(draft, burst, draft.period.scenario_s(draft.period.end_s))
 
 
@@ -102,6 +104,7 @@ def _add_workload(draft: ScenarioDraft, burst: _Burst, duration_s: float) -> Non
     if "transaction" in keys:
         keys["transactional-id"] = name
         draft.assumptions.append(f"{name} commits a transaction every {keys['transaction']}, also during faults.")
+    use_announced_library(draft, name, burst.software)
     for before, after in pairwise(burst.settings):
         change: dict[str, Any] = {}
         if after.acks != before.acks:
@@ -142,7 +145,7 @@ def _observed_bursts(writer: ObservedWriter, period: SavedPeriod, topic: TopicLa
             runs.append([])
         runs[-1].append(second)
     for run in runs if len(runs) <= _BURSTS_MAX else [active]:
-        burst = _Burst(writer.client, _keys(writer, topic))
+        burst = _Burst(writer.client, _keys(writer, topic), software=writer.software)
         burst.ends_blocked = writer.blocked_s is not None and run[-1] >= writer.blocked_s
         _set_pace(burst, writer, range(run[0], run[-1] + 1), waiting, period)
         yield burst
