@@ -11,7 +11,9 @@ from fencepost.base.kafka_releases import newest_release
 from fencepost.client.consumer.config import ConsumerConfig
 from fencepost.client.producer.config import ProducerConfig
 from fencepost.scenario.language.document import Document
+from fencepost.scenario.language.keys.client_configs import accepted_configs
 from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.language.keys.library_configs import value_in_effect
 from fencepost.scenario.language.planning.plan import Plan
 
 
@@ -52,6 +54,9 @@ def known_values(plan: Plan) -> dict[str, Any]:
 def _client_values(client: Client) -> dict[str, Any]:
     values: dict[str, Any] = {"library": client.library, "acks": client.acks, "on-poison": client.on_poison}
     values["on-revoke"] = client.on_revoke
+    if client.library == "librdkafka":
+        names = accepted_configs(client, client.library)
+        return values | {f"config/{name}": value_in_effect(client, name) for name in names}
     if client.library != "java" or client.share_group or client.transact:
         return values
     config = (

@@ -77,7 +77,7 @@ def setting_groups(draft: ExperimentDraft) -> list[SettingGroup]:
     groups = {group.path: group for group in _owners(document, plan)}
     shown = {path for path, value in written.items() if _is_prominent(path, value)}
     shown |= {"cluster/brokers", "duration"} - written.keys()
-    shown |= {path for path in defaults if path.endswith(("/commit", "/committed"))}
+    shown |= {path for path in defaults if path.endswith(("/commit", "/committed", "/library"))}
     steps = items_of(document, "steps")
     for path, step in steps.items():
         kind = kind_of(action_of(step))

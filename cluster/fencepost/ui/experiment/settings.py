@@ -14,6 +14,7 @@ from fencepost.base.config.types import Basis, ConfigDefinition
 from fencepost.scenario import Plan
 from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.language.keys.cluster import ClusterSection, Topic
+from fencepost.scenario.language.keys.library_configs import definition, spelling
 from fencepost.scenario.language.keys.scenario import Scenario
 from fencepost.scenario.language.keys.steps import FullStep
 from fencepost.scenario.language.setting_names import setting_paths
@@ -32,6 +33,7 @@ _MEANINGS = {
     "keys": "The number of different keys",
     "linger.ms": "How long the producer waits to fill a batch",
     "batch.size": "The size of a full batch, in bytes",
+    "socket.timeout.ms": "How long librdkafka waits for a broker's response",
     "commit": "Whether the consumer saves its position before or after its work, instead of automatically",
     "auto.offset.reset": "Where a consumer starts if it has no saved position",
     "duration": "How long the clients run, after which every fault ends",
@@ -40,11 +42,18 @@ _MEANINGS = {
 }
 """The settings of a first experiment for which the schema has no description."""
 
+_LIBRARY = "The client library. Those of Confluent for Python, Go, .NET and Node are librdkafka"
+
 
 def known_settings(plan: Plan) -> dict[str, str]:
     """Return the path of each setting that the search offers, with the value that applies if that is known."""
     scenario = plan.scenario
-    paths = ["step-jitter", "measure/from", "measure/until", *filter(_has_effect, setting_paths(scenario))]
+    paths = [
+        "step-jitter",
+        "measure/from",
+        "measure/until",
+    ]
+    paths += [path for path in setting_paths(scenario) if _has_effect(path) and _is_offered(path, plan)]
     for section in ("network", "storage", "capacity", "restarts"):
         paths += [f"cluster/{section}/{key}" for key in _fields(type(getattr(scenario.cluster, section)))]
     for name, client in plan.stated_clients.items():
@@ -66,7 +75,7 @@ def help_for(path: str) -> str:
     if (config := _config(path)) is not None:
         meaning, choices = config.documentation, config.words
     elif (field := _field(path)) is not None:
-        meaning = field.description or ""
+        meaning = _LIBRARY if name == "library" else field.description or ""
         types = field.annotation, *(get_args(field.annotation) if NoneType in get_args(field.annotation) else ())
         choices = next((get_args(each) for each in types if get_origin(each) is Literal), ())
     elif name in BOOLEANS:
@@ -86,6 +95,15 @@ def _default_text(value: Any) -> str:
 def _has_effect(path: str) -> bool:
     config = _config(path)
     return config is None or config.basis is Basis.EFFECTIVE
+
+
+def _is_offered(path: str, plan: Plan) -> bool:
+    """Of librdkafka's configs, offer those that its model has, and each under one name."""
+    match path.split("/"):
+        case ["clients", owner, "config", name] if (client := plan.stated_clients[owner]).library == "librdkafka":
+            own = definition(client.library, name)
+            return own is not None and own.is_simulated and name == spelling(client, name)
+    return True
 
 
 def _config(path: str) -> ConfigDefinition | None:
