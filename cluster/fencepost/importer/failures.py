@@ -1,4 +1,8 @@
-"""The failures of an imported cluster. Each becomes a variant."""
+"""The failures whose effect on each topic the findings report. Each becomes a variant.
+
+Their steps are those of the standard failures. Only an import knows what is added here: which storage is ephemeral, and
+which disks a broker has.
+"""
 
 from __future__ import annotations
 
@@ -8,17 +12,18 @@ from dataclasses import dataclass
 from typing import Any
 
 from fencepost.base.log_dirs import LogDirs
+from fencepost.base.units import US_PER_SECOND
 from fencepost.importer.inventory import ImportedNode, Inventory, broker_names
+from fencepost.scenario.language.keys.failures import BrokerRestart
 from fencepost.scenario.language.keys.imported import FailureKind
+from fencepost.scenario.language.planning.standard_failures import lag_step, roll_options
 from fencepost.scenario.run.survival.classes import Hits
 
 SETTLE_S = 6
 
 FAULT_AT_S = 3
-_RESTART_S = 5
-_LAG_S = 2
-_LAG = {"id": "lag", "hold": "brokers -> brokers", "for": "2100ms", "optional": True}
-_TURN = {"down": f"{_RESTART_S}s", "up": "1s", "rejoin": "10m"}
+_RESTART_S = BrokerRestart().down // US_PER_SECOND
+_TURN = roll_options(BrokerRestart().down)
 
 
 @dataclass(frozen=True)
@@ -29,10 +34,14 @@ class FailureSteps:
     hits: Hits
     steps: Sequence[Mapping[str, Any]]
     end_s: int
+    lags: bool = False
+    """Whether replication stalls before it, which adds to the waits."""
 
-    def variant(self, changes: Mapping[str, Any] | None = None) -> dict[str, Any]:
-        """Return the variant, with other changes to the scenario."""
+    def variant(self, limits: Sequence[str], changes: Mapping[str, Any] | None = None) -> dict[str, Any]:
+        """Return the variant, with other changes to the scenario. `limits` are the IDs of the checks on waits."""
         patch = {"duration": f"{self.end_s + SETTLE_S}s", "steps": self.steps, **(changes or {})}
+        if limits and (self.lags or self.kind == "power"):
+            patch["expect"] = dict.fromkeys(limits)
         return {"patch": patch} | ({"verdicts": {"durable": "any"}} if self.kind == "power" else {})
 
 
@@ -52,12 +61,13 @@ def node_failures(inventory: Inventory, at_s: int, outage_s: int, *, lags: bool)
     def loss(kind: FailureKind, selector: str, lost: Sequence[str]) -> FailureSteps:
         erased = [name for name in lost if name in ephemeral]
         kept = [name for name in lost if name not in erased]
-        steps: list[dict[str, Any]] = [dict(_LAG, at=f"{at_s - _LAG_S}s", apis=["Fetch"])] if lags else []
+        steps: list[dict[str, Any]] = [lag_step(at_s * US_PER_SECOND) | {"id": "lag", "optional": True}] if lags else []
         if erased:
             steps.append({**_fault(at_s), "id": "erase" if kept else "fault", "wipe": erased, "for": f"{outage_s}s"})
         if kept:
             steps.append({**_fault(at_s), "kill": kept if erased else selector, "for": f"{outage_s}s"})
-        return FailureSteps(kind, {name: "wipe" if name in erased else "kill" for name in lost}, steps, at_s + outage_s)
+        hits = {name: "wipe" if name in erased else "kill" for name in lost}
+        return FailureSteps(kind, hits, steps, at_s + outage_s, lags)
 
     has_spare_voter = sum(node.is_controller for node in nodes.values()) >= 3
     failures = {

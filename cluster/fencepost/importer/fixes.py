@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Mapping
+from collections.abc import Hashable, Mapping, Sequence
 from typing import Any
 
 from fencepost.base.config.configs import Configs
@@ -13,7 +13,11 @@ from fencepost.scenario.run.survival.fix_planner import FixPlanner, weakness_of
 
 
 def fix_variants(
-    inventory: Inventory, defaults: Configs, clients: Mapping[str, Any], failures: Mapping[str, FailureSteps]
+    inventory: Inventory,
+    defaults: Configs,
+    clients: Mapping[str, Any],
+    failures: Mapping[str, FailureSteps],
+    limits: Sequence[str],
 ) -> dict[str, Any]:
     """Return few variants that together show each kind of fix at work. Each has all the fixes."""
     losses = {name: failure.hits for name, failure in failures.items() if failure.kind in ("broker", "rack")}
@@ -43,6 +47,6 @@ def fix_variants(
     variants = {}
     while any(shown.values()):
         best, kinds = max(shown.items(), key=lambda pair: len(pair[1]))
-        variants[f"fixed-{best}"] = failures[best].variant(changes)
+        variants[f"fixed-{best}"] = failures[best].variant(limits, changes)
         shown = {name: own - kinds for name, own in shown.items()}
     return variants

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import textwrap
-from collections.abc import Container, Iterable, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from itertools import count
 from typing import Any
 
@@ -13,24 +13,34 @@ import yaml
 from fencepost.base.config.configs import TOPIC_DEFINITIONS, Configs
 from fencepost.base.features import DEFAULT_VERSION, ELR_FEATURE, TRANSACTION_FEATURE
 from fencepost.base.log_dirs import LogDirs
-from fencepost.client.producer.partitioner import key_hash
+from fencepost.base.units import US_PER_SECOND
 from fencepost.importer import completion
-from fencepost.importer.configs import client_settings, server_configs
+from fencepost.importer.client_settings import client_settings
+from fencepost.importer.configs import server_configs
 from fencepost.importer.failures import FAULT_AT_S, SETTLE_S, FailureSteps, disk_failure, node_failures
 from fencepost.importer.fixes import fix_variants
 from fencepost.importer.grace_periods import cluster_grace
 from fencepost.importer.inventory import ImportedTopic, Inventory, broker_names, release_in
 from fencepost.importer.log_directories import extract_log_directories
+from fencepost.importer.notes import Notes
 from fencepost.importer.reduction import StandIns, reduce_brokers, reduce_topics, size_of, split_mixed_topics
 from fencepost.importer.roles import cluster_configs
+from fencepost.importer.wait_limits import ONLY_CRASHES, WaitLimits
+from fencepost.scenario.language.keys.clients import INSTANCE_ID, Client
+from fencepost.scenario.language.keys.failures import FAILURES
+from fencepost.scenario.language.planning.standard_failures import outage_us
 from fencepost.scenario.run.survival.classes import FAILURE_CONFIGS, INTERNAL_TOPICS
 from fencepost.tools.errors import usage
 
 _WIDTH = 100
+_NO_LIMITS = WaitLimits()
+_MEMBERS_MIN = 2
+_SELECTABLE_GROUP = re.compile(r"\w[\w.-]*", re.ASCII)
 _COMMENTS = {
     "cluster": "Brokers are named after their IDs. `replicas` has one list per partition, preferred leader first.",
     "clients": "A light load on every topic. Set acks and the configs that your applications use.",
-    "expect": "Run without a variant, this is the baseline: no faults.",
+    FAILURES: "The standard failures. A plain `fencepost run` tries them all.",
+    "expect": "The checks. Without a failure, a run is the baseline.",
     "variants": "One failure each. Losing records in a power loss is reported, but does not fail the run: "
     "by default, Kafka does not flush to disk before it acknowledges a write. "
     "A fixed-* variant repeats a failure with the changes that should cure it.",
@@ -57,14 +67,20 @@ _Dumper.add_representer(list, _Dumper.represent_list)
 
 
 def generate_scenario(
-    inventory: Inventory, name: str, *, racks: Mapping[int, str], topics: re.Pattern[str] | None, full: bool
+    inventory: Inventory,
+    name: str,
+    *,
+    racks: Mapping[int, str],
+    topics: re.Pattern[str] | None,
+    full: bool,
+    limits: WaitLimits = _NO_LIMITS,
 ) -> str:
     """Return the scenario as YAML, and add its assumptions to the inventory's notes. Raises LabError."""
     config = _complete(inventory, racks, topics)
     grace, real_size = cluster_grace(inventory), size_of(inventory)
-    producers, consumers = _client_settings(inventory)
+    producers, consumers = _client_settings(inventory, limits)
     lags = len(inventory.brokers) > 1 and any(producer["acks"] in (0, 1) for producer in producers)
-    outage_s = 2 * Configs(config).integer("broker.session.timeout.ms") // 1000 + 2
+    outage_s = outage_us(Configs(config)) // US_PER_SECOND
 
     stand_ins = {} if full else reduce_brokers(inventory, max(3, completion.brokers_needed(inventory, config)))
     failures = node_failures(inventory, FAULT_AT_S, outage_s, lags=lags)
@@ -81,23 +97,35 @@ def generate_scenario(
         lag_ms = Configs(config).integer("replica.lag.time.max.ms")
         failures["lose-disk"] = disk_failure(inventory, directories, FAULT_AT_S, outage_s, lag_ms)
 
-    clients = _clients(inventory, Configs(config), producers, consumers)
-    fixes = fix_variants(inventory, Configs(config), clients, failures)
+    # With limits, a group is one application, so that it can lose a member or be deployed.
+    groups = [settings for settings in consumers if "group" in settings and limits.are_stated]
+    clients = _clients(inventory, Configs(config), producers, [each for each in consumers if each not in groups])
+    _add_groups(clients, inventory, groups)
+    checks = list(limits.checks(clients, inventory.notes))
+    subjects = {each.id: each.subject for each in checks}
+    fixes = fix_variants(inventory, Configs(config), clients, failures, list(subjects))
+    if not limits.are_stated:
+        inventory.notes.remark(ONLY_CRASHES)
     _note_assumptions(inventory, config, len(stand_ins) or len(inventory.brokers), lags=lags)
+    imported = _imported(inventory, failures, list(fixes), stand_ins, real)
     sections = {
         "cluster": _cluster(inventory, config, grace),
         "clients": clients,
-        "expect": [{"id": "durable", "finally": "no-lost-acks"}],
-        "variants": {key: failure.variant() for key, failure in failures.items()} | fixes,
-        "imported": _imported(inventory, failures, list(fixes), stand_ins, real) | _without_empty({"parts": parts}),
+        **({FAILURES: "all"} if limits.are_stated else {}),
+        "expect": [*(each.check for each in checks), {"id": "durable", "finally": "no-lost-acks"}],
+        "variants": {key: failure.variant(list(subjects)) for key, failure in failures.items()} | fixes,
+        "imported": imported | _without_empty({"parts": parts, "limits": subjects}),
     }
-    text = _comment("Generated by `fencepost import`. Run it with: fencepost run FILE --all-variants")
+    command = "fencepost run FILE" if limits.are_stated else "fencepost run FILE --all-variants"
+    text = _comment(f"Generated by `fencepost import`. Run it with: {command}")
     text += _comment("The section `imported` lists what was assumed or not understood.")
     text += "".join(_comment(f"- {note}") for note in inventory.notes.remarks)
-    text += f"lab: v2\nname: {_identifier(name, (), 'cluster')}\nduration: {SETTLE_S}s\n"
+    text += f"lab: v2\nname: {_identifier(name, (), 'cluster')}\n"
+    text += "" if limits.are_stated else f"duration: {SETTLE_S}s\n"
     for key, value in sections.items():
         text += "\n" + _comment(_COMMENTS[key])
-        text += yaml.dump({key: value}, Dumper=_Dumper, sort_keys=False, default_flow_style=None, width=_WIDTH)
+        flow_style = False if isinstance(value, str) else None
+        text += yaml.dump({key: value}, Dumper=_Dumper, sort_keys=False, default_flow_style=flow_style, width=_WIDTH)
     return text
 
 
@@ -230,13 +258,33 @@ def _cluster(inventory: Inventory, config: Mapping[str, str], grace: str) -> dic
     return _without_empty(cluster)
 
 
-def _client_settings(inventory: Inventory) -> tuple[list[dict[str, Any]], list[dict[str, Any]]]:
-    notes = inventory.notes
+def _client_settings(inventory: Inventory, limits: WaitLimits) -> tuple[list[dict[str, Any]], list[dict[str, Any]]]:
+    notes, library = inventory.notes, inventory.library
     if not inventory.producers:
         notes.assume("Assumed acks=all, because the input has no producer properties")
-    producers = [client_settings(config, "produce", notes) for config in list(inventory.producers.values()) or [{}]]
-    consumers = [client_settings(config, "consume", notes) for config in inventory.consumers.values()]
-    return producers, consumers
+    producers = list(inventory.producers.values()) or [{}]
+    consumers = list(inventory.consumers.values())
+    if limits.read_us is not None:
+        consumers = _with_groups(consumers, notes)
+    return (
+        [client_settings(config, "produce", library, notes) for config in producers],
+        [client_settings(config, "consume", library, notes) for config in consumers],
+    )
+
+
+def _with_groups(consumers: Sequence[dict[str, str]], notes: Notes) -> list[dict[str, str]]:
+    """Return properties that each have a group, because only a group's reads can be limited."""
+    if not consumers:
+        notes.assume("Assumed one consumer group with default configs, because the input has no consumer properties")
+    elif not all(config.get("group.id") for config in consumers):
+        notes.assume("Assumed that each consumer without a group.id has a group of its own")
+    taken = {config.get("group.id", "") for config in consumers}
+    grouped = []
+    for config in consumers or [{}]:
+        group = config.get("group.id") or _identifier("app", taken)
+        taken.add(group)
+        grouped.append(config | {"group.id": group})
+    return grouped
 
 
 def _clients(
@@ -245,22 +293,43 @@ def _clients(
     clients: dict[str, Any] = {}
     for name, topic in inventory.user_topics.items():
         load: dict[str, Any] = {"produce": str(name), "rate": f"{max(2, len(topic.replicas))}/s"}
-        if "compact" in defaults.for_topic(topic.config).text("log.cleanup.policy"):
-            load["keys"] = _keys(len(topic.replicas))
+        is_compacted = "compact" in defaults.for_topic(topic.config).text("log.cleanup.policy")
         for settings in producers:
             client = _identifier(f"write-{name}", clients)
             clients[client] = load | settings
+            if is_compacted:
+                producer = Client.model_validate(clients[client])
+                clients[client]["keys"] = _keys(len(topic.replicas), producer.key_hash)
             if "transactional-id" in settings:  # producers with one ID would fence each other
                 clients[client]["transactional-id"] = client
         for settings in consumers:
-            client = _identifier(f"read-{name}", clients)
-            clients[client] = {"consume": str(name), **settings}
-            if "group.instance.id" in settings.get("config", ()):  # members with one ID would fence each other
-                clients[client]["config"] = settings["config"] | {"group.instance.id": client}
+            _add_consumer(clients, f"read-{name}", {"consume": str(name), **settings})
     return clients
 
 
-def _keys(partitions: int) -> list[str]:
+def _add_groups(clients: dict[str, Any], inventory: Inventory, groups: Sequence[dict[str, Any]]) -> None:
+    racks = sorted({node.rack for node in inventory.brokers.values() if node.rack})
+    members = max(_MEMBERS_MIN, len(racks))
+    keys = _without_empty({"consume": list(map(str, inventory.user_topics)), "instances": members, "rack": racks})
+    names = {settings["group"]: settings["group"] for settings in groups}
+    for name in [name for name in names if not _SELECTABLE_GROUP.fullmatch(name)]:
+        names[name] = _identifier(name, names.values(), "group")
+        inventory.notes.remark("Renamed the groups whose IDs a check cannot name", names[name])
+    for settings in groups:
+        where = ", at least one in every rack" if racks else ""
+        inventory.notes.assume(f"Assumed that each group reads every topic, with {members} members{where}")
+        group = names[settings["group"]]
+        _add_consumer(clients, f"read-{group}", keys | settings | {"group": group})
+
+
+def _add_consumer(clients: dict[str, Any], stem: str, keys: dict[str, Any]) -> None:
+    name = _identifier(stem, clients)
+    clients[name] = keys
+    if INSTANCE_ID in keys.get("config", ()):  # members with one ID would fence each other
+        clients[name] = keys | {"config": keys["config"] | {INSTANCE_ID: name}}
+
+
+def _keys(partitions: int, key_hash: Callable[[bytes], int]) -> list[str]:
     """Return a key for each partition. With random keys, one might have no record to lose when its leader fails."""
     keys: dict[int, str] = {}
     candidates = (f"k{number}" for number in count())

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from typing import Literal
 
 from fencepost.base.addresses import host_of
 from fencepost.base.features import (
@@ -24,6 +25,7 @@ from fencepost.tools.errors import usage
 _TOPIC_NAME = re.compile(r"[A-Za-z0-9._-]{1,249}")
 _ONE_CLUSTER = "Import one cluster at a time. `docker compose config SERVICE...` prints only the given services."
 
+Library = Literal["java", "librdkafka"]
 Release = tuple[int, int]
 _OLDEST_RELEASE = (3, 9)
 
@@ -102,6 +104,9 @@ class Inventory:
 
     features: dict[str, int] = field(default_factory=dict)
     topics: dict[str, ImportedTopic] = field(default_factory=dict)
+    library: Library = "java"
+    """The library whose properties `producers` and `consumers` are."""
+
     producers: dict[str, dict[str, str]] = field(default_factory=dict)
     consumers: dict[str, dict[str, str]] = field(default_factory=dict)
     notes: Notes = field(default_factory=Notes)

@@ -5,7 +5,7 @@ assumption or as not understood. The findings repeat those two lists, because an
 the keys that they apply or know to be irrelevant, so a key that is new to them is reported by default.
 
 A value that decides a finding is read, is a documented default, or is unknown. A note about a guessed or skipped one
-names it with `unknown`, and the findings that depend on it then say so first (`survival/unknowns.py`).
+names it with `unknown`, and the findings that depend on it then say so (`survival/unknowns.py`).
 
 Notes hold the names of configs but never their values, which may be secret.
 """

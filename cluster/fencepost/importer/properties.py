@@ -10,21 +10,27 @@ from fencepost.base.addresses import host_of, is_ipv6
 from fencepost.base.config.configs import DEFINITIONS
 from fencepost.client.consumer.config import ConsumerConfig
 from fencepost.client.producer.config import ProducerConfig
+from fencepost.importer.client_settings import LIBRDKAFKA_ONLY
 from fencepost.importer.inventory import ImportedNode, Inventory
 from fencepost.importer.notes import UNUSED_WITH_KRAFT
+from fencepost.scenario.language.keys.librdkafka_configs import PROPERTIES, names_for
 from fencepost.tools.errors import usage
 from fencepost.tools.property_files import parse_properties
 
 _BROKER_KEYS = {"broker.id", "node.id", "process.roles", "log.dirs", "log.dir", "advertised.listeners"}
 _PRODUCER_KEYS = {"acks", "batch.size", "enable.idempotence", "linger.ms", "retries", "value.serializer"}
 _CONSUMER_KEYS = {"group.id", "auto.offset.reset", "enable.auto.commit", "isolation.level", "value.deserializer"}
-_PRODUCER_ONLY = _PRODUCER_KEYS | set(ProducerConfig.names()) - set(ConsumerConfig.names())
-_CONSUMER_ONLY = _CONSUMER_KEYS | set(ConsumerConfig.names()) - set(ProducerConfig.names())
+_JAVA_NAMES = {*ProducerConfig.names(), *ConsumerConfig.names()}
+_PRODUCER_NAMES = {*ProducerConfig.names(), *LIBRDKAFKA_ONLY & names_for("producer"), "request.required.acks"}
+_CONSUMER_NAMES = {*ConsumerConfig.names(), *LIBRDKAFKA_ONLY & names_for("consumer")}
+_PRODUCER_ONLY = _PRODUCER_KEYS | _PRODUCER_NAMES - _CONSUMER_NAMES
+_CONSUMER_ONLY = _CONSUMER_KEYS | _CONSUMER_NAMES - _PRODUCER_NAMES
 
 _DESCRIBED_CONFIG = re.compile(r" sensitive=(?:true|false) synonyms=\{")
 _VARIABLE = re.compile(r"[$#%]|\{\{|<\w")
 _CONTROLLER_ADDRESSES = ("controller.quorum.voters", "controller.quorum.bootstrap.servers")
 _PLACEHOLDER = "the value is a placeholder, invalid or not supported"
+_NEEDS_LIBRDKAFKA = "only librdkafka has these, so add --library librdkafka"
 
 
 def read_properties(inventory: Inventory, text: str, source: str) -> bool:
@@ -36,17 +42,24 @@ def read_properties(inventory: Inventory, text: str, source: str) -> bool:
         )
     config = parse_properties(text, source)
     broker_configs = DEFINITIONS.keys() & config.keys()
-    if broker_configs - {*ProducerConfig.names(), *ConsumerConfig.names()}:  # brokers often have stray client configs
+    librdkafka_names = [name for name in config if name in LIBRDKAFKA_ONLY]
+    has_broker_only_config = bool(broker_configs.difference(_JAVA_NAMES, PROPERTIES if librdkafka_names else ()))
+    if has_broker_only_config:  # brokers often have stray client configs
         decisive = config.keys() & (_PRODUCER_KEYS | _CONSUMER_KEYS)
     else:
         decisive = config.keys() - broker_configs
     is_producer, is_consumer = bool(_PRODUCER_ONLY & decisive), bool(_CONSUMER_ONLY & decisive)
     is_client = is_producer or is_consumer or "bootstrap.servers" in config
+    is_client |= bool(librdkafka_names) and not has_broker_only_config
     if not is_producer and not is_consumer:
         is_producer, is_consumer = (role in PurePath(source).name.lower() for role in ("producer", "consumer"))
     if _BROKER_KEYS & config.keys():
         add_node(inventory, config, source)
-    elif is_producer or is_consumer:
+        return True
+    if librdkafka_names and (is_client or is_producer or is_consumer) and inventory.library == "java":
+        for name in librdkafka_names:
+            inventory.notes.cannot_apply(_NEEDS_LIBRDKAFKA, name)
+    if is_producer or is_consumer:
         if is_producer:
             inventory.producers[source] = _without(config, _CONSUMER_ONLY if is_consumer else ())
         if is_consumer:

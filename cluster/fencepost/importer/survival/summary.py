@@ -10,6 +10,7 @@ from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.plurals import noun_for
 from fencepost.analysis.report.layout import wrapped
 from fencepost.importer.survival import unknowns
+from fencepost.importer.wait_limits import ONLY_CRASHES
 from fencepost.scenario.language.keys.imported import UnknownValue
 from fencepost.scenario.run.survival.classes import INTERNAL_TOPICS
 from fencepost.scenario.run.survival.findings import Finding, SurvivalResults
@@ -130,6 +131,8 @@ def summarize(results: SurvivalResults, findings: Sequence[Finding]) -> Summary:
             "Import the server.properties of each broker too."
         )
     remarks += _seed_remarks(results)
+    if not results.cluster.imported.limits:
+        remarks.append(f"{ONLY_CRASHES}.")
     if results.missing:
         remarks.append(f"{count(len(results.missing), 'other failure')} did not run. --all-variants runs them all.")
     paragraphs = [*_quorum_paragraph(results), *(_paragraph(results, finding) for finding in findings)]
@@ -175,22 +178,26 @@ def _losses(results: SurvivalResults) -> Iterator[tuple[str, list[Column]]]:
 
 
 def _headline(results: SurvivalResults, unknown_in_harm: list[UnknownValue]) -> tuple[list[str], list[UnknownValue]]:
-    """Return the headline's sentences, and the unknown values that it names before the claims that need them."""
+    """Return the headline's sentences, and the unknown values on which they depend. A finding comes first."""
     harms, all_clear, harmed = _claims(results)
     topics = _user_topics(results.cluster.topics)
     survivors = topics if all_clear else topics - harmed
     unknown_in_survival = unknowns.of_survival(results, survivors) if survivors else []
     unknown = [*unknown_in_harm, *unknown_in_survival]
+    if unknown_in_harm:
+        harms = list(map(_with_assumed_values, harms))
     if unknown_in_survival:
-        all_clear = [f"With assumed values, {claim[0].lower()}{claim[1:]}" for claim in all_clear]
+        all_clear = list(map(_with_assumed_values, all_clear))
     if all_clear and results.cluster.imported.not_understood:
-        all_clear.insert(0, "Some of the input was not understood: see below.")
+        all_clear.append("Some of the input was not understood: see below.")
     elif all_clear and results.cluster.imported.assumptions and not unknown_in_survival:
         all_clear.append("That rests on the import's assumptions.")
     caution = [unknowns.sentence(unknown)] if unknown else []
-    if unknown_in_harm:
-        return [*caution, *harms, *all_clear], unknown
-    return [*harms, *caution, *all_clear], unknown
+    return [*harms, *all_clear, *caution], unknown
+
+
+def _with_assumed_values(claim: str) -> str:
+    return f"{claim.removesuffix('.')}, with assumed values."
 
 
 def _claims(results: SurvivalResults) -> tuple[list[str], list[str], set[str]]:

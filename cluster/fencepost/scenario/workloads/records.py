@@ -5,16 +5,13 @@ from __future__ import annotations
 import json
 import math
 import time
-from collections.abc import Callable
 from random import Random
 from typing import Any
-from zlib import crc32
 
 from msgspec import Struct
 
 from fencepost.base.own_clients import probe_name
 from fencepost.base.trace.events import RecordSent
-from fencepost.client.producer.partitioner import key_hash
 from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.language.planning.keyed_records import NAME_HEADER
 from fencepost.scenario.workloads.padding import padded
@@ -60,8 +57,7 @@ class RecordSource:
     def reconfigure(self, client: Client) -> None:
         """Use new settings for the following records."""
         self._client = client
-        uses_crc = client.library == "librdkafka" and "murmur2" not in (client.librdkafka.text("partitioner") or "")
-        self._hash: Callable[[bytes], int] = crc32 if uses_crc else key_hash
+        self._hash = client.key_hash
         self.topic = client.topic
         self.remaining = math.inf if client.count is None else client.count - self._number
         """How many more records the client's `count` allows. Probes at the end of a run can make it negative."""

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Annotated, Literal
+from zlib import crc32
 
 from pydantic import BeforeValidator, Field, model_validator
 
@@ -13,6 +14,7 @@ from fencepost.base.fault_catalogue import GRACE_PERIOD_US
 from fencepost.base.kafka_releases import IN_FLIGHT_LIMIT_IS_AN_ERROR
 from fencepost.client.consumer.config import ConsumerConfig, ShareConsumerConfig
 from fencepost.client.producer.config import IDEMPOTENT_IN_FLIGHT_MAX, ProducerConfig
+from fencepost.client.producer.partitioner import key_hash
 from fencepost.lab.quantities import parse_rate_per_second
 from fencepost.lab.strict_models import ConfigText, Strict
 from fencepost.scenario.language.keys.cluster import KafkaVersion
@@ -146,7 +148,9 @@ class Client(Strict):
         if self.consume is None or self.share_group is None:
             self._reject("a consumer in a share group: consume: TOPIC, share-group: NAME", "share_group release reject")
         if self.consume is None or (self.group is None and self.share_group is None):
-            self._reject("a consumer in a group: consume: TOPIC, group: NAME", "work commit lifetime on_poison")
+            self._reject("a consumer in a group: consume: TOPIC, group: NAME", "commit lifetime on_poison")
+        if not self.commits_offsets and self.share_group is None:
+            self._reject("a consumer in a group, or a copier: consume: TOPIC, group: NAME, or transact: TOPIC", "work")
         if self.consume is None or self.group is None:
             self._reject("a consumer in a consumer group: consume: TOPIC, group: NAME", "on_revoke")
         if self.produce is not None:
@@ -317,6 +321,12 @@ class Client(Strict):
         if self.transact is None:
             return Settings(self.config, self.is_transactional)
         return Settings(_COPIER_DEFAULTS | self.config, is_transactional=True)
+
+    @property
+    def key_hash(self) -> Callable[[bytes], int]:
+        """The function whose remainder is a key's partition."""
+        uses_crc = self.library == "librdkafka" and "murmur2" not in (self.librdkafka.text("partitioner") or "")
+        return crc32 if uses_crc else key_hash
 
     @property
     def java_config(self) -> dict[str, str]:

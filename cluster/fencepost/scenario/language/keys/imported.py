@@ -61,6 +61,9 @@ class Imported(Strict):
     )
     failures: dict[str, FailureKind] = Field(default_factory=dict, description="What fails in each variant.")
     fixes: list[str] = Field(default_factory=list, description="The variants that repeat a failure with the cures.")
+    limits: dict[str, str] = Field(
+        default_factory=dict, description="The producer or group:NAME of each check that limits a wait."
+    )
     assumptions: list[str] = Field(default_factory=list, description="What the input did not confirm.")
     not_understood: list[str] = Field(default_factory=list, description="Relevant input that was not applied.")
     unknown: list[UnknownValue] = Field(default_factory=list, description="The values that had to be guessed.")
