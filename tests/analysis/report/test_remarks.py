@@ -104,7 +104,7 @@ def test_json_has_every_kind_and_marks_those_for_junit(run):
 
 
 def test_explore_omits_remarks_on_steps_and_figures(run, monkeypatch):
-    monkeypatch.setattr("fencepost.scenario.explore.trial.run_in_simulation", lambda *_, **__: run)
+    monkeypatch.setattr("fencepost.scenario.run.backends.trial.run_in_simulation", lambda *_, **__: run)
     trials = [try_document(DOCUMENT, seed, "") for seed in (1, 2)]
     of_steps = {"untried", "unfired", "missed", "duration", "repeats", "overlap"}
     assert omitted(warnings_of(trials)) == of_steps | {"throughput"}
@@ -113,7 +113,7 @@ def test_explore_omits_remarks_on_steps_and_figures(run, monkeypatch):
 
 
 def test_why_shows_the_remarks_that_a_change_adds(run, monkeypatch):
-    monkeypatch.setattr(why, "run_in_simulation", lambda *_, **__: run)
+    monkeypatch.setattr("fencepost.scenario.run.backends.trial.run_in_simulation", lambda *_, **__: run)
     failed = replace(run.result.checks[0], outcome="violated")
     experiment = why.Experiment(make_plan(DOCUMENT), replace(run.result, checks=(failed,), run_remarks=()), seeds=1)
     experiment.tested[0].runs.append(why.observe(DOCUMENT, 1))

@@ -82,6 +82,6 @@ def test_run_under_a_cap_ends_with_an_error_and_no_verdict(tmp_path):
 
 
 def test_seed_that_runs_out_of_memory_says_so(monkeypatch):
-    monkeypatch.setattr(runs, "run_in_simulation", lambda *_, **__: bytes(2**62))
+    monkeypatch.setattr("fencepost.scenario.run.backends.trial.run_in_simulation", lambda *_, **__: bytes(2**62))
     run = runs.simulate(read_document(SCENARIO % "rate: 1/s"), Combination(None, (), ()), 1)
     assert run.problem.startswith("Out of memory")

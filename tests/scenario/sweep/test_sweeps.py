@@ -22,7 +22,7 @@ from fencepost.cli.runs.single_run import run_and_save
 from fencepost.scenario import ScenarioError, make_plan, read_document
 from fencepost.scenario.explore import process_pool
 from fencepost.scenario.language.setting_names import full_paths
-from fencepost.scenario.sweep import plots, runs
+from fencepost.scenario.sweep import plots
 from fencepost.scenario.sweep.combinations import Combination, plan_sweep
 from fencepost.scenario.sweep.page import notebook_html, save_sweep
 from fencepost.scenario.sweep.results import SweepResults
@@ -585,7 +585,7 @@ def test_interrupt_keeps_the_finished_rows(command, monkeypatch):
 
 
 def test_crash_is_a_row_without_figures(command, monkeypatch):
-    monkeypatch.setattr(runs, "run_in_simulation", lambda *_, **__: 1 / 0)
+    monkeypatch.setattr("fencepost.scenario.run.backends.trial.run_in_simulation", lambda *_, **__: 1 / 0)
     done = command("--seeds=2", "--csv")
     assert done.exit_code == 4 and ",2,crashed,,,,,,,,,ZeroDivisionError" in done.stdout
 

@@ -16,6 +16,7 @@ from fencepost.scenario.explore import process_pool
 from fencepost.scenario.library import known_scenario
 from fencepost.scenario.sweep.variations import parse_variation
 from fencepost.scenario.tune import problem as problem_module
+from fencepost.scenario.tune import trials
 from fencepost.scenario.tune.problem import Problem
 from fencepost.scenario.tune.trials import Case, Checked, Run, Trial
 
@@ -49,7 +50,7 @@ def test_session_of_one_member_changes_for_its_group_within_the_limits_of_the_br
 @pytest.mark.thorough
 def test_short_broker_session_brings_a_shorter_heartbeat():
     moves = proposed(Config("broker.session.timeout.ms", "9000"))
-    assert ("broker.session.timeout.ms=3000",) in moves
+    assert ("broker.session.timeout.ms=4000",) in moves
     assert ("broker.session.timeout.ms=1000", "broker.heartbeat.interval.ms=250") in moves
 
 
@@ -88,6 +89,8 @@ def test_group_gets_no_idle_member_for_a_fault_to_hit():
         (["session.timeout.ms=9000..8000"], "from the lower value"),
         (["session.timeout.ms=7000..8000,9000"], "either one range or a list"),
         (["acks=1,2"], "acks"),
+        (["shop/instances=1..1000000"], "instances"),
+        (["linger.ms=" + ",".join(map(str, range(20000)))], "20,000 values are varied"),
         (["acks=1,all", "shop/acks=0"], "varied twice"),
     ],
 )
@@ -148,7 +151,9 @@ def test_configuration_has_its_window_and_the_checks_on_both_sides(formulas):
     low, high = re.search(r"session.timeout.ms 45000 15000 (\d+) to (\d+) no-rebalance reads-resume", output).groups()
     assert 8000 < int(low) <= 8800 and 20000 <= int(high) < 22000
     assert "zone reads-resume 22 s 45 s ✖ 15 s" in output
-    assert "--all-variants --seeds 20 --set what-if=true --set session.timeout.ms=15000" in output
+    assert (
+        "--all-variants --seeds 20 --set what-if=true --set step-times=varied --set session.timeout.ms=15000" in output
+    )
     assert "trade-off" not in output
 
 
@@ -212,3 +217,59 @@ def test_scenario_that_holds_gets_its_margins(command):
     done = command(LINGER, "--seeds=2", "--set=linger.ms=100")
     assert done.exit_code == 0 and done.stdout.startswith("Every check already holds, on 2 of 2 seeds.")
     assert "as written  quick  0.3 s  0.1 s" in done.stdout
+
+
+def suggested(client, config):
+    problem = Problem(read_document(LINGER), overrides=(f"clients/shop={{produce: orders, {client}}}",))
+    trial = Trial(Run((), Case(None, 1)), (Checked("sent", passes=False, harms=("failed",)),), (config,), (config,))
+    return [tuple(move.setting.assignments(move.value)) for move in problem.moves(trial)]
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("library", "name", "value"),
+    [
+        ("java", "retries", 2147483647),
+        ("librdkafka", "message.send.max.retries", 2147483647),
+        ("java", "max.block.ms", 60000),
+    ],
+)
+def test_setting_that_an_account_names_is_tried_from_zero(library, name, value):
+    moves = suggested(f"library: {library}, config: {{{name}: 0}}", Config(name, "0", "shop"))
+    assert f"{name}={value}" in [move[0] for move in moves]
+
+
+def test_varied_value_shows_its_companion_and_so_does_the_edge_of_its_window(command, monkeypatch):
+    def simulate(document, overrides, run):
+        session_ms = int(dict(each.split("=") for each in run.assignments).get("broker.session.timeout.ms", 9000))
+        return Trial(run, (Checked("quick", session_ms < 3500, Margin(session_ms / 1000, 3.5, "s")),))
+
+    monkeypatch.setattr(problem_module, "simulate", simulate)
+    answer = json.loads(command(LINGER, "--vary=broker.session.timeout.ms=1000..9000", "--json").stdout)
+    assert answer["settings"] == ["broker.session.timeout.ms=2500", "broker.heartbeat.interval.ms=625"]
+    edge = {"setting": "broker.session.timeout.ms=1000", "needs": ["broker.heartbeat.interval.ms=250"]}
+    assert edge in answer["companions"]
+
+
+def test_settings_that_are_legal_only_apart_are_rejected_without_a_run():
+    run = Run(("broker.session.timeout.ms=5000", "broker.heartbeat.interval.ms=3000"), Case(None, 1))
+    assert [check.id for check in trials.simulate(read_document(LINGER), (), run).failures] == [trials.REJECTED]
+
+
+def test_crash_is_reported_and_does_not_end_the_search(command, monkeypatch):
+    monkeypatch.setattr("fencepost.scenario.run.backends.trial.run_in_simulation", lambda *_, **__: 1 / 0)
+    done = command(LINGER, "--vary=linger.ms=1,100")
+    assert done.exit_code == 3 and "Some runs crashed" in done.stdout and "Tried: linger.ms" in done.stdout
+
+
+@pytest.mark.parametrize(
+    ("override", "note"),
+    [
+        ("duration=12s", ""),
+        ("timer-phases=fixed", "With timer-phases: fixed"),
+        ("clients/shop/starts=1s", "moments were not varied, because a client has starts or count"),
+    ],
+)
+def test_answer_says_what_kept_the_faults_at_their_moments(formulas, override, note):
+    output = formulas(SESSION, f"--set={override}")[1]
+    assert note in output and ("moment" in output) == bool(note)

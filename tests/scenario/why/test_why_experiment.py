@@ -117,7 +117,7 @@ def test_seed_keeps_its_step_times_and_phases_with_every_change(monkeypatch):
         }
         return run_in_simulation(plan, seed, *arguments, **options)
 
-    monkeypatch.setattr("fencepost.scenario.why.experiment.run_in_simulation", recording_run)
+    monkeypatch.setattr("fencepost.scenario.run.backends.trial.run_in_simulation", recording_run)
     experiment, _ = finished(ONE_OF_TWO.replace("at: 500ms", "at: 1900ms") + "step-jitter: 1s")
     (first,), (second,), (third,) = (timings[seed] for seed in (1, 2, 3))
     times_us, has_drawn_phases = zip(first, second, third, strict=True)

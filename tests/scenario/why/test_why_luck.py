@@ -21,8 +21,8 @@ from fencepost.scenario.why.harm import harm_of
 from fencepost.scenario.why.moments import other_moments
 from fencepost.scenario.why.remedies import REMEDIES, remedies
 from fencepost.scenario.why.roles import Aim, Firing, Holder, Role, missed_aims, retargeting
+from fencepost.scenario.why.setting_table import trade_off_of
 from fencepost.scenario.why.suspects import Suspects
-from fencepost.scenario.why.trade_offs import trade_off_of
 
 DOCUMENT = read_document("""
 lab: v2
@@ -180,7 +180,7 @@ def test_only_the_main_timer_of_a_wait_may_fail_at_most_moments(
     monkeypatch.setattr("fencepost.scenario.why.experiment.observe", observe)
     experiment = Experiment(plan, result)
     experiment.tested.clear()
-    (tested,) = experiment._add([Change("remedy", "shorter", {"cluster": {"config": {key: 3000}}})])
+    (tested,) = experiment._add([Change("remedy", "shorter", {"cluster": {"config": {key: 4000}}})])
     experiment.run(1)
     assert (experiment.may_help(tested), tested.is_unreliable) == (is_offered, is_unreliable)
 

@@ -117,7 +117,7 @@ def test_figures_come_only_from_full_runs(explain, stated_seeds, full_runs):
     assert [(row.label, row.figures[0].values) for row in findings.changes] == [(REMEDY, (0.25,) * full_runs)]
     assert [(row.label, row.figures[0].values, row.remarks[-1]) for row in findings.others] == [
         ("without step cut", (), "only screened"),
-        ("with broker.session.timeout.ms=3000", (), TOGETHER),
+        ("with broker.session.timeout.ms=3000 and broker.heartbeat.interval.ms=750", (), TOGETHER),
         ("with replica.lag.time.max.ms=10000", (), TOGETHER),
     ]
     assert "screened" in findings_text(findings)

@@ -28,7 +28,7 @@ clients:
 steps: [{id: crash, at: 1s, kill: b1}]
 """)
 WAIT = Figure("wait", "billing", "group")
-SESSION = "with broker.session.timeout.ms=3000"
+SESSION = "with broker.session.timeout.ms=3000 and broker.heartbeat.interval.ms=750"
 FETCH = "with max.partition.fetch.bytes=104857 for worker"
 FAILOVER = Link(
     "broker-session", 1, "", 9, "b1", steps=("crash",), configs=(Config("broker.session.timeout.ms", "9000"),)

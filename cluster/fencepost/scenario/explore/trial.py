@@ -7,6 +7,7 @@ import traceback
 from collections import Counter
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 from pathlib import Path
 
 from fencepost.analysis.cluster.wording import listed
@@ -16,13 +17,13 @@ from fencepost.analysis.verdicts import FAIL, INCONCLUSIVE
 from fencepost.base.trace.events import RecordAcknowledged, RecordConsumed
 from fencepost.base.trace.selection import select
 from fencepost.base.trace.shares import ShareRecordProcessed
-from fencepost.lab import LabError
-from fencepost.runtime.sim import SimulationError
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document
+from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.language.programs.program import Execution
-from fencepost.scenario.run.backends.launch import run_in, run_in_simulation
+from fencepost.scenario.run.backends.launch import run_in
+from fencepost.scenario.run.backends.trial import Crash, run_trial
 from fencepost.scenario.run.phases.runner import Run
 
 _PACKAGE = Path(__file__).parents[2]
@@ -146,18 +147,21 @@ def try_document(
     Raises ScenarioError for an invalid document, and LabError if real processes cannot be started.
     """
     plan = make_plan(document)
-    began_s = time.perf_counter()
-    try:
-        if execution is None:
-            run = run_in_simulation(plan, seed, replay, is_hashing=is_hashing, narrated=narrated)
-        else:
-            run = run_in("local", replace(plan, execution=execution), seed, replay)
-    except (SimulationError, AssertionError, LabError) as error:
-        if execution is not None:
-            raise
-        wall_s = time.perf_counter() - began_s
-        text = f"CRASHED  seed {seed}  {type(error).__name__}: {error}\n  replay: {replay}"
-        return Trial(seed, "crashed", crash_of(error), text, 0.0, wall_s, None)
+    if execution is not None:
+        return _trial_of(plan, seed, review, run_in("local", replace(plan, execution=execution), seed, replay))
+    began_s, summarize = time.perf_counter(), partial(_trial_of, plan, seed, review)
+    outcome = run_trial(
+        plan, seed, summarize, replay=replay, is_hashing=is_hashing, narrated=narrated, repeats_import=True
+    )
+    if not isinstance(outcome, Crash):
+        return outcome
+    if isinstance(error := outcome.error, ScenarioError):
+        raise error
+    text = f"CRASHED  seed {seed}  {type(error).__name__}: {error}\n  replay: {replay}"
+    return Trial(seed, "crashed", crash_of(error), text, 0.0, time.perf_counter() - began_s, None)
+
+
+def _trial_of(plan: Plan, seed: int, review: Callable[[Run], RunResult] | None, run: Run) -> Trial:
     result = run.result if review is None else review(run)
     records = Counter(
         traced.node for traced in select(run.trace, RecordAcknowledged, RecordConsumed, ShareRecordProcessed)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
+from functools import partial
 
 from fencepost.analysis.outages.queries.obstacles import rejections
 from fencepost.analysis.report.fault_duration import is_among
@@ -11,12 +12,9 @@ from fencepost.analysis.report.remarks import Remark
 from fencepost.analysis.report.terminal import has_unlimited_outage
 from fencepost.analysis.report.variants import verdict_label
 from fencepost.analysis.verdicts import BY_NAME, PASS
-from fencepost.lab.errors import COULD_NOT_START, USAGE, LabError
-from fencepost.runtime.collector import is_out_of_memory
-from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.planning.planner import make_plan
-from fencepost.scenario.run.backends.launch import run_in_simulation
+from fencepost.scenario.run.backends.trial import Crash, run_trial
 from fencepost.scenario.run.phases.runner import Run
 from fencepost.scenario.sweep.combinations import Combination
 
@@ -103,15 +101,7 @@ class MeasuredRun:
 def simulate(document: Document, combination: Combination, seed: int) -> MeasuredRun:
     """Run one combination on one seed. An error is part of the result, so that the other runs continue."""
     plan = make_plan(document, combination.variant, combination.overrides)
-    try:
-        run = run_in_simulation(plan, seed, "", is_hashing=False, narrated=(), repeats_import=False)
-        return MeasuredRun.of(combination, run)
-    except LabError as error:
-        problem, code = error.cause, error.exit_code
-    except ScenarioError as error:
-        problem, code = error.problems[0], USAGE
-    except Exception as error:  # noqa: BLE001 - reported with the command that repeats it
-        problem, code = f"{type(error).__name__}: {error}", COULD_NOT_START
-        if is_out_of_memory(error):
-            problem = "Out of memory. Raise the limit, or send fewer records."
-    return MeasuredRun(combination, seed, CRASHED, problem=problem.partition("\n")[0], error_code=code)
+    outcome = run_trial(plan, seed, partial(MeasuredRun.of, combination))
+    if isinstance(outcome, Crash):
+        return MeasuredRun(combination, seed, CRASHED, problem=outcome.text, error_code=outcome.exit_code)
+    return outcome

@@ -2,26 +2,41 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from decimal import Decimal
 from functools import cache
+from typing import Any
 
 from fencepost.analysis.account.link import Config
 from fencepost.base.config.client_configs import NUMBERS
 from fencepost.base.config.configs import DEFINITIONS, TOPIC_DEFINITIONS
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.keys.client_configs import accepted_configs
+from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.language.keys.library_configs import definition, spelling
+from fencepost.scenario.language.keys.scenario import check_schema
 from fencepost.scenario.language.planning.plan import Plan
-from fencepost.scenario.language.setting_names import full_paths
+from fencepost.scenario.language.setting_names import full_paths, with_setting
+from fencepost.scenario.language.setting_values import stated_value
 from fencepost.scenario.sweep.ranges import ValueRange, parse_range
 from fencepost.scenario.sweep.variations import Variation, value_text
-from fencepost.scenario.tune.settings import Assignments, Choice, Companion, Move, Number
+from fencepost.scenario.tune.settings import Assignments, Choice, Move, Number
 from fencepost.scenario.tune.trials import Trial
 from fencepost.scenario.why.changes import Path
 from fencepost.scenario.why.guarantees import delays_discovery, weakened
 from fencepost.scenario.why.remedies import Remedy, remedies
-from fencepost.scenario.why.values import broker_configs, value_at
+from fencepost.scenario.why.setting_table import (
+    IN_FLIGHT,
+    RETRIES_MAX,
+    added_conflicts,
+    companions,
+    is_number,
+    java_name,
+    legal_range,
+    limiting_configs,
+)
+from fencepost.scenario.why.values import own_name, value_at
 
 MAIN, FURTHER, STRUCTURAL = range(3)
 """The ranks of moves: the ends of what the accounts blame, other values and timers, and then other remedies."""
@@ -29,25 +44,12 @@ MAIN, FURTHER, STRUCTURAL = range(3)
 _FACTOR = 10
 _TIMER_FLOOR_MS = 1000
 _WAITS = ("wait", "stall", "unwritable", "offline", "inactive", "rebalances", "moved")
-_TOLERANCES = ("timeout.ms", "max.poll.interval.ms", "replica.lag.time.max.ms", "lock.duration.ms", "retention.ms")
-"""Only these timers are lengthened. A longer delay or backoff could help only by letting the fault pass first."""
+_TOLERANCES = (
+    *("timeout.ms", "max.block.ms", "max.poll.interval.ms"),
+    *("replica.lag.time.max.ms", "lock.duration.ms", "retention.ms"),
+)
+"""Only these timers go beyond their defaults. A longer delay or backoff could help only by letting the fault pass."""
 _FIXED_KEYS = ("acks", "replication.factor", "min.insync.replicas", "keys", "partition", "partitions")
-_LIMITS = {
-    "session.timeout.ms": ("group.min.session.timeout.ms", "group.max.session.timeout.ms"),
-    "transaction.timeout.ms": ("", "transaction.max.timeout.ms"),
-    "group.consumer.session.timeout.ms": (
-        "group.consumer.min.session.timeout.ms",
-        "group.consumer.max.session.timeout.ms",
-    ),
-    "group.consumer.heartbeat.interval.ms": ("group.consumer.min.heartbeat.interval.ms", ""),
-    "group.share.session.timeout.ms": ("group.share.min.session.timeout.ms", "group.share.max.session.timeout.ms"),
-    "group.share.heartbeat.interval.ms": ("group.share.min.heartbeat.interval.ms", ""),
-    "group.share.record.lock.duration.ms": (
-        "group.share.min.record.lock.duration.ms",
-        "group.share.max.record.lock.duration.ms",
-    ),
-}
-"""The broker configs with the lowest and the highest value that a setting may have."""
 
 
 class Candidates:
@@ -59,24 +61,27 @@ class Candidates:
         self._is_safe = cache(self._keeps_guarantees)
         self._names = cache(self._shortest_names)
 
-    def stated(self, variation: Variation) -> list[Move]:
-        """Return the moves of a setting that the user varies. Raises ScenarioError."""
+    def stated(self, variation: Variation, varied_keys: Collection[str]) -> list[Move]:
+        """Return the moves of a setting that the user varies. `varied_keys` are no companions. Raises ScenarioError."""
         name, plan = variation.name, self._plans[0]
-        path = tuple(full_paths(name, plan.document)[0].split("/"))
-        own = _own_text(plan, path)
+        paths = tuple(tuple(path.split("/")) for path in full_paths(name, plan.document))
+        own = _own_text(plan, paths[0])
         if not variation.has_range:
             options = tuple((f"{name}={value}",) for value in variation.values)
-            for option in options:
-                self._plans_with(option)
-            choice = Choice(name, options, own)
+            required = [self._companions(plan, paths, value, varied_keys) for value in variation.values]
+            choice = Choice(name, options, own, companions=lambda index: required[int(index)])
+            for index in range(len(options)):
+                self._plans_with(tuple(choice.assignments(Decimal(index))))
             return [Move(choice, Decimal(index)) for index, value in enumerate(variation.values) if value != own]
-        span = _accepted(parse_range(name, variation.values[0]).for_setting(own), plan, path[-1])
+        span = _legal_part(parse_range(name, variation.values[0]).for_setting(own), plan, paths)
         if span.low > span.high:
-            limits = " and ".join(filter(None, _LIMITS[path[-1]]))
-            raise ScenarioError(
-                [f"{name}={variation.values[0]}: the brokers accept none of these values. See {limits}"]
-            )
-        number = Number((name,), span, span.number(own), is_stated=True)
+            limits = " and ".join(limiting_configs(plan, paths[0]))
+            cause = f"the brokers accept none of these values. See {limits}" if limits else "no such value is legal"
+            raise ScenarioError([f"{name}={variation.values[0]}: {cause}"])
+        for end in (span.low, span.high):
+            check_schema(with_setting(plan.document, f"{name}={span.text(end)}"))
+        companions_at = cache(lambda value: self._companions(plan, paths, span.text(value), varied_keys))
+        number = Number((name,), span, span.number(own), companions_at, is_stated=True)
         if not any(self._is_valid(tuple(number.assignments(end))) for end in (span.low, span.high)):
             self._plans_with(tuple(number.assignments(span.high)))  # this raises the reason
         inner = _inner_values(span, span.low, span.high, depth=3)
@@ -95,8 +100,12 @@ class Candidates:
             yield from self._of_remedy(plan, remedy, MAIN if is_main else STRUCTURAL)
         only_waits_fail = all(check.margin and check.margin.unit == "s" for check in trial.failures)
         for config in (*trial.main_configs, *trial.configs):
-            if paths := _paths_of(plan, config):
-                own, is_main = Decimal(config.value), config in trial.main_configs
+            if not (paths := _paths_of(plan, config)):
+                continue
+            own, is_main = Decimal(config.value), config in trial.main_configs
+            if java_name(config.name) == "retries":
+                yield from self._of_retries(plan, paths)
+            else:
                 for move in self._of_number(plan, paths, own, is_main=is_main):
                     is_unlikely = only_waits_fail and config.name.endswith(".ms") and move.value > own
                     yield move._replace(rank=FURTHER) if is_unlikely else move
@@ -106,20 +115,34 @@ class Candidates:
         if any(path[0] == "steps" or path[-1] in ("keys", "partition", "partitions") for path in edits):
             return  # it changes the faults or the load
         first, value = next(iter(edits.items()))
-        key, own = first[-1], _own_text(plan, first)
-        paths = tuple(path for path in edits if path[-1] == key)
-        is_amount = key.endswith(".ms") or key in ("instances", "max.poll.records")
-        if is_amount and isinstance(value, int) and value > 0 and own.isdecimal():
-            yield from self._of_number(plan, paths, Decimal(own), is_main=False, usual=Decimal(value))
+        is_amount = first[-1].endswith(".ms") or first[-1] in ("instances", "max.poll.records")
+        if not (is_amount and isinstance(value, int) and value > 0 and _own_text(plan, first).isdecimal()):
+            yield from self._of_edits(plan, edits, rank, is_default=remedy.is_default, trade_off=remedy.trade_off)
             return
-        paths_by_value: dict[tuple[str, str], list[Path]] = {}
-        for path, value in edits.items():
-            paths_by_value.setdefault((path[-1], value_text(value)), []).append(path)
-        option = tuple(
-            f"{name}={text}" for (_, text), own in paths_by_value.items() for name in self._names(tuple(own))
-        )
-        if self._is_safe(option, remedy.is_default):
-            yield Move(Choice(" ".join(option), (option,), own, remedy.trade_off), Decimal(0), rank)
+        for key in dict.fromkeys(path[-1] for path in edits):  # libraries differ in their names
+            paths = tuple(path for path in edits if path[-1] == key)
+            if (own := _own_text(plan, paths[0])).isdecimal():
+                yield from self._of_number(plan, paths, Decimal(own), is_main=False, usual=Decimal(value))
+
+    def _of_retries(self, plan: Plan, paths: tuple[Path, ...]) -> Iterator[Move]:
+        """Restore the default, because a count that is just enough for these faults is poor advice.
+
+        Where retries alone would give up the order of records, they come with idempotence.
+        """
+        retries: dict[Path, Any] = dict.fromkeys(paths, RETRIES_MAX)
+        idempotence = {(*path[:-1], "enable.idempotence"): True for path in paths}
+        alone = list(self._of_edits(plan, retries, MAIN, is_default=True))
+        yield from alone or self._of_edits(plan, retries | idempotence, MAIN, is_default=True)
+
+    def _of_edits(
+        self, plan: Plan, edits: Mapping[Path, Any], rank: int, *, is_default: bool, trade_off: str = ""
+    ) -> Iterator[Move]:
+        """Yield a move that has no values in between."""
+        edits = {path: value for path, value in edits.items() if value is not None or _is_stated(plan, path)}
+        option, required = self._assignments(edits), self._assignments(companions(plan, edits))
+        if self._is_safe((*option, *required), is_default):
+            own = _own_text(plan, next(iter(edits)))
+            yield Move(Choice(" ".join(option), (option,), own, trade_off, lambda _: required), Decimal(0), rank)
 
     def _of_number(
         self, plan: Plan, paths: tuple[Path, ...], own: Decimal, *, is_main: bool, usual: Decimal | None = None
@@ -130,7 +153,7 @@ class Candidates:
         if (number := self._numbers[paths]) is None:
             return
         span, own = number.span, number.nearest(own)
-        alone = number.nearest(Decimal(max((other.threshold for other in number.companions), default=0)))
+        alone = number.nearest(_legal_part(span, plan, paths, with_companions=False).low)
         ends = [end for end in (min(alone, own), span.high) if end != own]
         yield from (Move(number, end, MAIN if is_main else FURTHER) for end in ends)
         further = [
@@ -142,30 +165,37 @@ class Candidates:
 
     def _number(self, plan: Plan, paths: tuple[Path, ...], own: Decimal, usual: Decimal) -> Number | None:
         key, names = paths[0][-1], self._names(paths)
+        default = _default(plan, paths[0])
         low, high = (int(end) for end in _ends(plan, paths[0], own, usual))
-        span = replace(parse_range(key, "0..1"), low=Decimal(low), high=Decimal(high))
-        companions = tuple(self._companions(plan, paths))
-        span = _accepted(span, plan, key, lowered=[other.name for other in companions])
-        number = Number(names, span, own, companions)
+        span = replace(parse_range(key, "0..1"), low=Decimal(low), high=max(Decimal(high), default))
+        span = _legal_part(span, plan, paths)
+        number = Number(names, span, own, cache(lambda value: self._companions(plan, paths, span.text(value))))
+
+        def is_safe(value: Decimal) -> bool:
+            return self._is_safe(tuple(number.assignments(value)), own < value <= default)
 
         def safe_end(end: Decimal) -> Decimal:
             nearer = [] if end == own else _inner_values(span, min(end, own), max(end, own), depth=2)
             values = sorted([end, *nearer], key=lambda value: abs(value - own), reverse=True)
-            return next((value for value in values if self._is_safe(tuple(number.assignments(value)), False)), own)
+            return next((value for value in values if is_safe(value)), own)
 
-        span = replace(span, low=safe_end(span.low), high=safe_end(span.high))
-        return replace(number, span=span) if span.low < span.high else None
+        safe = replace(span, low=safe_end(span.low), high=safe_end(span.high))
+        return replace(number, span=safe) if safe.low < safe.high else None
 
-    def _companions(self, plan: Plan, paths: tuple[Path, ...]) -> Iterator[Companion]:
-        """A session must be well over its heartbeat's interval, and the brokers' own minimum can be lowered with it."""
-        key = paths[0][-1]
-        if key in ("session.timeout.ms", "broker.session.timeout.ms"):
-            heartbeats = tuple((*path[:-1], key.replace("session.timeout", "heartbeat.interval")) for path in paths)
-            interval_ms = int(_own_text(plan, heartbeats[0]) or 3000)
-            yield from (Companion(name, interval_ms * 3 // 2, 4) for name in self._names(heartbeats))
-        elif key.startswith("group.") and key in _LIMITS and "heartbeat" not in key:
-            minimum = _LIMITS[key][0]
-            yield Companion(minimum, broker_configs(plan).integer(minimum), 1)
+    def _companions(
+        self, plan: Plan, paths: tuple[Path, ...], value: str, excluded_keys: Collection[str] = ()
+    ) -> Assignments:
+        typed: object = int(value) if value.isdecimal() else value == "true"
+        required = companions(plan, dict.fromkeys(paths, typed))
+        return self._assignments({path: number for path, number in required.items() if path[-1] not in excluded_keys})
+
+    def _assignments(self, edits: Mapping[Path, Any]) -> Assignments:
+        paths_by_value: dict[tuple[str, str], list[Path]] = {}
+        for path, value in edits.items():
+            paths_by_value.setdefault((path[-1], value_text(value)), []).append(path)
+        return tuple(
+            f"{name}={text}" for (_, text), paths in paths_by_value.items() for name in self._names(tuple(paths))
+        )
 
     def _shortest_names(self, paths: tuple[Path, ...]) -> tuple[str, ...]:
         """Return one short name that means exactly some paths in every variant, or else a name for each path."""
@@ -173,7 +203,7 @@ class Candidates:
         is_shared_with_clients = paths[0][0] == "cluster" and key in NUMBERS
         if not is_shared_with_clients and self._means(key, wanted):
             return (key,)
-        short = {f"{path[1]}/{key}": "/".join(path) for path in paths if path[0] == "clients"}
+        short = {f"{path[1]}/{path[-1]}": "/".join(path) for path in paths if path[0] == "clients"}
         if len(short) == len(paths) and all(self._means(name, {path}) for name, path in short.items()):
             return tuple(short)
         return tuple(sorted(wanted))
@@ -199,7 +229,7 @@ class Candidates:
             return False
         weakenings = (weakening for before, after in pairs for weakening in weakened(before, after))
         is_weaker = any(weakening.is_given_up or not is_default for weakening in weakenings)
-        return not is_weaker and not any(delays_discovery(before, after) for before, after in pairs)
+        return not is_weaker and not any(delays_discovery(*pair) or added_conflicts(*pair) for pair in pairs)
 
 
 def _own_text(plan: Plan, path: Path) -> str:
@@ -212,23 +242,39 @@ def _own_text(plan: Plan, path: Path) -> str:
     return "" if value is None else value_text(value)
 
 
+def _is_stated(plan: Plan, path: Path) -> bool:
+    return stated_value(plan.document, path) is not None
+
+
+def _default(plan: Plan, path: Path) -> Decimal:
+    """Return the default of a client's config, or else 0."""
+    known = definition(plan.stated_clients[path[1]].library, path[-1]) if path[0] == "clients" else None
+    return Decimal(known.default) if known and known.default and known.default.isdecimal() else Decimal(0)
+
+
 def _paths_of(plan: Plan, config: Config) -> tuple[Path, ...]:
     """Return where a numeric config of an account is set. An account names one member, and its whole group changes."""
     name, clients = config.name, plan.stated_clients
-    if name in _FIXED_KEYS or not config.value.isdecimal() or config.value == "0":
+    if name in _FIXED_KEYS or not config.value.replace(".", "", 1).isdecimal():
         return ()
     owner = plan.stated_name(config.owner) if config.owner in plan.clients else config.owner
-    if owner in clients and name in NUMBERS:
+    if owner in clients and is_number(clients[owner], name):
+        if java_name(name) == IN_FLIGHT and clients[owner].library == "librdkafka":
+            return ()  # a lower limit does not keep its records in order
         group = clients[owner].group or clients[owner].share_group
         members = [other for other, client in clients.items() if group and group in (client.group, client.share_group)]
-        return tuple(
-            ("clients", member, "config", name)
-            for member in members or [owner]
-            if name in accepted_configs(clients[member], clients[member].library)
-        )
+        names = {member: _name_in(clients[member], clients[owner].library, name) for member in members or [owner]}
+        return tuple(("clients", member, "config", own) for member, own in names.items() if own)
     if owner in plan.scenario.cluster.topics and name in TOPIC_DEFINITIONS:
         return (("cluster", "topics", owner, "config", name),)
     return (("cluster", "config", name),) if not owner and name in DEFINITIONS else ()
+
+
+def _name_in(client: Client, library: str, name: str) -> str | None:
+    """Return a client's name for a config of some library."""
+    if client.library != library:
+        return own_name(client, java_name(name))
+    return spelling(client, name) if name in accepted_configs(client, library) else None
 
 
 def _spare_partitions(plan: Plan, name: str) -> int:
@@ -245,25 +291,19 @@ def _ends(plan: Plan, path: Path, own: Decimal, usual: Decimal) -> tuple[Decimal
     if key == "instances":
         return own, max(usual, own + _spare_partitions(plan, path[1]))
     if not key.endswith(".ms"):
-        return Decimal(1) if key == "max.poll.records" else max(Decimal(1), own // _FACTOR), own * _FACTOR
-    low = max(Decimal(1), min(own // _FACTOR, Decimal(_TIMER_FLOOR_MS)))
-    if key.endswith(_TOLERANCES):
+        low = Decimal(1) if key == "max.poll.records" else max(Decimal(1), own // _FACTOR)
+        return min(low, own), max(own, Decimal(1)) * _FACTOR
+    low = min(own, max(Decimal(1), min(own // _FACTOR, Decimal(_TIMER_FLOOR_MS))))
+    if java_name(key).endswith(_TOLERANCES):
         twice_the_run_ms = Decimal(2 * plan.scenario.duration // 1000)
         return min(max(low, Decimal(_TIMER_FLOOR_MS)), own // 2), max(own * 4, twice_the_run_ms)
     return low, own
 
 
-def _accepted(span: ValueRange, plan: Plan, key: str, lowered: Sequence[str] = ()) -> ValueRange:
-    """Return the part of a range that the brokers accept. The minimums in `lowered` change with the setting."""
-    configs = broker_configs(plan)
-    minimum, maximum = _LIMITS.get(key, ("", ""))
-    low, high = span.low, span.high
-    if minimum in lowered:
-        heartbeat = key.replace("session.timeout", "heartbeat.interval")
-        low = max(low, Decimal(configs.integer(heartbeat) * 3 // 2)) if heartbeat != key else low
-    elif minimum:
-        low = max(low, Decimal(configs.integer(minimum)))
-    return replace(span, low=low, high=min(high, Decimal(configs.integer(maximum))) if maximum else high)
+def _legal_part(span: ValueRange, plan: Plan, paths: Sequence[Path], *, with_companions: bool = True) -> ValueRange:
+    """Return the part of a range that Kafka and the clients accept. Its ends are reversed if there is none."""
+    lows, highs = zip(*(legal_range(plan, path, with_companions=with_companions) for path in paths), strict=True)
+    return replace(span, low=max(span.low, Decimal(max(lows))), high=min(span.high, Decimal(min(highs))))
 
 
 def _inner_values(span: ValueRange, low: Decimal, high: Decimal, depth: int) -> list[Decimal]:

@@ -13,15 +13,18 @@ from fencepost.scenario.language.planning.planner import make_all_plans
 from fencepost.scenario.language.planning.what_if import WHAT_IF, describes_failure
 from fencepost.scenario.language.setting_names import full_paths
 from fencepost.scenario.run.backends.launch import require_backend
-from fencepost.scenario.sweep.combinations import check_values
+from fencepost.scenario.sweep.combinations import COMBINATIONS_MAX, check_values
 from fencepost.scenario.sweep.search import CONFIRMING_SEEDS_MIN
 from fencepost.scenario.sweep.variations import Variation
 from fencepost.scenario.tune.candidates import STRUCTURAL, Candidates
 from fencepost.scenario.tune.search import Step, Trials, next_step
-from fencepost.scenario.tune.settings import Assignments, Move, Number
+from fencepost.scenario.tune.settings import Assignments, Move, Number, key_of
 from fencepost.scenario.tune.trials import Run, Trial, simulate
 from fencepost.scenario.why.roles import missed_aims
 from fencepost.scenario.why.screening import lower_load
+
+_VARIED_TIMES = "step-times=varied"
+"""Without it, all seeds can have a fault at one phase of a heartbeat, and confirm a value that is merely lucky."""
 
 
 class Problem:
@@ -44,7 +47,8 @@ class Problem:
         """Whether the scenario expects a check to be violated. That check must hold too, as with `what-if`."""
         if self.cures_stated_failure:
             self.overrides = (*overrides, f"{WHAT_IF}=true")
-            self.plans = self.plans_with(())
+        self.overrides = (*self.overrides, _VARIED_TIMES)
+        self.plans = self.plans_with(())
         for plan in self.plans:
             if plan.programs:
                 raise ScenarioError(["tune simulates its runs, so it needs built-in clients in place of programs"])
@@ -60,7 +64,8 @@ class Problem:
         ]
         self._candidates = Candidates(self.plans_with)
         self._check_variations()
-        self._stated_moves = [move for variation in variations for move in self._candidates.stated(variation)]
+        keys = {key_of(variation.name) for variation in variations}
+        self._stated_moves = [move for variation in variations for move in self._candidates.stated(variation, keys)]
         self._suggested_moves: dict[Run, list[Move]] = {}
 
     def plans_with(self, assignments: Assignments) -> Sequence[Plan]:
@@ -95,6 +100,9 @@ class Problem:
                 yield step, trials
 
     def _check_variations(self) -> None:
+        if (total := sum(len(variation.values) for variation in self.variations)) > COMBINATIONS_MAX:
+            limit = f"the limit is {COMBINATIONS_MAX:,}: list fewer, or write a range such as 1000..60000"
+            raise ScenarioError([f"{total:,} values are varied, and {limit}"])
         paths = []
         for variation in self.variations:
             check_values(variation)

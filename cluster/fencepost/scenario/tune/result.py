@@ -10,13 +10,22 @@ from typing import Any, Literal
 
 from fencepost.analysis.report.result import Margin
 from fencepost.analysis.verdicts import FAIL, INCONCLUSIVE, PASS, VerdictWords
+from fencepost.scenario.language.planning.step_jitter import Anchor, anchor_of, movable_steps
 from fencepost.scenario.language.programs.secret_values import saved_override
 from fencepost.scenario.tune.problem import Problem
 from fencepost.scenario.tune.search import WINDOW_SEEDS, CheckName, Conflict, Finding, Side, Trials, penalties_of
-from fencepost.scenario.tune.settings import Choice, Configuration, Number, Setting, assignments_of, changed
-from fencepost.scenario.tune.trials import Checked, Trial
+from fencepost.scenario.tune.settings import (
+    Choice,
+    Configuration,
+    Number,
+    Setting,
+    assignments_of,
+    changed,
+    companions_in,
+)
+from fencepost.scenario.tune.trials import CRASHED, Checked, Trial
 from fencepost.scenario.why.guarantees import weakened
-from fencepost.scenario.why.trade_offs import trade_off_of_value
+from fencepost.scenario.why.setting_table import trade_off_of_value
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,6 +84,14 @@ class TunedConflict:
 
 
 @dataclass(frozen=True, slots=True)
+class Companions:
+    """A `setting` with a value that the answer shows, and the other changes that this value `needs`."""
+
+    setting: str
+    needs: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
 class DroppedChecks:
     """The scenario's checks that a variant lacks."""
 
@@ -90,6 +107,7 @@ class TuneResult:
     settings: tuple[str, ...]
     """Each as `--set` takes it. A confirmed answer without any means that everything already holds."""
     changes: tuple[TunedSetting, ...]
+    companions: tuple[Companions, ...]
     checks: tuple[TunedCheck, ...]
     conflict: TunedConflict | None
     unmoved: tuple[TunedCheck, ...]
@@ -99,12 +117,16 @@ class TuneResult:
     tried: tuple[str, ...]
     """The names of all settings that were tried."""
     dropped_checks: tuple[DroppedChecks, ...]
+    crashes: tuple[str, ...]
+    """The errors of the runs that did not finish. Such a run counts as a failure of its settings."""
     weakened: tuple[str, ...]
     """What can happen because of the settings that the user varied."""
     cures_stated_failure: bool
     """Whether the scenario expects a violation, so that a run with the settings needs `what-if=true` to pass."""
     variants: int
     seeds: int
+    anchors: tuple[Anchor, ...]
+    """What kept the seeds from moving the faults of some variant. `timer-phases` also fixes the timers' phases."""
     window_seeds: int
     lacks_windows: bool
     """Whether a confirmed search was interrupted while it measured the windows."""
@@ -151,6 +173,7 @@ def result_of(problem: Problem, finding: Finding, trials: Trials, file: str = ""
         answer=finding.kind,
         settings=settings,
         changes=tuple(_change(setting, finding, trials) for setting in configuration),
+        companions=tuple(dict.fromkeys(_companions(finding))),
         checks=tuple(checks.values()),
         conflict=finding.conflict and _conflict(finding.conflict, configuration, trials),
         unmoved=tuple(checks[name] for name in finding.unmoved),
@@ -158,16 +181,27 @@ def result_of(problem: Problem, finding: Finding, trials: Trials, file: str = ""
         cause=failed[0].cause if failed else "",
         tried=tuple(sorted(tried)),
         dropped_checks=tuple(each for each in dropped if each.ids),
+        crashes=tuple(
+            sorted({check.detail for trial in trials.values() for check in trial.checks if check.id == CRASHED})
+        ),
         weakened=tuple(dict.fromkeys(each.consequence for old, new in pairs for each in weakened(old, new))),
         cures_stated_failure=problem.cures_stated_failure,
         variants=len(problem.variants) - 1,
         seeds=len(problem.seeds),
+        anchors=tuple(dict.fromkeys(_anchors(problem))),
         window_seeds=min(WINDOW_SEEDS, len(problem.seeds)),
         lacks_windows=finding.kind == "confirmed" and changes_number and not finding.windows,
         is_screened=any(case.is_screened for case in finding.cases),
         runs=len(trials),
         command=file and _command(problem, file, settings),
     )
+
+
+def _anchors(problem: Problem) -> Iterator[Anchor]:
+    for plan in problem.plans:
+        has_fixed_steps = bool(movable_steps(plan)) and not plan.scenario.step_jitter
+        if (anchor := anchor_of(plan)) and (has_fixed_steps or anchor == "timer-phases"):
+            yield anchor
 
 
 def _trials_with(configuration: Configuration, trials: Trials) -> list[Trial]:
@@ -209,6 +243,17 @@ def _change(setting: Setting, finding: Finding, trials: Trials) -> TunedSetting:
     texts = (_text(setting, number) for number in (value, window.low, window.high))
     value_text, low, high = texts
     return TunedSetting(_name(setting), was, value_text, low, high, too_low, too_high, "" if is_cost_shown else cost)
+
+
+def _companions(finding: Finding) -> Iterator[Companions]:
+    """Yield those of each recommended value, of each window's edges, and of the values of a conflict."""
+    shown: list[tuple[Setting, Decimal]] = list(finding.configuration.items())
+    shown += [(setting, edge) for setting, window in finding.windows.items() for edge in (window.low, window.high)]
+    if (conflict := finding.conflict) is not None:
+        shown += [(conflict.setting, value) for _, value in (conflict.wanted, conflict.broken) if value is not None]
+    for setting, value in shown:
+        if needs := companions_in({**finding.configuration, setting: value}, setting):
+            yield Companions(f"{_name(setting)}={_text(setting, value)}", needs)
 
 
 def _cost_of(choice: Choice, value: Decimal) -> str:

@@ -27,7 +27,7 @@ from typing import Literal, NamedTuple, Protocol, TypeAlias
 from fencepost.scenario.sweep import search as ranges
 from fencepost.scenario.sweep.search import PROBE_SEEDS, Window
 from fencepost.scenario.tune.settings import Configuration, Move, Number, Setting, assignments_of, changed
-from fencepost.scenario.tune.trials import REJECTED, Case, Run, Trial
+from fencepost.scenario.tune.trials import CRASHED, REJECTED, Case, Run, Trial
 
 WINDOW_SEEDS = 5
 """The edges of a window are tried on this many seeds, and on those that failed during the search."""
@@ -552,7 +552,7 @@ def _is_extreme(move: Move) -> bool:
 
 
 def _is_rejected(penalties: Penalties) -> bool:
-    return any(name.id == REJECTED for name in penalties)
+    return any(name.id in (REJECTED, CRASHED) for name in penalties)
 
 
 def _gain(before: Penalties, after: Penalties) -> float:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from decimal import Decimal
 from typing import NamedTuple, TypeAlias
@@ -13,12 +13,8 @@ Assignments: TypeAlias = tuple[str, ...]
 """Each is `NAME=VALUE`, as `--set` takes it."""
 
 
-class Companion(NamedTuple):
-    """A config that must be lowered too, to the value over `divisor`, once a setting is under `threshold`."""
-
-    name: str
-    threshold: int
-    divisor: int
+def _no_companions(_value: Decimal) -> Assignments:
+    return ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,7 +25,8 @@ class Number:
     span: ValueRange = field(compare=False)
     own: Decimal | None = field(compare=False)
     """The scenario's value, if that is known."""
-    companions: tuple[Companion, ...] = field(default=(), compare=False)
+    companions: Callable[[Decimal], Assignments] = field(default=_no_companions, compare=False)
+    """Returns the other changes without which a value is not legal."""
     is_stated: bool = field(default=False, compare=False)
     """Whether the user gave its range."""
 
@@ -45,7 +42,7 @@ class Number:
     def assignments(self, value: Decimal) -> Iterator[str]:
         """Yield what gives it a value."""
         yield from (f"{name}={self.span.text(value)}" for name in self.names)
-        yield from (f"{other.name}={value // other.divisor}" for other in self.companions if value < other.threshold)
+        yield from self.companions(value)
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,10 +53,12 @@ class Choice:
     options: tuple[Assignments, ...] = field(compare=False)
     own: str = field(default="", compare=False)
     trade_off: str = field(default="", compare=False)
+    companions: Callable[[Decimal], Assignments] = field(default=_no_companions, compare=False)
 
     def assignments(self, value: Decimal) -> Iterator[str]:
         """Yield the option whose index is the value."""
         yield from self.options[int(value)]
+        yield from self.companions(value)
 
 
 Setting: TypeAlias = Number | Choice
@@ -77,8 +76,29 @@ class Move(NamedTuple):
 
 def assignments_of(configuration: Configuration) -> Assignments:
     """Return a configuration's assignments, in an order that does not depend on how it was found."""
-    own = (tuple(setting.assignments(value)) for setting, value in configuration.items())
-    return tuple(assignment for assignments in sorted(own) for assignment in assignments)
+    groups = (
+        (*_own_assignments(setting, value), *companions_in(configuration, setting))
+        for setting, value in configuration.items()
+    )
+    return tuple(dict.fromkeys(assignment for group in sorted(groups) for assignment in group))
+
+
+def companions_in(configuration: Configuration, setting: Setting) -> Assignments:
+    """Return a setting's companions, except those to which the configuration gives values of their own."""
+    if not (companions := setting.companions(configuration[setting])):
+        return ()
+    keys = {key_of(own) for other, value in configuration.items() for own in _own_assignments(other, value)}
+    return tuple(companion for companion in companions if key_of(companion) not in keys)
+
+
+def key_of(assignment: str) -> str:
+    """Return the name of a setting, without its owner and its value."""
+    return assignment.partition("=")[0].rpartition("/")[2]
+
+
+def _own_assignments(setting: Setting, value: Decimal) -> list[str]:
+    companions = setting.companions(value)
+    return [assignment for assignment in setting.assignments(value) if assignment not in companions]
 
 
 def changed(configuration: Configuration, setting: Setting, value: Decimal | None) -> Configuration:

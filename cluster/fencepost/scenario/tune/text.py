@@ -4,16 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from fencepost.analysis.cluster.wording import count, listed
+from fencepost.analysis.cluster.wording import count, first_few, listed
 from fencepost.analysis.report.figures.definitions import wait_text
 from fencepost.analysis.report.layout import wrapped
 from fencepost.analysis.report.markdown import Failure, MarkdownSummary, SummaryRow, SummaryTable
 from fencepost.analysis.report.result import Margin
 from fencepost.base.columns import aligned
+from fencepost.scenario.language.planning.step_jitter import Anchor
 from fencepost.scenario.tune.result import ConflictSide, Measured, TunedCheck, TunedSetting, TuneResult
 
 _SETTING_HEADINGS = ("setting", "was", "set", "works", "too low breaks", "too high breaks")
 _CHECK_HEADINGS = ("variant", "check", "limit", "was", "now")
+_ANCHORS = {
+    "window": "a check has a fixed window",
+    "client": "a client has starts or count",
+    "set-up": "a step at 0s has a duration or a successor",
+}
 
 
 def headline(result: TuneResult) -> str:
@@ -59,6 +65,10 @@ def notes(result: TuneResult) -> Iterator[str]:
             yield f"{_label(check)}: {check.after.detail.removesuffix('.')}."
     if result.unmoved and result.tried:
         yield f"Tried: {', '.join(result.tried)}. To try others, use --vary."
+    if result.companions:
+        yield " ".join(f"{each.setting} needs {listed(each.needs)}." for each in result.companions)
+    if result.crashes:
+        yield f"Some runs crashed, and counted as failures: {'; '.join(first_few(result.crashes, 2))}"
     costs = [f"{change.trade_off} ({change.name})" for change in result.changes if change.trade_off]
     if result.lacks_windows:
         yield "The search was interrupted before it had measured the windows."
@@ -69,6 +79,8 @@ def notes(result: TuneResult) -> Iterator[str]:
     for ids in dict.fromkeys(dropped.ids for dropped in result.dropped_checks):
         variants = [str(dropped.variant) for dropped in result.dropped_checks if dropped.ids == ids]
         yield f"The patch of {listed(variants)} drops the scenario's {'checks' if ids[1:] else 'check'} {listed(ids)}."
+    if result.answer == "confirmed":
+        yield from _unvaried(result.anchors)
     if result.cures_stated_failure and result.answer == "confirmed":
         yield "The scenario expects checks to be violated. To run it with these settings, also set what-if=true."
     load = " at a lower load" if result.is_screened else ""
@@ -124,6 +136,19 @@ def summary_of(result: TuneResult, command: str) -> MarkdownSummary:
         failures=failures,
         notes=list(notes(result)),
     )
+
+
+def _unvaried(anchors: Sequence[Anchor]) -> Iterator[str]:
+    if "timer-phases" in anchors:
+        yield (
+            "With timer-phases: fixed, the answer may hold only for one phase of the timers and one moment of each "
+            "fault. Before you rely on it, repeat this with --set timer-phases=varied."
+        )
+    if causes := [_ANCHORS[anchor] for anchor in anchors if anchor in _ANCHORS]:
+        yield (
+            f"The faults' moments were not varied, because {listed(causes)}. "
+            "The answer may not hold at other moments. To try some, set step-jitter."
+        )
 
 
 def _label(check: TunedCheck | ConflictSide) -> str:

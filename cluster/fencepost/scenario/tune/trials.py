@@ -3,28 +3,32 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import partial
 from math import log
 from typing import NamedTuple
 
 from fencepost.analysis.account.link import Config
-from fencepost.analysis.report import CheckResult, RunResult
+from fencepost.analysis.report import CheckResult
 from fencepost.analysis.report.account_text import harm_lines
 from fencepost.analysis.report.failures import cause_of
 from fencepost.analysis.report.result import Margin
 from fencepost.analysis.verdicts import FAIL, INCONCLUSIVE
-from fencepost.lab.errors import LabError
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import make_plan
-from fencepost.scenario.run.backends.launch import run_in_simulation
+from fencepost.scenario.run.backends.trial import Crash, run_trial
+from fencepost.scenario.run.phases import runner
 from fencepost.scenario.tune.settings import Assignments
 from fencepost.scenario.why.roles import Aim, Firing, aims_of, firings_of
 from fencepost.scenario.why.screening import lower_load
+from fencepost.scenario.why.setting_table import added_conflicts
 from fencepost.scenario.why.suspects import Suspects
 
 REJECTED = "(rejected)"
 """The check that a configuration fails if the scenario, its brokers or its clients do not accept it."""
+CRASHED = "(crashed)"
+"""The check that a run fails if the simulation ends with an error."""
 
 _SMALLEST = {"s": 0.001, "": 1}
 """By unit, what is added to a figure and to its limit, because either may be zero."""
@@ -94,17 +98,27 @@ class Trial:
 
 def simulate(document: Document, overrides: Assignments, run: Run) -> Trial:
     """Run a configuration, which applies after the user's `overrides`. Raises if the scenario itself cannot run."""
-    narrated = FAIL.run, INCONCLUSIVE.run
     try:
-        plan = make_plan(document, run.case.variant, (*overrides, *run.assignments))
-        if run.case.is_screened:
-            plan = _at_lower_load(plan)
-        done = run_in_simulation(plan, run.case.seed, "", is_hashing=False, narrated=narrated, repeats_import=False)
-    except (ScenarioError, LabError) as error:
-        if not run.assignments:
-            raise
-        return Trial(run, (Checked(REJECTED, passes=False, detail=str(error)),))
-    return _trial_of(run, plan, done.result, firings_of(plan, done.trace))
+        plan = _plan_of(document, overrides, run)
+    except ScenarioError as error:
+        outcome: Trial | Crash = Crash(error)
+    else:
+        outcome = run_trial(plan, run.case.seed, partial(_trial_of, run, plan), narrated=(FAIL.run, INCONCLUSIVE.run))
+    if not isinstance(outcome, Crash):
+        return outcome
+    if not outcome.is_rejection:
+        return Trial(run, (Checked(CRASHED, passes=False, is_unknown=True, detail=outcome.text),))
+    if not run.assignments:
+        raise outcome.error
+    return Trial(run, (Checked(REJECTED, passes=False, detail=outcome.text),))
+
+
+def _plan_of(document: Document, overrides: Assignments, run: Run) -> Plan:
+    """Raises ScenarioError, also for settings that are legal only one at a time."""
+    plan = make_plan(document, run.case.variant, (*overrides, *run.assignments))
+    if run.assignments and (conflicts := added_conflicts(make_plan(document, run.case.variant, overrides), plan)):
+        raise ScenarioError(conflicts)
+    return _at_lower_load(plan) if run.case.is_screened else plan
 
 
 def _at_lower_load(plan: Plan) -> Plan:
@@ -117,7 +131,8 @@ def _at_lower_load(plan: Plan) -> Plan:
     return make_plan({**document, "variants": {**document["variants"], plan.variant: already_patched}}, plan.variant)
 
 
-def _trial_of(run: Run, plan: Plan, result: RunResult, firings: tuple[Firing, ...]) -> Trial:
+def _trial_of(run: Run, plan: Plan, finished: runner.Run) -> Trial:
+    result, firings = finished.result, firings_of(plan, finished.trace)
     checks = tuple(map(_checked, result.checks))
     if not result.accounts:
         return Trial(run, checks, firings=firings)

@@ -16,6 +16,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 from itertools import islice
 from typing import NamedTuple
 
@@ -25,8 +26,6 @@ from fencepost.analysis.report.figures.measurement import Figures, has_lower_bou
 from fencepost.analysis.report.remarks import NOT_IN_WHY, Remark, merged_sentences
 from fencepost.base.trace.faults import TimeSkipped
 from fencepost.base.trace.selection import select
-from fencepost.lab import LabError
-from fencepost.runtime.sim import SimulationError
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.explore.pools import Pool, open_pool
 from fencepost.scenario.explore.reductions import fewer_steps
@@ -36,7 +35,8 @@ from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.language.planning.resolved import resolved_document
 from fencepost.scenario.language.planning.step_jitter import exact_times_patch
-from fencepost.scenario.run.backends.launch import run_in_simulation
+from fencepost.scenario.run.backends.trial import Crash, run_trial
+from fencepost.scenario.run.phases.runner import Run
 from fencepost.scenario.why import omissions, roles
 from fencepost.scenario.why.changes import Change, can_combine, combined, paths_of, runnable
 from fencepost.scenario.why.comparison import Baseline
@@ -45,8 +45,8 @@ from fencepost.scenario.why.harm import DAMAGE, OVERLAPPING, SEND_ERRORS, harm_o
 from fencepost.scenario.why.moments import other_moments
 from fencepost.scenario.why.remedies import remedies
 from fencepost.scenario.why.screening import Screening, screenings
+from fencepost.scenario.why.setting_table import added_conflicts, java_name, trade_off_of
 from fencepost.scenario.why.suspects import Suspects
-from fencepost.scenario.why.trade_offs import trade_off_of
 from fencepost.scenario.why.tuning import SLOW_TIMERS, harms_of, shorter_timers, tuned_settings
 from fencepost.scenario.why.values import values_text
 
@@ -150,10 +150,11 @@ def require_simulation(plan: Plan, backends: Sequence[str] = ("sim",)) -> None:
 def observe(document: Document, seed: int) -> Observed:
     """Run a scenario in the simulator."""
     plan = make_plan(document)
-    try:
-        run = run_in_simulation(plan, seed, "", is_hashing=False, narrated=())
-    except (SimulationError, LabError, ScenarioError) as error:
-        return Observed(Figures(), error=f"seed {seed}: {type(error).__name__}: {error}")
+    outcome = run_trial(plan, seed, partial(_observed, plan), repeats_import=True)
+    return Observed(Figures(), error=f"seed {seed}: {outcome.text}") if isinstance(outcome, Crash) else outcome
+
+
+def _observed(plan: Plan, run: Run) -> Observed:
     outcomes = {check.id: check.outcome for check in run.result.checks}
     required_skips = sum(step.verb == "skip-time" and not step.is_optional for step in plan.steps)
     has_missed_skip = len([*select(run.trace, TimeSkipped)]) < required_skips
@@ -368,7 +369,7 @@ class Experiment:
         """Whether no account points to a probe or a placement, or a change omits the clients that measure the harm."""
         if change.kind != "client":
             # An account cannot name a timer that never expired, although a shorter one might have ended the wait.
-            sets_slow_timer = any(path[-1] in SLOW_TIMERS for path in paths_of(change.patch))
+            sets_slow_timer = any(java_name(path[-1]) in SLOW_TIMERS for path in paths_of(change.patch))
             may_end_wait = sets_slow_timer and self._suspects.include_client_of(change)
             is_known_cure = any(figure.kind in change.cures for figure in self.studied)
             is_likely = may_end_wait or is_known_cure or self._suspects.include(change)
@@ -458,7 +459,7 @@ class Experiment:
     def _add(self, changes: Iterator[Change] | Sequence[Change]) -> list[Tested]:
         added = []
         for change in changes:
-            if (valid := runnable(change, self.document)) is None:
+            if (valid := runnable(change, self.document)) is None or self._adds_conflict(valid):
                 self.invalid.append(change)
             elif not valid.is_setting:
                 added.append(Tested(valid))
@@ -468,6 +469,9 @@ class Experiment:
                 self.skipped.append(valid)
         self.tested += added
         return added
+
+    def _adds_conflict(self, change: Change) -> bool:
+        return change.is_setting and bool(added_conflicts(self._plan, make_plan(change.applied_to(self.document))))
 
     def _setting(self, change: Change) -> Tested:
         plan, changed = self._plan, make_plan(change.applied_to(self.document))

@@ -15,6 +15,7 @@ from fencepost.base.config.presets import REPLICATION_FACTORS
 from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.why.remedies import needed_internal_topics
+from fencepost.scenario.why.setting_table import IN_FLIGHT
 from fencepost.scenario.why.values import broker_configs, client_number
 
 
@@ -117,8 +118,10 @@ def _retries(producer: Client) -> bool:
 
 
 def _keeps_order(producer: Client) -> bool:
-    has_one_request = client_number(producer, "max.in.flight.requests.per.connection") == 1
-    return producer.is_idempotent or has_one_request or producer.library == "aiokafka" or not _retries(producer)
+    if producer.is_idempotent or producer.library == "aiokafka" or not _retries(producer):
+        return True
+    # librdkafka sends later records while one waits for its retry, even with one request in flight.
+    return producer.library == "java" and client_number(producer, IN_FLIGHT) == 1
 
 
 def _of_reader(before: Client, after: Client) -> Iterator[Weakening]:

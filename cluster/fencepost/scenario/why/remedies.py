@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from math import ceil
 from typing import Any
 
@@ -16,12 +16,18 @@ from fencepost.base.units import US_PER_SECOND
 from fencepost.client.consumer.config import assignor_names
 from fencepost.lab.faults.actions import FaultAction
 from fencepost.lab.operations.models import ConfigChange, Quota, Reassign, SkipTime
-from fencepost.scenario.language.keys.client_configs import ASSIGNORS, CLASSIC_ONLY, accepted_configs
+from fencepost.scenario.language.keys.client_configs import ASSIGNORS, CLASSIC_ONLY
 from fencepost.scenario.language.keys.clients import INSTANCES_MAX, Client
 from fencepost.scenario.language.planning.plan import OperationAction, Plan, PlannedStep
 from fencepost.scenario.why.changes import Change, Origin, Path, patch_of
-from fencepost.scenario.why.trade_offs import trade_off_of_value
-from fencepost.scenario.why.values import broker_configs, client_number
+from fencepost.scenario.why.setting_table import (
+    companions,
+    edits_text,
+    is_classic_member,
+    nearest_legal,
+    trade_off_of_value,
+)
+from fencepost.scenario.why.values import broker_configs, client_number, own_name, value_at
 
 Edits = dict[Path, Any]
 
@@ -49,9 +55,10 @@ _WAITS_FOR_ISR = "each send waits for all in-sync replicas"
 class Remedy:
     """`edits` returns the values to set, and none if the scenario already has the remedy or cannot use it.
 
-    `is_default`: it restores Kafka's default, so omitting the same setting would repeat the trial.
+    `is_default`: it restores the behavior of Kafka's defaults, so omitting the same setting would repeat the trial.
     `links`: it is tried only if an account has a link of one of these kinds.
-    A remedy without a `trade_off` has one in `trade_offs`, or weakens one of the `guarantees`.
+    `is_named_by_edits`: its label has the names and values that it sets, which depend on the scenario.
+    A remedy without a `trade_off` has one in `setting_table`, or weakens one of the `guarantees`.
     """
 
     name: str
@@ -61,35 +68,46 @@ class Remedy:
     trade_off: str = ""
     origin: Origin = "standard"
     links: tuple[str, ...] = ()
+    is_named_by_edits: bool = False
 
 
 def _clients(applies: Callable[[Client], object], keys: Mapping[str, Any]) -> Callable[[Plan], Edits]:
-    """Set keys of some clients. A key with a dot is a config, and `{}` in a value stands for the client's name."""
+    """Set keys of some clients. A key with a dot is Java's name of a config, and `{}` stands for the client's name."""
 
     def edits(plan: Plan) -> Edits:
-        configs = {key for key in keys if "." in key}
-        return {
-            ("clients", name, *(["config"] if key in configs else []), key): name if value == "{}" else value
-            for name, client in plan.stated_clients.items()
-            if applies(client) and configs <= accepted_configs(client, client.library)
-            for key, value in keys.items()
-        }
+        values: Edits = {}
+        for name, client in plan.stated_clients.items():
+            own_names = {key: own_name(client, key) for key in keys if "." in key}
+            if applies(client) and all(own_names.values()):
+                for key, value in keys.items():
+                    place = ("config", own) if (own := own_names.get(key)) else (key,)
+                    values["clients", name, *place] = name if value == "{}" else value
+        return values
 
     return edits
 
 
-def _shorter(config: str, value: int, applies: Callable[[Client], object]) -> Callable[[Plan], Edits]:
-    return _clients(
-        lambda client: applies(client) and int(client.config.get(config, value + 1)) > value, {config: value}
-    )
+def _lower(config: str, value: int, harms: tuple[str, ...], settings: Callable[[Plan], Edits]) -> Remedy:
+    """Lower some settings to a value, or as near to it as is legal."""
 
-
-def _shorter_on_brokers(config: str, value: int, others: Mapping[str, int]) -> Callable[[Plan], Edits]:
     def edits(plan: Plan) -> Edits:
-        values = {config: value, **others} if broker_configs(plan).integer(config) > value else {}
-        return {("cluster", "config", name): number for name, number in values.items()}
+        legal = {path: nearest_legal(plan, path, value) for path in settings(plan)}
+        return {path: new for path, new in legal.items() if _may_exceed(value_at(plan, path), new)}
 
-    return edits
+    trade_off = trade_off_of_value(config, value + 1, value)
+    return Remedy(f"{config}={value}", harms, edits, trade_off=trade_off, is_named_by_edits=True)
+
+
+def _may_exceed(current: object, value: int) -> bool:
+    return current is None or int(str(current)) > value
+
+
+def _lower_on_clients(config: str, value: int, harms: tuple[str, ...], applies: Callable[[Client], object]) -> Remedy:
+    return _lower(config, value, harms, _clients(applies, {config: value}))
+
+
+def _lower_on_brokers(config: str, value: int, harms: tuple[str, ...]) -> Remedy:
+    return _lower(config, value, harms, lambda _: {("cluster", "config", config): value})
 
 
 def _topics(config: str, value: object, applies: Callable[[str, int], bool]) -> Callable[[Plan], Edits]:
@@ -138,13 +156,17 @@ def _flush_each_write(plan: Plan) -> Edits:
     return _topics("flush.messages", 1, lambda now, _: now != "1")(plan) if has_power_loss else {}
 
 
-def _is_classic_member(client: Client) -> bool:
-    return client.group is not None and not client.has_member_epochs
+def _stores_offsets_early(client: Client) -> bool:
+    return client.library == "librdkafka" and client.commits_automatically and not client.stores_after_work
+
+
+def _is_uncompressed(client: Client) -> bool:
+    return client.size > 0 and own_name(client, "compression.type") not in client.config
 
 
 def _rebalances_eagerly(client: Client) -> bool:
     is_cooperative = assignor_names(client.config.get(ASSIGNORS, "")) == ["cooperative-sticky"]
-    return _is_classic_member(client) and client.library != "aiokafka" and not is_cooperative
+    return is_classic_member(client) and client.library != "aiokafka" and not is_cooperative
 
 
 def _commits_without_listener(client: Client) -> bool:
@@ -158,7 +180,7 @@ def _new_protocol(plan: Plan) -> Edits:
     has_feature = initial_level(configs, GROUP_FEATURE, plan.cluster.config_release or DEFAULT_VERSION) >= 1
     if not has_feature or "consumer" not in configs.text(GROUP_PROTOCOLS).split(","):
         return {}
-    edits = _clients(_is_classic_member, {"group.protocol": "consumer"})(plan)
+    edits = _clients(is_classic_member, {"group.protocol": "consumer"})(plan)
     names = [name for _, name, *_ in edits]
     return edits | {
         ("clients", name, "config", config): None
@@ -236,6 +258,13 @@ REMEDIES = (
         trade_off="each write waits for the disk",
     ),
     Remedy(
+        "enable.auto.offset.store=false",
+        ("skipped",),
+        _clients(_stores_offsets_early, {"enable.auto.offset.store": False}),
+        is_default=True,
+        trade_off="the application must store each record's offset after its work",
+    ),
+    Remedy(
         "commits after the work",
         ("skipped",),
         _clients(
@@ -286,36 +315,14 @@ REMEDIES = (
         trade_off="a partition moves only after its owner's current batch",
     ),
     Remedy("on-poison=skip", (*_LAG, "missed", "repeated"), _skip_poison),
-    Remedy(
-        "max.poll.records=5",
-        (*_LAG, "repeated"),
-        _shorter("max.poll.records", 5, lambda client: client.group and client.work),
-        trade_off="more polls and commits",
-    ),
-    Remedy(
-        "max.poll.records=1",
-        (*_LAG, "repeated"),
-        _shorter("max.poll.records", 1, _five_records_outlast_a_poll),
+    _lower_on_clients("max.poll.records", 5, (*_LAG, "repeated"), lambda client: client.group and client.work),
+    replace(
+        _lower_on_clients("max.poll.records", 1, (*_LAG, "repeated"), _five_records_outlast_a_poll),
         trade_off="a poll and a commit for each record",
     ),
-    Remedy(
-        "session.timeout.ms=6000",
-        _LAG,
-        _shorter("session.timeout.ms", 6_000, _is_classic_member),
-        trade_off="a shorter pause removes a member from its group",
-    ),
-    Remedy(
-        "request.timeout.ms=3000",
-        _WAIT,
-        _shorter("request.timeout.ms", 3_000, lambda _: True),
-        trade_off="a slow broker causes more retries",
-    ),
-    Remedy(
-        "transaction.timeout.ms=10000",
-        _LAG,
-        _shorter("transaction.timeout.ms", 10_000, lambda client: client.is_transactional),
-        trade_off="a longer transaction is aborted",
-    ),
+    _lower_on_clients("session.timeout.ms", 6_000, _LAG, is_classic_member),
+    _lower_on_clients("request.timeout.ms", 3_000, _WAIT, lambda _: True),
+    _lower_on_clients("transaction.timeout.ms", 10_000, _LAG, lambda client: client.is_transactional),
     Remedy(
         "transaction=1s",
         _LAG,
@@ -323,22 +330,12 @@ REMEDIES = (
         trade_off="more commits, and fewer records are written atomically",
         links=("transaction", "open-transaction"),
     ),
-    Remedy(
-        "broker.session.timeout.ms=3000",
-        _WAIT,
-        _shorter_on_brokers("broker.session.timeout.ms", 3_000, {"broker.heartbeat.interval.ms": 500}),
-        trade_off="a shorter pause fences a broker",
-    ),
-    Remedy(
-        "replica.lag.time.max.ms=10000",
-        _WAIT,
-        _shorter_on_brokers("replica.lag.time.max.ms", 10_000, {}),
-        trade_off="a slow follower leaves the ISR sooner",
-    ),
+    _lower_on_brokers("broker.session.timeout.ms", 3_000, _WAIT),
+    _lower_on_brokers("replica.lag.time.max.ms", 10_000, _WAIT),
     Remedy(
         "compression.type=lz4",
         _WAIT,
-        _clients(lambda client: client.size and "compression.type" not in client.config, {"compression.type": "lz4"}),
+        _clients(_is_uncompressed, {"compression.type": "lz4"}),
         trade_off="more CPU time, and your data may compress less",
         origin="probe",
     ),
@@ -382,8 +379,9 @@ def _for_large_records(plan: Plan) -> Iterator[Remedy]:
         if (topic := plan.scenario.cluster.topics.get(client.produce or "")) is None:
             continue
         of_topic = broker_configs(plan).for_topic(topic.config).integer("message.max.bytes")
+        request_limit = own_name(client, "max.request.size") or "max.request.size"
         limits: dict[Path, int | None] = {
-            ("clients", name, "config", "max.request.size"): client_number(client, "max.request.size"),
+            ("clients", name, "config", request_limit): client_number(client, "max.request.size"),
             ("cluster", "topics", client.topic, "config", "max.message.bytes"): of_topic,
         }
         wanted = 2 * client.size
@@ -508,10 +506,12 @@ def remedies(plan: Plan, harms: Collection[str], links: Collection[str] = ()) ->
     for remedy in (*REMEDIES, *(remedy for source in _OF_PLAN for remedy in source(plan))):
         has_link = not remedy.links or not set(links).isdisjoint(remedy.links)
         if has_link and not set(harms).isdisjoint(remedy.harms) and (edits := remedy.edits(plan)):
+            required = companions(plan, edits)
+            names = edits_text(edits) if remedy.is_named_by_edits else [remedy.name]
             change = Change(
                 "remedy",
-                f"with {remedy.name}",
-                patch_of(edits),
+                f"with {' and '.join([*names, *edits_text(required)])}",
+                patch_of(edits | required),
                 names_value="=" in remedy.name,
                 trade_off=remedy.trade_off,
                 origin=remedy.origin,

@@ -19,6 +19,7 @@ from fencepost.base.trace.events import base_step
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.why.changes import Change, Path, paths_of
 from fencepost.scenario.why.harm import DAMAGE, SEND_ERRORS
+from fencepost.scenario.why.setting_table import java_name
 from fencepost.scenario.why.tuning import TUNABLES
 
 _Key = TypeVar("_Key")
@@ -93,7 +94,7 @@ class Suspects:
         deciding = self.deciding_failures if harm.kind in SEND_ERRORS else self.deciding_records
         if deciding is None or harm.kind not in (*DAMAGE, *SEND_ERRORS, "repeated") or not change.can_be_cure:
             return False
-        keys = {path[-1] for path in paths_of(change.patch)}
+        keys = {java_name(path[-1]) for path in paths_of(change.patch)}
         changes_only_timing = all(key in NUMBERS or key.endswith(".ms") or key in _TIMING_KEYS for key in keys)
         is_known_cure = harm.kind in change.cures or any(harm.kind in TUNABLES.get(key, ()) for key in keys)
         return changes_only_timing and not is_known_cure and deciding.isdisjoint(keys)
@@ -122,7 +123,7 @@ def _names_cause_of_failure(account: Account) -> bool:
 
 
 def _deciding(accounts: Sequence[Account]) -> frozenset[str]:
-    named = frozenset(config.name for account in accounts for config in account.configs)
+    named = frozenset(java_name(config.name) for account in accounts for config in account.configs)
     return named.union(*(_DECIDED_WITH.get(name, ()) for name in named))
 
 

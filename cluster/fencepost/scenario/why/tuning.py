@@ -8,16 +8,22 @@ from dataclasses import replace
 
 from fencepost.analysis.account.link import Config
 from fencepost.analysis.report.figures.definitions import Figure
-from fencepost.base.config.client_configs import NUMBERS
 from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.why.changes import Change, Origin, Path, names_text, patch_of
 from fencepost.scenario.why.harm import DAMAGE
-from fencepost.scenario.why.trade_offs import trade_off_of_value
-from fencepost.scenario.why.values import broker_configs, client_number
+from fencepost.scenario.why.setting_table import (
+    IN_FLIGHT,
+    companions,
+    edits_text,
+    is_number,
+    java_name,
+    nearest_legal,
+    trade_off_of_value,
+)
+from fencepost.scenario.why.values import own_name, own_number
 
 _FACTOR = 10
-_IN_FLIGHT = "max.in.flight.requests.per.connection"
 
 TUNABLES: Mapping[str, tuple[str, ...]] = {
     "max.poll.interval.ms": (),
@@ -33,7 +39,7 @@ TUNABLES: Mapping[str, tuple[str, ...]] = {
     "linger.ms": (),
     "buffer.memory": (),
     "max.block.ms": (),
-    _IN_FLIGHT: ("reordered", "duplicates"),
+    IN_FLIGHT: ("reordered", "duplicates"),
     "metadata.max.age.ms": ("skipped",),
     "connections.max.idle.ms": ("lost", "dropped"),
 }
@@ -49,18 +55,18 @@ def tuned_settings(plan: Plan, harms: Sequence[Figure], suspected: Sequence[Conf
     """Yield the changes, some of which may be invalid. Clients of one role that share a value change together."""
     clients = plan.stated_clients
     harmed_readers = [client for name, client in clients.items() if client.read_topics and harms_of(plan, name, harms)]
-    named = {config.name for config in suspected}
+    named = {java_name(config.name) for config in suspected}
     sharing = defaultdict(list)
     for name, client in clients.items():
         kinds = harms_of(plan, name, harms)
         if kinds or any(client.writes in reader.read_topics for reader in harmed_readers):
-            role = client.writes, client.read_topics, client.group, client.share_group
+            role = client.writes, client.read_topics, client.group, client.share_group, client.library
             for config in _configs(client, kinds, named):
-                if (value := client_number(client, config)) is not None:
+                if (value := own_number(client, config)) is not None:
                     sharing[config, value, config in client.config, role].append(name)
     for (config, value, *_), names in sharing.items():
-        cures = tuple(kind for kind in TUNABLES.get(config, ()) if kind in harms_of(plan, names[0], harms))
-        for new in _other_values(plan, config, value):
+        cures = tuple(kind for kind in TUNABLES.get(java_name(config), ()) if kind in harms_of(plan, names[0], harms))
+        for new in _other_values(plan, ("clients", names[0], "config", config), value):
             yield replace(_change(plan, names, config, new, trade_off_of_value(config, value, new)), cures=cures)
 
 
@@ -68,16 +74,20 @@ def shorter_timers(plan: Plan, suspected: Sequence[Config]) -> Iterator[Change]:
     """Yield a tenth of each suspected timer that is at its default, and that no other change covers."""
     owners = defaultdict(list)
     for config in suspected:
-        if config.name.endswith(".ms") and config.name not in (*TUNABLES, *_TIMERS_WITH_REMEDIES):
+        if config.name.endswith(".ms") and java_name(config.name) not in (*TUNABLES, *_TIMERS_WITH_REMEDIES):
             owners[config.name, int(float(config.value)) // _FACTOR].append(config.owner)
     for (name, value), names in owners.items():
         trade_off = trade_off_of_value(name, value + 1, value)
         clients = [owner for owner in names if owner in plan.stated_clients]
         if clients and name not in plan.stated_clients[clients[0]].config:
-            yield _change(plan, clients, name, value, trade_off)
+            legal = nearest_legal(plan, ("clients", clients[0], "config", name), value)
+            yield _change(plan, clients, name, legal, trade_off)
         elif "" in names:
-            label, patch = f"with {name}={value}", patch_of({("cluster", "config", name): value})
-            yield Change("remedy", label, patch, names_value=True, trade_off=trade_off, origin="probe")
+            path: Path = "cluster", "config", name
+            edits = {path: nearest_legal(plan, path, value)}
+            edits |= companions(plan, edits)
+            label = f"with {' and '.join(edits_text(edits))}"
+            yield Change("remedy", label, patch_of(edits), names_value=True, trade_off=trade_off, origin="probe")
 
 
 def harms_of(plan: Plan, name: str, harms: Sequence[Figure]) -> set[str]:
@@ -97,7 +107,9 @@ def harms_of(plan: Plan, name: str, harms: Sequence[Figure]) -> set[str]:
 
 def _configs(client: Client, harms: set[str], named: set[str]) -> Iterator[str]:
     """Yield the numeric configs that a client states, and then the others that can matter to its harms."""
-    yield from (config for config in client.config if config in NUMBERS)
+    # librdkafka's retries reorder records even with one request in flight, so that could help only by luck.
+    useless = (IN_FLIGHT,) if client.library == "librdkafka" else ()
+    yield from (name for name in client.config if is_number(client, name) and java_name(name) not in useless)
     is_used = {
         "max.poll.interval.ms": client.group is not None,
         "max.poll.records": client.work > 0,
@@ -107,56 +119,28 @@ def _configs(client: Client, harms: set[str], named: set[str]) -> Iterator[str]:
         "buffer.memory": client.size > 0,  # records without padding do not fill even a tenth of the default
         **{config: config in named for config in _NAMED_IF_THEY_MATTER},
     }
+    names = []
     for config, cures in TUNABLES.items():
-        can_help = any(harm not in DAMAGE or harm in cures for harm in harms)
-        if can_help and config not in client.config and is_used.get(config, True):
-            yield config
+        can_help = config not in useless and any(harm not in DAMAGE or harm in cures for harm in harms)
+        if can_help and is_used.get(config, True):
+            names.append(own_name(client, config))
+    yield from (name for name in dict.fromkeys(names) if name and name not in client.config)
 
 
-def _other_values(plan: Plan, config: str, value: int) -> Iterator[int]:
+def _other_values(plan: Plan, path: Path, value: int) -> Iterator[int]:
     """Yield a higher and a lower value. Two times that both outlast the run would give the same result."""
-    duration_ms = plan.scenario.duration // 1000
-    lower = min(value, duration_ms) // _FACTOR if config in SLOW_TIMERS else value // _FACTOR
+    config, duration_ms = path[-1], plan.scenario.duration // 1000
+    lower = min(value, duration_ms) // _FACTOR if java_name(config) in SLOW_TIMERS else value // _FACTOR
     for wanted in (max(value, 1) * _FACTOR, lower):
-        new = _within_limits(plan, config, wanted)
+        new = nearest_legal(plan, path, wanted)
         outlasts_run = config.endswith(".ms") and min(new, value) > duration_ms
         if new != value and not outlasts_run:
             yield new
 
 
-def _within_limits(plan: Plan, config: str, value: int) -> int:
-    """Return the nearest value that the brokers and the client accept."""
-    limit = broker_configs(plan).integer
-    if config == "session.timeout.ms":
-        return min(max(value, limit("group.min.session.timeout.ms")), limit("group.max.session.timeout.ms"))
-    if config == "transaction.timeout.ms":
-        return min(value, limit("transaction.max.timeout.ms"))
-    if config == _IN_FLIGHT:
-        value = min(value, 5)  # the most that an idempotent producer allows
-    return max(value, NUMBERS[config][1] or 0)
-
-
 def _change(plan: Plan, names: Sequence[str], config: str, value: int, trade_off: str) -> Change:
-    first = plan.stated_clients[names[0]]
-    required = _required_with(first, config, value)
-    edits: dict[Path, int] = {
-        ("clients", name, "config", key): number
-        for name in names
-        for key, number in {config: value, **required}.items()
-    }
-    others = "".join(f"{key}={number} and " for key, number in required.items())
-    label = f"with {others}{config}={value} for {names_text(names)}"
-    origin: Origin = "stated" if config in first.config else "probe"
-    return Change("remedy", label, patch_of(edits), names_value=True, trade_off=trade_off, origin=origin)
-
-
-def _required_with(client: Client, config: str, value: int) -> dict[str, int]:
-    """Return the other configs that must change for the client to accept a value."""
-    if config == "session.timeout.ms" and (client_number(client, "heartbeat.interval.ms") or 0) >= value:
-        return {"heartbeat.interval.ms": value // 3}
-    attempt = ("linger.ms", "request.timeout.ms")
-    if config in attempt and "delivery.timeout.ms" in client.config:
-        attempt_ms = sum(value if part == config else client_number(client, part) or 0 for part in attempt)
-        if attempt_ms > int(client.config["delivery.timeout.ms"]):
-            return {"delivery.timeout.ms": attempt_ms}
-    return {}
+    edits: dict[Path, int] = {("clients", name, "config", config): value for name in names}
+    required = companions(plan, edits)
+    label = f"with {' and '.join(edits_text(required | edits))} for {names_text(names)}"
+    origin: Origin = "stated" if config in plan.stated_clients[names[0]].config else "probe"
+    return Change("remedy", label, patch_of(edits | required), names_value=True, trade_off=trade_off, origin=origin)

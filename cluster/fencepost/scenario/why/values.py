@@ -6,7 +6,10 @@ from fencepost.base.config.configs import DEFINITIONS, TOPIC_DEFINITIONS, Config
 from fencepost.base.plain_text import shown
 from fencepost.client.consumer.config import ConsumerConfig
 from fencepost.client.producer.config import ProducerConfig
+from fencepost.scenario.language.keys.client_configs import accepted_configs
 from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.language.keys.library_configs import counterpart, spelling
+from fencepost.scenario.language.keys.librdkafka_configs import OFF_AT_ZERO, PROPERTIES
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.setting_values import stated_value
 from fencepost.scenario.why.changes import Change, Path, paths_of
@@ -17,10 +20,30 @@ def broker_configs(plan: Plan) -> Configs:
     return Configs.of({**plan.cluster.presets, **plan.cluster.properties}, plan.cluster.profile)
 
 
+def own_name(client: Client, config: str) -> str | None:
+    """Return the name under which a client sets one of Java's configs, or None if it has no such config."""
+    name = counterpart(client.library, config) if client.library == "librdkafka" else config
+    if name is None or name not in accepted_configs(client, client.library):
+        return None
+    return spelling(client, name)
+
+
 def client_number(client: Client, config: str) -> int | None:
-    """Return the value of a numeric config, or None if the client lacks it or its library's default is not known."""
-    value = client.config.get(config, _client_default(client, config))
-    return int(value) if isinstance(value, str | int) else None
+    """Return the value of one of Java's numeric configs, or None if the client lacks it or its default is not known."""
+    name = own_name(client, config)
+    return None if name is None else own_number(client, name)
+
+
+def own_number(client: Client, name: str) -> int | None:
+    """The same for a config of the client's library. One that is turned off has its greatest value."""
+    value = client.config.get(name, _client_default(client, name))
+    if not isinstance(value, str | int):
+        return None
+    if client.library != "librdkafka":
+        return int(value)
+    number, known = client.librdkafka.number(name), PROPERTIES[name]
+    is_off = number <= 0 and known.names[0] in OFF_AT_ZERO
+    return known.bounds[1] if is_off and known.bounds else number
 
 
 def values_text(change: Change, plan: Plan, changed: Plan) -> str:
@@ -71,6 +94,8 @@ def _client_default(client: Client, key: str) -> object:
         "enable.idempotence": client.is_idempotent,
         "isolation.level": client.isolation,
     }
+    if client.library == "librdkafka" and key in PROPERTIES and key not in of_workload:
+        return client.librdkafka.text(key)
     if key in of_workload or client.library != "java" or client.transact:
         return of_workload.get(key)
     newest = getattr(ProducerConfig if client.writes else ConsumerConfig, key.replace(".", "_"), None)

@@ -1,4 +1,4 @@
-"""Draws the times of a scenario's steps from its `step-jitter` and a seed.
+"""Draws the times of a scenario's steps from a seed, and its `step-jitter` or `step-times`.
 
 A timed step has `at` or `every`, and waits for nothing else. Its delay also moves the end of its fault, its repetitions
 and the steps that come `after` it. These rules keep the schedule the same experiment:
@@ -9,6 +9,8 @@ and the steps that come `after` it. These rules keep the schedule the same exper
 - A step that heals another moves with it, so that the fault keeps its duration.
 - A step at 0s stays there, because it sets up the run before the clients begin.
 - The run is longer by the greatest delay, so that no step, fault or check loses time. That adds no repetition.
+
+`step-times: varied` gives all steps the same delay, which keeps any race between them. The file's own seed has none.
 """
 
 from __future__ import annotations
@@ -18,10 +20,18 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import groupby, pairwise, product
 from random import Random
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
+from fencepost.base.units import US_PER_SECOND
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.planning.plan import HealAction, Plan, PlannedStep, Repetition
+
+_COMMON_DELAY_MAX_US = 2 * US_PER_SECOND
+_COMMON_DELAY_MAX_SHARE = 0.1
+"""Of the duration. The run grows by the delay, and so does a backlog."""
+
+Anchor = Literal["timer-phases", "window", "client", "set-up"]
+"""Something with a fixed time that a step may be meant to coincide with."""
 
 
 class _Moment(NamedTuple):
@@ -45,11 +55,31 @@ def movable_steps(plan: Plan) -> dict[str, int]:
     return {step: time_us for step, time_us in _timed_steps(plan).items() if time_us}
 
 
+def anchor_of(plan: Plan) -> Anchor | None:
+    """Return what keeps the steps from being delayed together."""
+    if plan.scenario.timer_phases == "fixed":
+        return "timer-phases"
+    if any(not moment.step for check in plan.checks for moment in check.moments):
+        return "window"
+    if any(client.starts or client.count for client in plan.clients.values()):
+        return "client"
+    set_up = {step.id for step in plan.steps if step.at_us == 0}
+    has_set_up_that_ends = any(step.id in set_up and step.lasts_us is not None for step in plan.steps)
+    has_step_after_set_up = any(step.after is not None and step.after.step in set_up for step in plan.steps)
+    return "set-up" if has_set_up_that_ends or has_step_after_set_up else None
+
+
+def common_delay_max_us(plan: Plan) -> int:
+    """Return by how much all steps may be delayed together. It is 0 with `step-jitter`, which moves them itself."""
+    if plan.scenario.step_jitter or not movable_steps(plan) or anchor_of(plan):
+        return 0
+    return min(_COMMON_DELAY_MAX_US, round(_COMMON_DELAY_MAX_SHARE * plan.scenario.duration))
+
+
 def jittered(plan: Plan, seed: int) -> Plan:
     """Return the plan with the times and the duration of one seed."""
-    if not plan.scenario.step_jitter:
+    if not (delays_us := _drawn_delays_us(plan, seed)):
         return plan
-    delays_us = _delays_us(plan, lambda step: Random(f"{seed}/step-jitter/{step}").random())
     times_us = {step: time_us + delays_us[step] for step, time_us in _timed_steps(plan).items()}
     counted = _counted_repetitions(plan)
     steps = tuple(
@@ -61,14 +91,17 @@ def jittered(plan: Plan, seed: int) -> Plan:
 
 def exact_times_patch(plan: Plan, seed: int) -> Document:
     """Return the patch that writes a seed's times into a scenario, so that adding or removing a step moves no other."""
-    if not plan.scenario.step_jitter:
+    if not (plan.scenario.step_jitter or plan.scenario.step_times):
         return {}
+    undrawn: Document = {"step-jitter": None} | ({"step-times": None} if plan.scenario.step_times else {})
+    if not plan.scenario.step_jitter and not _drawn_delays_us(plan, seed):
+        return undrawn
     moved = jittered(plan, seed)
     steps: Document = {step: {"at": f"{time_us}us"} for step, time_us in movable_steps(moved).items()}
     for step, every in _counted_repetitions(plan).items():
         keys = {"period": f"{every.period_us}us", "jitter": f"{every.jitter_us}us", "count": every.count}
         steps.setdefault(step, {})["every"] = keys
-    return {"step-jitter": None, "duration": f"{moved.scenario.duration}us", "steps": steps}
+    return {**undrawn, "duration": f"{moved.scenario.duration}us", "steps": steps}
 
 
 def jitter_warnings(plan: Plan) -> Iterator[str]:
@@ -85,6 +118,17 @@ def jitter_warnings(plan: Plan) -> Iterator[str]:
         )
     if not movable:
         yield "step-jitter has no effect, because each step is at 0s or waits for an event: give one a later `at`"
+
+
+def _drawn_delays_us(plan: Plan, seed: int) -> dict[str, int]:
+    """Return the delay of each timed step, or nothing if the seed has the written times."""
+    if plan.scenario.step_jitter:
+        return _delays_us(plan, lambda step: Random(f"{seed}/step-jitter/{step}").random())
+    is_varied = plan.scenario.step_times and seed != plan.scenario.seed
+    if not (is_varied and (delay_max_us := common_delay_max_us(plan))):
+        return {}
+    delay_us = Random(f"{seed}/step-times").randint(0, delay_max_us)
+    return {step: delay_us if time_us else 0 for step, time_us in _timed_steps(plan).items()}
 
 
 def _timed_steps(plan: Plan) -> dict[str, int]:

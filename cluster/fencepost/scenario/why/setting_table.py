@@ -1,0 +1,397 @@
+"""What `--why` and `tune` know about a setting: its trade-offs, its legal values and its companions.
+
+A client's config is listed under its name in Java. `library_configs` has each library's name, default and range.
+
+A `_Tie` relates two settings, such as a session and its heartbeat. If a new value of one breaks the tie, either the
+other follows as its *companion*, or the value is not legal.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass
+from functools import cache
+from math import ceil, floor, inf
+from typing import Any, Literal, NamedTuple
+
+from fencepost.base.config.client_configs import NUMBERS
+from fencepost.base.config.configs import DEFINITIONS, TOPIC_DEFINITIONS
+from fencepost.client.producer.config import IDEMPOTENT_IN_FLIGHT_MAX
+from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.language.keys.library_configs import counterpart, definition
+from fencepost.scenario.language.planning.plan import Plan
+from fencepost.scenario.sweep.variations import value_text
+from fencepost.scenario.why.changes import Change, Path, paths_of
+from fencepost.scenario.why.values import broker_configs, client_number, own_name, own_number, value_at
+
+IN_FLIGHT = "max.in.flight.requests.per.connection"
+RETRIES_MAX = 2**31 - 1
+"""The default of Java and of librdkafka. The delivery timeout then ends a send."""
+
+
+class TradeOffs(NamedTuple):
+    """The costs of a `lower` and of a `higher` value. For a flag, false is the lower one."""
+
+    lower: str = ""
+    higher: str = ""
+
+
+_MORE_MEMORY = "the client needs more memory"
+_MORE_REQUESTS = "more requests"
+_LATE_NOTICE = "a dead connection is noticed later"
+_SESSION = TradeOffs("a shorter pause removes a member from its group", "a crashed member is replaced later")
+_HEARTBEAT = TradeOffs(_MORE_REQUESTS, "a member notices a rebalance later")
+_BACKOFF = TradeOffs("more attempts during an outage", "a client resumes later after an outage")
+_RETENTION = TradeOffs("records are deleted sooner", "more disk space")
+_RECORD_SIZE = TradeOffs("smaller records are rejected", "requests need more memory")
+_FLUSH = TradeOffs("more writes wait for the disk")
+_QUOTA = TradeOffs("the client is throttled sooner", "the client can take bandwidth from others")
+_THROTTLE = TradeOffs("a reassignment takes longer", "the copying takes more bandwidth from clients")
+_SHORTER_TIMER = TradeOffs(
+    "a shorter timer causes more requests or more false alarms", "what it detects is found later"
+)
+
+_OF_VALUES = {
+    "max.poll.interval.ms": TradeOffs("slow work removes a member from its group", "a stuck member is replaced later"),
+    "max.poll.records": TradeOffs("more polls and commits", "more work between two polls"),
+    "session.timeout.ms": _SESSION,
+    "group.consumer.session.timeout.ms": _SESSION,
+    "group.share.session.timeout.ms": _SESSION,
+    "heartbeat.interval.ms": _HEARTBEAT,
+    "group.consumer.heartbeat.interval.ms": _HEARTBEAT,
+    "group.share.heartbeat.interval.ms": _HEARTBEAT,
+    "group.initial.rebalance.delay.ms": TradeOffs("more rebalances as a group starts", "a new group starts later"),
+    "group.share.record.lock.duration.ms": TradeOffs(
+        "slow work is delivered again", "the records of a crashed member wait for longer"
+    ),
+    "auto.commit.interval.ms": TradeOffs("more commits", "a crash repeats more records"),
+    "max.partition.fetch.bytes": TradeOffs(_MORE_REQUESTS, _MORE_MEMORY),
+    "fetch.max.bytes": TradeOffs(_MORE_REQUESTS, _MORE_MEMORY),
+    "fetch.min.bytes": TradeOffs(_MORE_REQUESTS, "a fetch waits for more data"),
+    "fetch.max.wait.ms": TradeOffs(_MORE_REQUESTS, "a fetch waits longer for its minimum size"),
+    "transaction.timeout.ms": TradeOffs(
+        "a longer transaction is aborted", "an abandoned transaction blocks readers for longer"
+    ),
+    "delivery.timeout.ms": TradeOffs(higher="the application learns of a failure later"),
+    "retries": TradeOffs(higher="the application learns of a failure later"),
+    "request.timeout.ms": TradeOffs("a slow broker causes more retries", _LATE_NOTICE),
+    "batch.size": TradeOffs(_MORE_REQUESTS, _MORE_MEMORY),
+    "linger.ms": TradeOffs("smaller batches", "each record can wait that long for its batch"),
+    "buffer.memory": TradeOffs("send() blocks or fails sooner", _MORE_MEMORY),
+    "queue.buffering.max.messages": TradeOffs("sends fail sooner during an outage", _MORE_MEMORY),
+    "api.version.request.timeout.ms": TradeOffs("a slow broker causes more new connections", _LATE_NOTICE),
+    "max.block.ms": TradeOffs(higher="send() can block the application for longer"),
+    IN_FLIGHT: TradeOffs("less throughput on a slow link", _MORE_MEMORY),
+    "max.request.size": _RECORD_SIZE,
+    "max.message.bytes": _RECORD_SIZE,
+    "message.max.bytes": _RECORD_SIZE,
+    "metadata.max.age.ms": TradeOffs(_MORE_REQUESTS, "new partitions and leaders are found later"),
+    "connections.max.idle.ms": TradeOffs("more new connections", "a dead idle connection is kept for longer"),
+    "retry.backoff.ms": _BACKOFF,
+    "retry.backoff.max.ms": _BACKOFF,
+    "reconnect.backoff.ms": _BACKOFF,
+    "reconnect.backoff.max.ms": _BACKOFF,
+    "enable.idempotence": TradeOffs(higher="it needs acks=all, and at most 5 requests in flight"),
+    "broker.session.timeout.ms": TradeOffs("a shorter pause fences a broker", "a crashed leader is replaced later"),
+    "replica.lag.time.max.ms": TradeOffs(
+        "a slow follower leaves the ISR sooner", "a stuck follower blocks writes for longer"
+    ),
+    "min.insync.replicas": TradeOffs(higher="writes with acks=all stop after fewer failures"),
+    "unclean.leader.election.enable": TradeOffs("a partition stays offline until an eligible replica returns"),
+    "flush.messages": _FLUSH,
+    "flush.ms": _FLUSH,
+    "retention.ms": _RETENTION,
+    "retention.bytes": _RETENTION,
+    "segment.ms": TradeOffs("more files", "records outlive their retention for longer"),
+    "log.retention.check.interval.ms": TradeOffs("more checks", "records outlive their retention for longer"),
+    "offsets.topic.replication.factor": TradeOffs(higher="more disk space and replication traffic"),
+    "offsets.retention.minutes": TradeOffs(higher="unused groups are kept for longer"),
+    "throttle": _THROTTLE,
+    "leader.replication.throttled.rate": _THROTTLE,
+    "follower.replication.throttled.rate": _THROTTLE,
+    "producer-byte-rate": _QUOTA,
+    "consumer-byte-rate": _QUOTA,
+}
+
+_OF_DEFAULTS = {
+    "group.instance.id": "each restart of a member rebalances the group",
+    "partition.assignment.strategy": "the default is eager, so every member stops reading during a rebalance",
+    "group.protocol": "every member waits for the slowest in a rebalance",
+    "compression.type": "more network traffic and disk space",
+    "acks": "each send waits for all in-sync replicas",
+    "on-revoke": "a rebalance can repeat the current batch",
+    "grace": "a stuck shutdown delays a deployment for longer",
+    "work": "the application must be that much faster",
+    "profile": "all timeouts of the cluster change",
+    "library": "the application needs another client",
+}
+"""For the settings without an order: the cost of omitting one."""
+
+_HEARTBEATS_PER_SESSION = 4
+
+
+@dataclass(frozen=True, slots=True)
+class _Tie:
+    """`greater` must be at least `factor` times `lesser`, plus `margin` and the config `plus`.
+
+    `follows` says which of the two changes with the other. With `clients`, they are configs of such clients, or of the
+    brokers if the client has none of that name.
+    """
+
+    lesser: str
+    greater: str
+    follows: Literal["neither", "lesser", "greater", "either"] = "neither"
+    clients: Callable[[Client], object] | None = None
+    factor: float = 1
+    margin: int = 0
+    plus: str = ""
+
+
+def is_classic_member(client: Client) -> bool:
+    """Whether a client sets its own session timeout."""
+    return client.group is not None and not client.has_member_epochs
+
+
+def _is_librdkafka(client: Client) -> bool:
+    return client.library == "librdkafka"
+
+
+def _is_librdkafka_member(client: Client) -> bool:
+    return _is_librdkafka(client) and is_classic_member(client)
+
+
+def _limits_java_delivery(client: Client) -> bool:
+    """Java extends only its default."""
+    return client.library == "java" and "delivery.timeout.ms" in client.config
+
+
+def _group_ties(prefix: str) -> tuple[_Tie, ...]:
+    heartbeat, session = f"{prefix}.heartbeat.interval.ms", f"{prefix}.session.timeout.ms"
+    return (
+        _Tie(heartbeat, session, "lesser", factor=1.5),
+        _Tie(f"{prefix}.min.session.timeout.ms", session, "lesser"),
+        _Tie(session, f"{prefix}.max.session.timeout.ms"),
+        _Tie(f"{prefix}.min.heartbeat.interval.ms", heartbeat, "lesser"),
+        _Tie(heartbeat, f"{prefix}.max.heartbeat.interval.ms"),
+    )
+
+
+_TIES = (
+    # Kafka logs an error for fewer than two heartbeats in a session (`KafkaConfig.validateValues`).
+    _Tie("broker.heartbeat.interval.ms", "broker.session.timeout.ms", "lesser", factor=2),
+    _Tie("replica.fetch.wait.max.ms", "replica.lag.time.max.ms"),
+    *_group_ties("group.consumer"),
+    *_group_ties("group.share"),
+    _Tie("group.share.min.record.lock.duration.ms", "group.share.record.lock.duration.ms", "lesser"),
+    _Tie("group.share.record.lock.duration.ms", "group.share.max.record.lock.duration.ms"),
+    # A session that is barely longer than the interval is accepted, but expires at the least delay.
+    _Tie("heartbeat.interval.ms", "session.timeout.ms", "lesser", is_classic_member, factor=1.5),
+    _Tie("group.min.session.timeout.ms", "session.timeout.ms", clients=is_classic_member),
+    _Tie("session.timeout.ms", "group.max.session.timeout.ms", clients=is_classic_member),
+    _Tie("transaction.timeout.ms", "transaction.max.timeout.ms", clients=lambda client: client.is_transactional),
+    _Tie("request.timeout.ms", "delivery.timeout.ms", "greater", _limits_java_delivery, plus="linger.ms"),
+    _Tie("linger.ms", "delivery.timeout.ms", "greater", _limits_java_delivery, plus="request.timeout.ms"),
+    _Tie("session.timeout.ms", "max.poll.interval.ms", "either", _is_librdkafka_member),
+    _Tie("reconnect.backoff.ms", "reconnect.backoff.max.ms", "either", _is_librdkafka),
+    _Tie("linger.ms", "delivery.timeout.ms", "greater", _is_librdkafka, margin=1),
+    # librdkafka accepts a smaller margin, but warns that its fetches will time out.
+    _Tie("fetch.max.wait.ms", "request.timeout.ms", clients=_is_librdkafka, margin=1000),
+)
+
+
+class _Pair(NamedTuple):
+    """A tie between two settings of a plan. `margin` includes the tie's `plus`."""
+
+    tie: _Tie
+    lesser: Path
+    greater: Path
+    margin: int
+
+    def least_greater(self, lesser: float) -> float:
+        return lesser * self.tie.factor + self.margin
+
+    def greatest_lesser(self, greater: float) -> float:
+        return (greater - self.margin) / self.tie.factor
+
+
+@cache
+def java_name(config: str) -> str:
+    """Return the name under which the table lists a config of any library."""
+    if (own := definition("librdkafka", config)) is None or config in _OF_VALUES:
+        return config
+    return next((name for name in _OF_VALUES if counterpart("librdkafka", name) == own.names[0]), own.names[0])
+
+
+def is_number(client: Client, name: str) -> bool:
+    """Whether a config of a client's library is a number that can change a simulated run."""
+    if client.library != "librdkafka":
+        return name in NUMBERS
+    own = definition(client.library, name)
+    return own is not None and own.is_simulated and own.lowest is not None
+
+
+def legal_range(plan: Plan, path: Path, *, with_companions: bool = True) -> tuple[float, float]:
+    """Return the lowest and the highest value that Kafka and the client accept. Either may be infinite."""
+    return _lowest(plan, path, with_companions), _highest(plan, path, with_companions)
+
+
+def nearest_legal(plan: Plan, path: Path, value: int) -> int:
+    """Return the nearest value that is legal, if need be with companions."""
+    low, high = legal_range(plan, path)
+    return int(min(max(value, low), high))
+
+
+def limiting_configs(plan: Plan, path: Path) -> list[str]:
+    """Return the names of the settings that a setting is tied to."""
+    pairs = [pair for pair in _pairs(plan, path) if pair.tie.follows == "neither"]
+    return [other[-1] for pair in pairs for other in (pair.lesser, pair.greater) if other != path]
+
+
+def companions(plan: Plan, edits: Mapping[Path, Any]) -> dict[Path, int]:
+    """Return the other settings that must change with some edits."""
+    required: dict[Path, int] = {}
+    pending = list(edits.items())
+    for path, value in pending:  # the list grows
+        for other, number in _required_by(plan, path, value):
+            if other not in edits and other not in required:
+                required[other] = number
+                pending.append((other, number))
+    return required
+
+
+def added_conflicts(before: Plan, after: Plan) -> list[str]:
+    """Describe each tie that a change of settings breaks. One that the user's own values break does not count."""
+    conflicts = list(_conflicts(after))
+    accepted = set(_conflicts(before)) if conflicts else set()
+    return [conflict for conflict in conflicts if conflict not in accepted]
+
+
+def edits_text(edits: Mapping[Path, Any]) -> list[str]:
+    """Return each different `name=value` of some edits."""
+    return list(dict.fromkeys(f"{path[-1]}={value_text(value)}" for path, value in edits.items()))
+
+
+def _required_by(plan: Plan, path: Path, value: object) -> Iterator[tuple[Path, int]]:
+    if path[0] == "clients" and path[-1] == "enable.idempotence" and value is True:
+        yield from _required_by_idempotence(path[1], plan.stated_clients[path[1]])
+    if isinstance(value, bool) or not isinstance(value, int):
+        return
+    for pair in _pairs(plan, path):
+        lesser, greater = (value if side == path else _number_at(plan, side) for side in (pair.lesser, pair.greater))
+        if lesser is None or greater is None or greater >= pair.least_greater(lesser):
+            continue
+        if path == pair.lesser and pair.tie.follows in ("greater", "either"):
+            yield pair.greater, ceil(pair.least_greater(value))
+        elif path == pair.greater and pair.tie.follows in ("lesser", "either"):
+            is_heartbeat = pair.tie.factor > 1
+            wanted = value // _HEARTBEATS_PER_SESSION if is_heartbeat else floor(pair.greatest_lesser(value))
+            yield pair.lesser, nearest_legal(plan, pair.lesser, wanted)
+
+
+def _required_by_idempotence(name: str, client: Client) -> Iterator[tuple[Path, int]]:
+    in_flight, retries = own_name(client, IN_FLIGHT), own_name(client, "retries")
+    if in_flight and int(client.config.get(in_flight, 1)) > IDEMPOTENT_IN_FLIGHT_MAX:
+        yield ("clients", name, "config", in_flight), IDEMPOTENT_IN_FLIGHT_MAX
+    if retries and own_number(client, retries) == 0:
+        yield ("clients", name, "config", retries), RETRIES_MAX
+
+
+def _lowest(plan: Plan, path: Path, with_companions: bool) -> float:
+    lowest = _own_range(plan, path)[0]
+    for pair in _pairs(plan, path):
+        follows = with_companions and pair.tie.follows in ("lesser", "either")
+        if path == pair.greater:
+            lesser = max(1, _lowest(plan, pair.lesser, True)) if follows else _number_at(plan, pair.lesser)
+            lowest = lowest if lesser is None else max(lowest, ceil(pair.least_greater(lesser)))
+    return lowest
+
+
+def _highest(plan: Plan, path: Path, with_companions: bool) -> float:
+    highest = _own_range(plan, path)[1]
+    for pair in _pairs(plan, path):
+        follows = with_companions and pair.tie.follows in ("greater", "either")
+        if path == pair.lesser:
+            greater = _highest(plan, pair.greater, True) if follows else _number_at(plan, pair.greater)
+            highest = highest if greater in (None, inf) else min(highest, floor(pair.greatest_lesser(greater or 0)))
+    return highest
+
+
+def _own_range(plan: Plan, path: Path) -> tuple[float, float]:
+    """Return the range of a config by itself. A scenario may go below Kafka's, but advice may not."""
+    match path:
+        case ("clients", name, "config", config) if name in plan.stated_clients:
+            client = plan.stated_clients[name]
+            if (own := definition(client.library, config)) is None:
+                return 0, inf
+            is_capped = java_name(config) == IN_FLIGHT and (client.library == "java" or client.is_idempotent)
+            highest = inf if own.highest is None else own.highest
+            return own.lowest or 0, IDEMPOTENT_IN_FLIGHT_MAX if is_capped else highest
+        case ("cluster", "config", config) if config in DEFINITIONS:
+            ranges = DEFINITIONS[config].broker_ranges or DEFINITIONS[config].ranges
+        case ("cluster", "topics", _, "config", config) if config in TOPIC_DEFINITIONS:
+            ranges = TOPIC_DEFINITIONS[config].ranges
+        case _:
+            ranges = ()
+    return (ranges[0][0], ranges[-1][1]) if ranges else (-inf, inf)
+
+
+def _pairs(plan: Plan, path: Path) -> list[_Pair]:
+    """Return the ties of one setting. A broker's limit for clients is not bound by them."""
+    owner = path[1] if path[0] == "clients" else None
+    return [pair for pair in _pairs_of(plan, owner) if path in (pair.lesser, pair.greater)]
+
+
+def _pairs_of(plan: Plan, owner: str | None) -> Iterator[_Pair]:
+    """Yield the ties of a client, or else those among the brokers' configs."""
+    client = plan.stated_clients.get(owner) if owner else None
+
+    def path_of(config: str) -> Path | None:
+        if owner and client and (name := own_name(client, config)):
+            return "clients", owner, "config", name
+        is_of_brokers = config in DEFINITIONS and config not in NUMBERS
+        return ("cluster", "config", config) if is_of_brokers else None
+
+    for tie in _TIES:
+        applies = owner is None if tie.clients is None else client is not None and tie.clients(client)
+        if applies and (lesser := path_of(tie.lesser)) and (greater := path_of(tie.greater)):
+            added = client_number(client, tie.plus) if client and tie.plus else None
+            yield _Pair(tie, lesser, greater, tie.margin + (added or 0))
+
+
+def _conflicts(plan: Plan) -> Iterator[str]:
+    for owner in (None, *plan.stated_clients):
+        for pair in _pairs_of(plan, owner):
+            lesser, greater = _number_at(plan, pair.lesser), _number_at(plan, pair.greater)
+            if lesser is not None and greater is not None and greater < pair.least_greater(lesser):
+                yield f"{pair.greater[-1]}={greater} is too low for {pair.lesser[-1]}={lesser}"
+
+
+def _number_at(plan: Plan, path: Path) -> int | None:
+    if path[0] == "clients":
+        return own_number(plan.stated_clients[path[1]], path[-1])
+    return broker_configs(plan).integer(path[-1])
+
+
+def trade_off_of_value(config: str, old: float, new: float) -> str:
+    """Return the cost of another value of a setting, or nothing if none is known. A negative limit is unlimited."""
+    is_timer = config.endswith(("timeout.ms", "interval.ms"))
+    trade_offs = _OF_VALUES.get(java_name(config), _SHORTER_TIMER if is_timer else TradeOffs())
+    return trade_offs.lower if (new < 0, new) < (old < 0, old) else trade_offs.higher
+
+
+def trade_off_of(change: Change, plan: Plan, changed: Plan) -> str:
+    """Return the cost of a change, from its first setting that has one."""
+    if change.trade_off:
+        return change.trade_off
+    for path in paths_of(change.patch):
+        old, new = (_number(value_at(version, path)) for version in (plan, changed))
+        if change.kind == "setting" and path[-1] in _OF_DEFAULTS:
+            return _OF_DEFAULTS[path[-1]]
+        if old is not None and new is not None and (trade_off := trade_off_of_value(path[-1], old, new)):
+            return trade_off
+    return ""
+
+
+def _number(value: object) -> int | None:
+    text = str(value).lower()
+    return int(text) if text.removeprefix("-").isdecimal() else {"false": 0, "true": 1}.get(text)
