@@ -7,6 +7,7 @@ import sys
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
+from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.report import RunResult
 from fencepost.analysis.report.layout import wrapped
 from fencepost.analysis.report.markdown import Failure, MarkdownSummary
@@ -21,6 +22,8 @@ from fencepost.importer.survival.summary import summarize
 from fencepost.importer.survival.unknowns import decisive_assumptions
 from fencepost.scenario import Plan
 from fencepost.scenario.run.survival.findings import SurvivalResults
+from fencepost.scenario.run.survival.observation import Observation
+from fencepost.scenario.run.survival.repeats import worst_of_seeds
 from fencepost.scenario.run.survival.verdict import SURVIVAL_CHECK, outage_text
 
 _FAILURES_IN_FULL_MAX = 6
@@ -69,6 +72,10 @@ class FindingsOutput(ResultOutput):
     def finish(self, saved: SavedRuns | None) -> None:
         if not self._is_brief:
             super().finish(saved)
+        self.report_findings(saved, is_printed=not self.as_json)
+
+    def report_findings(self, saved: SavedRuns | None, *, is_printed: bool) -> None:
+        """Save and print the findings, if one of the import's failures has run."""
         if not self.survival.columns:
             return
         findings = self.survival.findings()
@@ -79,7 +86,7 @@ class FindingsOutput(ResultOutput):
             documents = {"findings.json": findings_json(self.survival, findings), _PLAN_FILE: plan}
             if saved.add_findings(findings_section(self.survival, described), documents):
                 place = f"(not applied): {saved.place / _PLAN_FILE}"
-        if not self.as_json:
+        if is_printed:
             print(f"\n{shown(described.text(lists_assumptions=self.verbose))}", flush=True)
             if assumed := decisive_assumptions(self.plan, self.results):
                 print(shown("\n".join(wrapped(assumed, 0, 2))), flush=True)
@@ -106,6 +113,37 @@ class FindingsOutput(ResultOutput):
             remedy = "To accept an outage, list its name under imported/accepted-outages."
             return FAIL.closing_line(f"{outage_text(self._unaccepted)} {remedy}")
         return super().closing_line()
+
+
+def report_import(
+    plan: Plan, runs: Sequence[Finished], saved: SavedRuns | None, *, as_json: bool, verbose: bool
+) -> None:
+    """Follow the answer of the standard failures with an import's findings, or with a line that leads to them."""
+    if (imported := plan.scenario.imported) is None:
+        return
+    by_variant: dict[str | None, list[Observation]] = {}
+    for run in runs:
+        if run.observation is not None:
+            by_variant.setdefault(run.result.variant, []).append(run.observation)
+    survival = SurvivalResults(plan)
+    for variant, (first, *others) in by_variant.items():
+        survival.add(variant, worst_of_seeds(first, others, imported.failure_kind(variant)))
+    output = FindingsOutput(
+        runs=len(runs), plan=plan, survival=survival, as_json=as_json, verbose=True, compares_variants=True
+    )
+    output.results.extend(run.result for run in runs)
+    is_printed = verbose and bool(survival.columns)
+    output.report_findings(saved, is_printed=is_printed and not as_json)
+    if as_json or is_printed:
+        return
+    if imported.not_understood:
+        print("Some of the import's input was not understood: see `imported` in the file.")
+    elif survival.columns:
+        print(
+            f"--verbose adds which topics survive, and the import's {count(len(imported.assumptions), 'assumption')}."
+        )
+    elif imported.assumptions:
+        print("This rests on the import's assumptions: see `imported` in the file.")
 
 
 def _unexpected(result: RunResult) -> set[tuple[str, str]]:

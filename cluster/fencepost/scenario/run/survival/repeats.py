@@ -15,7 +15,7 @@ SEEDS = 3
 def further_seeds(plan: Plan, seed: int) -> list[int]:
     """Return the seeds with which a run is repeated. Only an import's failures and fixes have any."""
     imported = plan.scenario.imported
-    if imported is None:
+    if imported is None or imported.limits:  # the standard failures run every variant with several seeds already
         return []
     is_in_findings = imported.failure_kind(plan.variant) is not None or plan.variant in imported.fixes
     return list(filter(plan.varies_phases, range(seed + 1, seed + SEEDS))) if is_in_findings else []
