@@ -180,6 +180,7 @@ bench: $(READY) ## Measure speed and memory. BASELINE=/path/to/another/fencepost
 	$(BIN)/python -m tests.bench.search_cost
 	$(BIN)/python -m tests.bench.why
 	$(BIN)/python -m tests.bench.tune
+	$(BIN)/python -m tests.bench.failures
 	$(BIN)/python -m tests.bench.sweeps
 	$(BIN)/python -m tests.bench.sequence_diagrams
 	$(BIN)/python -m tests.bench.lesson_cost

@@ -43,6 +43,7 @@ CASES = {
 MAIN_VARIANTS = {
     "compaction-under-kills": ("compact-and-delete", "brief-tombstones"),
     "controller-minority-partition": (),
+    "game-day": ("zone-silent-a",),
     "leader-crash-acks-all": (),
     "power-loss-last-replica": (),
     "rolling-deployment": ("cooperative",),

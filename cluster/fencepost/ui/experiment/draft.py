@@ -18,8 +18,9 @@ from msgspec.structs import replace
 from fencepost.course.exercises import task_text
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.text_files import read_text
-from fencepost.scenario import Document, Plan, ScenarioError, check_schema, make_plan, read_document
+from fencepost.scenario import Document, Plan, ScenarioError, check_schema, make_plan, read_document, with_failures
 from fencepost.scenario.language.document import patched
+from fencepost.scenario.language.keys.failures import FAILURES
 from fencepost.scenario.language.keys.field_types import IDENTIFIER
 from fencepost.scenario.language.setting_names import full_paths, with_setting
 from fencepost.scenario.sweep.combinations import StatedSweep, SweepPlan, check_size, plan_sweep, stated_sweep
@@ -66,10 +67,10 @@ class ExperimentDraft:
         """The scenario with the variant and changes, but without the varied values."""
         document, variant = self.written, self.source.variant
         if variant:
-            variants = check_schema(document).variants
+            variants = check_schema(with_failures(document)).variants
             if variant not in variants:
                 raise ScenarioError([f"unknown variant {variant!r}"])
-            document = patched(document, variants[variant].patch)
+            document = patched(document, variants[variant].patch | {FAILURES: None})
         return reduce(with_setting, self.source.changes, document)
 
     @property
@@ -201,7 +202,7 @@ class ExperimentDraft:
         if not self.source.variant:
             return self.document
         document = {key: value for key, value in self.document.items() if key not in ("variants", "sweep")}
-        verdicts = check_schema(self.written).variants[self.source.variant].verdicts
+        verdicts = check_schema(with_failures(self.written)).variants[self.source.variant].verdicts
         checks = {name: {"verdict": verdict} for name, verdict in verdicts.items()}
         return patched(document, {"expect": checks}) if checks else document
 

@@ -55,6 +55,10 @@ class Loads:
         """Return the load after which a member that has worked on without its coordinator must have noticed."""
         return self._session_us() + REACTION_US
 
+    def of_shutdown(self, member: Client) -> int:
+        """Return the load after a member is told to stop. With a backlog, it has a whole batch to finish."""
+        return REACTION_US + (member.grace if self._needs_backlog else 0)
+
     def _checks_amounts(self) -> bool:
         """Whether a check is about a lag, errors or a number of records, which depend on how many had to wait."""
         conditions = (check.expression for check in self._plan.checks if check.expression)

@@ -115,6 +115,7 @@ def generate(plan: Plan, wanted: Failures, document: Document) -> StandardFailur
             ["failures: it needs built-in clients. To break things around a program, use fencepost test"]
         )
     generator = _Generator(plan, wanted, document)
+    generator.require_load()
     cases: list[FailureCase] = []
     left_out: dict[StandardKind, str] = {}
     for kind in KINDS:
@@ -144,6 +145,20 @@ class _Generator:
         started_us = max((client.starts for client in self._clients.values()), default=0)
         joined_us = startup_end_us(self._plan)
         return started_us + (joined_us + _FIRST_COMMIT_US if joined_us else _AT_US)
+
+    def require_load(self) -> None:
+        """Raise ScenarioError if a limit would hold only because the records have all been sent before the failure."""
+        producers = {name: client for name, client in self._plan.stated_clients.items() if client.produce}
+        failed_us = self._at_us + self._jitter_us + self._loads.round_us
+        finished = [
+            name
+            for name, client in producers.items()
+            if client.count and client.starts + client.count / client.rate * US_PER_SECOND < failed_us
+        ]
+        checked = {subject for check in self._plan.checks if check.expression for subject in check.expression.subjects}
+        if needed := finished if len(finished) == len(producers) else sorted(checked.intersection(finished)):
+            problem = "its count ends before the failures begin: leave out count, or lower the rate"
+            raise ScenarioError([f"clients/{name}: {problem}" for name in needed])
 
     def obstacle(self, kind: StandardKind) -> str:
         """Return why a kind does not apply, or nothing."""
@@ -239,8 +254,9 @@ class _Generator:
         at_once = ceil(count * _KUBERNETES_SHARE) + int(count * _KUBERNETES_SHARE)
         lasts_us = ceil(count / at_once) * up_us
         action = {"rolling-restart": name, "surge": share, "unavailable": share, "up": time_text(up_us)}
-        changes = {} if self._plan.stated_clients[name].instances else {"clients": {name: {"instances": 1}}}
-        return _Failure(name, action, lasts_us + REACTION_US, lasts_us, changes=changes)
+        client = self._plan.stated_clients[name]
+        changes = {} if client.instances else {"clients": {name: {"instances": 1}}}
+        return _Failure(name, action, lasts_us + self._loads.of_shutdown(client), lasts_us, changes=changes)
 
     def _case(self, kind: StandardKind, failure: _Failure) -> FailureCase:
         at_us = max(self._at_us, self._lag_us + US_PER_SECOND) if failure.lags else self._at_us

@@ -1,0 +1,105 @@
+"""A scenario with `failures` gets one short answer, from the command line and from Python."""
+
+import json
+import re
+import shlex
+from dataclasses import replace
+
+import pytest
+from tests.cli.in_process import run_in_process
+
+import fencepost
+from fencepost.analysis.report import CheckResult
+from fencepost.scenario import make_plan, read_document, run_in_simulation
+from fencepost.scenario.library import known_scenario
+from fencepost.scenario.sweep.failure_cases import choose_failures
+from fencepost.scenario.sweep.failure_results import LINES_MAX, FailureResults
+from fencepost.ui.experiment.draft import ExperimentDraft
+from fencepost.ui.runs.sources import Source
+
+pytestmark = pytest.mark.thorough
+
+SCENARIO = """
+lab: v2
+name: small
+cluster:
+  brokers: 1
+  controllers: 1
+  config: {offsets.topic.num.partitions: 1, group.min.session.timeout.ms: 1000}
+  topics: {orders: {}}
+clients:
+  shop: {produce: orders, rate: 2/s}
+  worker: {consume: orders, group: billing, committed: end, config: {session.timeout.ms: 9000}}
+failures: {kinds: [consumer-crash, consumer-pause], consumer-pause: {for: 1s}}
+expect:
+  - {id: reads, finally: "delay(group:billing) < 4s"}
+"""
+
+
+@pytest.fixture
+def run(tmp_path):
+    (tmp_path / "small.yaml").write_text(SCENARIO)
+    return lambda *options: run_in_process("run", "small.yaml", "--jobs", 1, *options, directory=tmp_path)
+
+
+def test_plain_run_has_a_row_for_each_kind_and_a_cause_that_replays(run, tmp_path):
+    done = run("--summary", "answer.md", "--report", "saved")
+    lines = done.stdout.splitlines()
+    assert done.returncode == 1 and lines[-1] == "FAIL: 1 of 2 kinds of failure broke a check."
+    assert lines[0].startswith("✖ consumer-crash-worker breaks reads")
+    assert re.search(r"^consumer-crash +FAIL: reads .*\nconsumer-pause +PASS ", done.stdout, re.MULTILINE)
+    assert done.stdout.count("session.timeout.ms=9000") == 1
+    (replay,) = re.findall("replay: fencepost (.*)", done.stdout)
+    assert run_in_process(*shlex.split(replay), "--no-report", directory=tmp_path).returncode == 1
+    assert "| consumer-pause | PASS |" in (tmp_path / "answer.md").read_text()
+    replayed = run_in_process("replay", "saved/consumer-pause-worker", directory=tmp_path)
+    assert replayed.returncode == 0, replayed.stdout + replayed.stderr
+
+
+def test_json_has_the_whole_result_of_each_run_of_one_kind(run):
+    done = run("--variant", "consumer-pause", "--seeds", 2, "--json", "--no-report")
+    runs = [json.loads(line) for line in done.stdout.splitlines()]
+    assert [(each["variant"], each["seed"]) for each in runs] == [("consumer-pause-worker", seed) for seed in (1, 2)]
+    assert done.returncode == 0 and all(each["checks"][0]["margin"] for each in runs)
+
+
+def test_records_need_one_case(run):
+    done = run("--records", "records.csv")
+    assert done.returncode == 2 and "choose a case" in done.stderr
+
+
+@pytest.mark.extended
+def test_python_runs_every_case_and_not_the_baseline():
+    document = read_document(SCENARIO)
+    done = fencepost.run(document)
+    assert (done.verdict, done.variant, len(done.runs)) == ("different", "consumer-crash-worker", 6)
+    assert repr(done).endswith("FAIL: 1 of 2 kinds of failure broke a check.")
+    assert {row["variant"] for row in fencepost.sweep(document, seeds=1)} == {run.variant for run in done.runs}
+
+
+@pytest.fixture(scope="module")
+def passed():
+    return run_in_simulation(make_plan(read_document(SCENARIO), "consumer-pause-worker"), 1, "fencepost run").result
+
+
+def results_of_example(result, seed_count=1, overrides=()):
+    chosen = choose_failures(read_document(known_scenario("game-day").path.read_text()), None, overrides, ["sim"])
+    results = FailureResults(chosen, seed_count)
+    results.results = [replace(result, variant=plan.variant) for plan in chosen.plans]
+    return results
+
+
+def test_answer_stays_short_with_many_broken_checks(passed):
+    checks = tuple(CheckResult(f"check-{number}", "finally", "lost == 0", "violated", "holds") for number in range(40))
+    lines = results_of_example(replace(passed, checks=checks, verdict="different")).lines()
+    assert len(lines) <= LINES_MAX and any("further causes" in line for line in lines)
+
+
+def test_answer_without_all_its_runs_is_no_pass(passed):
+    assert results_of_example(passed).closing_line() == "PASS: Every check holds under 12 kinds of failure."
+    assert results_of_example(passed, seed_count=2).closing_line().startswith("INCONCLUSIVE: Only 20 of 40 runs")
+
+
+def test_web_form_opens_a_case():
+    draft = ExperimentDraft(Source(text=SCENARIO, variant="consumer-crash-worker"), SCENARIO)
+    assert make_plan(draft.document).steps == draft.plan.steps

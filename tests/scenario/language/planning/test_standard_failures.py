@@ -1,0 +1,194 @@
+"""`failures` becomes ordinary variants: their targets, steps, times and checks."""
+
+import pytest
+
+from fencepost.scenario import ScenarioError, make_all_plans, make_plan, read_document, standard_failures
+from fencepost.scenario.language.document import patched
+from fencepost.scenario.language.keys.failures import KINDS
+from fencepost.scenario.language.planning.resolved import resolved_document
+from fencepost.scenario.library import known_scenario
+from fencepost.scenario.sweep.failure_cases import choose_failures
+from fencepost.scenario.sweep.variations import parse_variation
+
+EXAMPLE = read_document(known_scenario("game-day").path.read_text())
+WITHOUT_RACKS = {
+    "cluster": {"brokers": 3, "controllers": 3},
+    "clients": {"shop": {"rack": None}, "worker": {"rack": None}},
+}
+
+
+def example(**patch):
+    return patched(EXAMPLE, patch)
+
+
+def names(document, kind="", overrides=()):
+    return [case.name for case in standard_failures(document, overrides).cases if case.name.startswith(kind)]
+
+
+def step_of(document, variant, step="failure", overrides=()):
+    return next(own for own in make_plan(document, variant, overrides).document["steps"] if own["id"] == step)
+
+
+def duration_s(document, variant):
+    return make_plan(document, variant).scenario.duration / 1e6
+
+
+def problem_of(document, variant=None):
+    with pytest.raises(ScenarioError) as raised:
+        make_plan(document, variant)
+    return str(raised.value)
+
+
+@pytest.mark.thorough
+def test_every_kind_has_valid_cases_named_after_it_without_optional_steps():
+    cases = standard_failures(EXAMPLE).cases
+    baseline, *plans = make_all_plans(EXAMPLE)
+    assert list(dict.fromkeys(case.kind for case in cases)) == list(KINDS)
+    assert [plan.variant for plan in plans] == [case.name for case in cases if case.name.startswith(case.kind)]
+    assert not any(step.is_optional for plan in plans for step in plan.steps)
+    assert baseline.steps == ()
+
+
+def test_thirty_like_brokers_add_no_cases():
+    brokers = [{"id": f"b{number + 1}", "rack": "abc"[number % 3]} for number in range(30)]
+    assert names(example(cluster={"brokers": brokers})) == names(EXAMPLE)
+
+
+def test_stated_placement_has_a_case_for_each_class_of_broker():
+    ring = [[f"b{first + 1}", f"b{(first + 1) % 6 + 1}"] for first in range(6)]
+    topics = {
+        "orders": {"partitions": None, "replication-factor": None, "replicas": ring},
+        "logs": {"replicas": [["b5"]]},
+    }
+    document = patched(example(**WITHOUT_RACKS), {"cluster": {"brokers": 6, "topics": topics}})
+    assert names(document, "broker-crash") == ["broker-crash-b1", "broker-crash-b5", "broker-crash-coordinator-billing"]
+
+
+def test_every_broker_is_tried_if_there_are_as_many_roles():
+    document = example(cluster={"topics": {"refunds": {"replication-factor": 1}}})
+    assert names(document, "broker-silent") == ["broker-silent-b1", "broker-silent-b2", "broker-silent-b3"]
+
+
+def test_targets_include_the_partition_and_the_member_that_get_the_records():
+    document = example(clients={"shop": {"partition": 4}})
+    assert step_of(document, "broker-crash-leader-orders-4")["kill"] == "leader(orders-4)"
+    assert names(document, "consumer-crash") == [f"consumer-crash-worker-{number}" for number in (1, 2, 3)]
+    assert names(EXAMPLE, "consumer-crash") == ["consumer-crash-worker-1"]
+
+
+def test_only_weak_acks_add_lagging_crashes_which_judge_no_waits():
+    assert not [name for name in names(EXAMPLE) if name.endswith("-lagging")]
+    lagging = [name for name in names(EXAMPLE, overrides=("acks=1",)) if name.endswith("-lagging")]
+    assert lagging == [f"{name}-lagging" for name in names(EXAMPLE, ("broker-crash", "zone-crash"))]
+    plan = make_plan(EXAMPLE, lagging[0], ("acks=1",))
+    assert [step.verb for step in plan.steps] == ["hold", "kill"]
+    assert [check.id for check in plan.checks] == ["durable"]
+
+
+def test_sweep_of_acks_has_the_lagging_cases_for_every_value():
+    chosen = choose_failures(example(failures=["zone-crash"]), None, (), ["sim"], [parse_variation("acks=all,1")])
+    assert "zone-crash-a-lagging" in [plan.variant for plan in chosen.plans]
+
+
+def test_sweep_whose_value_needs_a_further_case_is_rejected():
+    with pytest.raises(ScenarioError, match="a further case, consumer-crash-worker-2"):
+        choose_failures(
+            example(failures=["consumer-crash"]), None, (), ["sim"], [parse_variation("worker/instances=3,9")]
+        )
+
+
+def test_zone_keeps_one_instance_only_of_a_client_that_has_none_elsewhere():
+    document = example(clients={"shop": {"rack": "a"}})
+    assert step_of(document, "zone-crash-a")["kill"] == ["b1", "c1", "shop-2", "shop-3", "worker-1"]
+    assert "holds every instance of shop" in make_plan(document, "zone-crash-a").warnings[0]
+    assert step_of(EXAMPLE, "zone-silent-a", "lost-clients")["kill"] == ["shop-1", "worker-1"]
+    assert make_plan(EXAMPLE, "zone-crash-a").warnings == ()
+
+
+def test_kind_that_does_not_apply_is_left_out_of_all_but_rejected_in_a_list():
+    assert list(standard_failures(example(**WITHOUT_RACKS)).left_out) == ["zone-crash", "zone-silent"]
+    assert "zone-crash does not apply: no node has a rack" in problem_of(
+        example(**WITHOUT_RACKS, failures=["zone-crash"])
+    )
+
+
+def test_kind_that_a_backend_lacks_is_left_out_of_all():
+    assert choose_failures(EXAMPLE, None, (), ["kafka"]).left_out == {"slow-disk": "not available on kafka"}
+
+
+@pytest.mark.parametrize(
+    ("patch", "problem"),
+    [
+        ({"failures": ["broker-crush"]}, "did you mean broker-crash?"),
+        ({"failures": []}, "write all, or a list"),
+        ({"failures": True}, "write all, or a list"),
+        ({"failures": {"broker-pause": {"for": "0s"}}}, "failures/broker-pause/for: must be from 1ms to 10m"),
+        ({"steps": [{"id": "failure", "at": "1s", "kill": "b1"}]}, "steps/failure: `failures` uses this ID"),
+        ({"variants": {"broker-restart": {"patch": {"seed": 2}}}}, "a standard failure has this name"),
+        ({"clients": {"shop": {"count": 4}}}, "clients/shop: its count ends before the failures begin"),
+        ({"clients": {"app": {"run": ["true"]}}}, "use fencepost test"),
+    ],
+)
+def test_mistake_is_rejected_with_its_remedy(patch, problem):
+    assert problem in problem_of(example(**patch))
+
+
+@pytest.mark.parametrize(
+    ("window", "is_covered"),
+    [(["0s", "3s"], False), (["40s", "end"], False), (["1s", "end"], True), (["0s", "60s"], True)],
+)
+def test_fixed_window_must_cover_the_failure(window, is_covered):
+    document = example(expect=[{"id": "fast", "always": "delay(shop) < 5s", "between": window}])
+    if is_covered:
+        assert names(document) == names(EXAMPLE)
+    else:
+        assert "expect/fast: its window does not cover" in problem_of(document)
+
+
+def test_load_lasts_for_the_window_of_a_check_on_the_failure_which_the_baseline_omits():
+    document = example(expect=[{"always": "delay(shop) < 5s", "between": ["failure", "failure + 90s"]}])
+    assert duration_s(document, "broker-restart") > 92
+    assert make_plan(document).checks == ()
+
+
+@pytest.mark.parametrize(
+    "patch",
+    [{"expect": [{"always": "lag(group:billing) < 100"}]}, {"clients": {"worker": {"work": "400ms"}}}],
+)
+def test_load_outlasts_the_session_only_if_the_backlog_matters(patch):
+    assert duration_s(EXAMPLE, "consumer-crash-worker-1") < 45 < duration_s(example(**patch), "consumer-crash-worker-1")
+
+
+def test_failure_waits_for_a_new_group_to_join_and_commit():
+    assert step_of(example(clients={"worker": {"committed": None}}), "controller-crash")["at"] == "13s"
+
+
+@pytest.mark.parametrize("override", ["failures/broker-pause/for=20s", "steps/failure/for=20s"])
+@pytest.mark.parametrize("failures", ["all", ["broker-pause"]])
+def test_override_changes_the_number_of_a_kind(failures, override):
+    step = step_of(example(failures=failures), "broker-pause-leader-orders-0", overrides=(override,))
+    assert step["for"] == "20s"
+
+
+def test_own_steps_happen_in_every_case_and_own_variants_follow_the_cases():
+    steps = [{"id": "late", "at": "40s", "restart": "b2"}, {"id": "then", "after": "failure + 1s", "restart": "b3"}]
+    document = example(failures=["controller-crash"], steps=steps, variants={"weak": {"patch": {"seed": 2}}})
+    plans = make_all_plans(document)
+    assert [(plan.variant, [step.id for step in plan.steps]) for plan in plans] == [
+        (None, ["late"]),
+        ("controller-crash", ["late", "then", "failure"]),
+        ("weak", ["late"]),
+    ]
+    assert duration_s(document, "controller-crash") > 40
+
+
+@pytest.mark.parametrize("variant", [None, "deploy-worker"])
+def test_saved_scenario_has_the_steps_in_place_of_the_key(variant):
+    plan = make_plan(EXAMPLE, variant)
+    saved = resolved_document(plan, 2)
+    assert "failures" not in saved and make_plan(saved).steps == plan.steps
+
+
+def test_baseline_document_gets_the_cases_of_a_later_change():
+    changed = patched(make_plan(EXAMPLE).document, {"failures": ["deploy"]})
+    assert [plan.variant for plan in make_all_plans(changed)] == [None, "deploy-worker"]
