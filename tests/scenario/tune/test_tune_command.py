@@ -273,3 +273,34 @@ def test_crash_is_reported_and_does_not_end_the_search(command, monkeypatch):
 def test_answer_says_what_kept_the_faults_at_their_moments(formulas, override, note):
     output = formulas(SESSION, f"--set={override}")[1]
     assert note in output and ("moment" in output) == bool(note)
+
+
+def test_time_limit_ends_the_search_as_inconclusive(formulas):
+    code, output = formulas(SESSION, "--for=1us")
+    assert code == 3 and output.startswith("The search did not finish.")
+
+
+def test_progress_names_each_stage_and_an_unmoved_check_before_the_end(command, monkeypatch):
+    failed = (Checked("quick", passes=False),)
+    monkeypatch.setattr(problem_module, "simulate", lambda *call: Trial(call[-1], failed, account=("Why",)))
+    lines = command(LINGER, "--vary=linger.ms=1,100", "--vary=acks=1,all").stderr.splitlines()
+    assert lines[-4:] == [
+        "trying settings",
+        "No single setting moves quick on seed 1.",
+        "Why",
+        "trying pairs of settings",
+    ]
+
+
+@pytest.mark.thorough
+def test_standard_failures_have_one_row_for_each_check(command, monkeypatch):
+    def simulate(document, overrides, run):
+        wait_s = 0.2 if run.case.variant == "broker-restart" else 0.1
+        return Trial(run, (Checked("quick", True, Margin(wait_s, 0.3, "s")),))
+
+    monkeypatch.setattr(problem_module, "simulate", simulate)
+    output = " ".join(command(LINGER + "failures: [broker-pause, broker-restart]\n").stdout.split())
+    assert (
+        "under broker-pause and broker-restart: on 3 seeds for 1 kind far from every limit, and on 20 for the" in output
+    )
+    assert output.count("quick") == 1 and "quick 0.3 s 0.2 s broker-restart" in output

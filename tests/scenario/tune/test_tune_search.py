@@ -1,6 +1,7 @@
 """The search finds a configuration, a conflict or an unmoved check. Formulas stand in for the simulator."""
 
 import random
+from collections import Counter
 from decimal import Decimal
 
 import pytest
@@ -8,7 +9,7 @@ import pytest
 from fencepost.analysis.report.result import Margin
 from fencepost.scenario.sweep.ranges import parse_range
 from fencepost.scenario.tune.search import CheckName, next_step
-from fencepost.scenario.tune.settings import Choice, Move, Number, assignments_of
+from fencepost.scenario.tune.settings import LEAST, Choice, Move, Number, assignments_of
 from fencepost.scenario.tune.trials import REJECTED, Checked, Trial
 
 
@@ -31,12 +32,12 @@ def under(name, figure, limit):
 class Model:
     """Each variant is a function from the settings and the seed to its checks."""
 
-    quiet_variants = empty_variants = screenable_variants = ()
+    empty_variants = screenable_variants = ()
     seeds = range(1, 21)
 
     def __init__(self, settings=(SESSION, BROKER, DECOY), **variants):
         self.settings, self.formulas, self.variants = settings, variants, list(variants)
-        self.trials, self.steps = {}, []
+        self.trials, self.steps, self.failure_kinds = {}, [], {}
 
     def moves(self, trial):
         for setting in self.settings:
@@ -264,13 +265,58 @@ def test_answer_that_holds_only_at_a_lower_load_is_not_confirmed():
 
 def test_variant_without_faults_or_checks_gets_three_seeds():
     model = Model([SESSION], quiet=lambda **_: [], pause=pause(60000))
-    model.quiet_variants = model.empty_variants = ["quiet"]
+    model.empty_variants = ["quiet"]
     model.solve()
     assert sum(run.case.variant == "quiet" for run in model.trials) == 1 + 3
 
 
 def test_window_ends_where_a_check_of_the_variant_without_faults_breaks():
     model = Model([SESSION], quiet=lambda session, **_: [under("reads", session, 100000)], pause=pause(60000))
-    model.quiet_variants = ["quiet"]
     window = model.solve().windows[SESSION]
     assert window.high < 100000 <= window.above
+
+
+def test_variant_that_passes_is_tried_only_with_a_candidate_that_passes_the_others():
+    model = Model(zone=zone, pause=pause(3000))
+    model.solve()
+    searching = [step for step in model.steps if step.stage in ("trying settings", "choosing values")]
+    assert {run.case.variant for step in searching for run in step.runs} == {"zone"}
+
+
+def test_least_change_that_suffices_for_every_variant_is_the_first_candidate():
+    def reads(limit_ms):
+        return lambda session, **_: [under("reads", session, limit_ms)]
+
+    model = Model(crash=reads(30000), zone=reads(20000))
+    needed = {"crash": 25000, "zone": 15000}
+    model.moves = lambda trial: [
+        Move(SESSION, SESSION.span.low),
+        Move(SESSION, Decimal(needed[trial.run.case.variant]), LEAST),
+    ]
+    model.solve()
+    assert {run.assignments for run in model.steps[1].runs} == {("session=15000",)}
+
+
+def standard_failures(**waits):
+    model = Model([SESSION], **{name: lambda wait=wait, **values: wait(**values) for name, wait in waits.items()})
+    model.failure_kinds = {name: name for name in waits if name != "own"}
+    return model
+
+
+def test_only_a_standard_failure_far_from_its_limits_is_confirmed_on_three_seeds():
+    def short(**_):
+        return [under("reads", 1000, 20000)]
+
+    model = standard_failures(
+        near=lambda **_: [under("reads", 11000, 20000)], far=short, own=short, loss=lambda **_: [Checked("kept", True)]
+    )
+    assert model.solve().brief_kinds == {"far"}
+    assert Counter(run.case.variant for run in model.trials) == {"near": 20, "far": 3, "own": 20, "loss": 20}
+
+
+def test_window_ends_where_any_standard_failure_breaks_a_check():
+    model = standard_failures(
+        steep=lambda session, **_: [under("reads", session, 20000)],
+        flat=lambda session, **_: [under("reads", 16000 + session / 4, 20000)],
+    )
+    assert model.solve().windows[SESSION].high < 16000

@@ -7,11 +7,15 @@ from __future__ import annotations
 
 import json
 import shlex
+import sys
+import time
+from math import inf
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from fencepost.base.units import US_PER_SECOND
 from fencepost.cli.options import JsonOption
 from fencepost.cli.runs.process_setup import prepare
 from fencepost.cli.runs.progress_bar import clear_progress, show_status
@@ -23,6 +27,13 @@ if TYPE_CHECKING:
     from fencepost.scenario.explore.pools import Pool
     from fencepost.scenario.tune.problem import Problem
     from fencepost.scenario.tune.result import TuneResult
+
+
+class _TimeLimitError(Exception):
+    """Ends a search. As an error, it also makes the pool end its runs."""
+
+    def __init__(self, result: TuneResult) -> None:
+        self.result = result
 
 
 def register(app: typer.Typer) -> None:
@@ -50,11 +61,16 @@ def tune(
         int | None, typer.Option(help="Simulate at most this many runs at once. Default: by core count.", min=1)
     ] = None,
     scheduler: Annotated[str, typer.Option(metavar="ADDRESS", help="Run on the workers of this Dask scheduler.")] = "",
+    for_: Annotated[
+        str | None,
+        typer.Option("--for", metavar="DURATION", help="End with the best so far after this long, such as 2m."),
+    ] = None,
     as_json: JsonOption = False,
     summary: SummaryOption = None,
 ) -> None:
     """Find settings with which the checks of every variant hold, and the window in which each setting works."""
     from fencepost.cli.runs.input_files import note_inputs
+    from fencepost.lab.faults.parsing import duration_us
     from fencepost.scenario import ScenarioError
     from fencepost.scenario.explore.pools import open_pool
     from fencepost.scenario.explore.process_pool import usable_cores
@@ -65,6 +81,7 @@ def tune(
 
     if scheduler and jobs:
         raise typer.BadParameter("--jobs cannot be combined with --scheduler: Dask workers set their own concurrency.")
+    deadline_s = inf if for_ is None else time.monotonic() + duration_us(for_, "--for") / US_PER_SECOND
     prepare()
     overrides, varied = tuple(override or ()), vary or []
     try:
@@ -73,7 +90,9 @@ def tune(
             note_inputs(problem.plans)
             prepare_summary(summary)
         with open_pool(jobs or usable_cores(), scheduler) as pool:
-            result = _solve(problem, pool, str(file), as_json=as_json)
+            result = _solve(problem, pool, str(file), deadline_s, as_json=as_json)
+    except _TimeLimitError as limit:
+        result = limit.result
     except ScenarioError as error:
         exit_with_problems(file, error.problems, (*overrides, *varied))
     if summary:
@@ -84,22 +103,31 @@ def tune(
     raise typer.Exit(result.verdict.exit_code)
 
 
-def _solve(problem: Problem, pool: Pool, file: str, *, as_json: bool) -> TuneResult:
+def _solve(problem: Problem, pool: Pool, file: str, deadline_s: float, *, as_json: bool) -> TuneResult:
     """Print the answer once it is confirmed, and the rest at the end. Ctrl-C or an error prints the best so far."""
     from fencepost.cli.runs.screen import shown
     from fencepost.scenario.tune.result import result_of
-    from fencepost.scenario.tune.text import detail_lines, headline_lines
+    from fencepost.scenario.tune.settings import assignments_of
+    from fencepost.scenario.tune.text import detail_lines, early_warning, headline_lines, progress_line
 
     progress = problem.solve(pool)
     step, trials = next(progress)
-    has_headline = False
+    has_headline, reported = False, ""
     try:
         for step, trials in progress:
+            line = progress_line(step.stage, assignments_of(step.finding.configuration))
+            if step.runs and line != reported:
+                warning = early_warning(result_of(problem, step.finding, trials)) if step.finding.unmoved else []
+                clear_progress()
+                print(shown("\n".join([*warning, line])), file=sys.stderr, flush=True)
+                reported = line
             if step.finding.kind == "confirmed" and not (has_headline or as_json):
                 clear_progress()
                 print(shown("\n".join(headline_lines(result_of(problem, step.finding, trials)))), flush=True)
                 has_headline = True
             show_status(f"{step.stage} · {len(trials)} runs")
+            if step.runs and time.monotonic() >= deadline_s:
+                break
     finally:
         clear_progress()
         result = result_of(problem, step.finding, trials, file)
@@ -108,4 +136,6 @@ def _solve(problem: Problem, pool: Pool, file: str, *, as_json: bool) -> TuneRes
         elif trials:
             lines = [*([] if has_headline else headline_lines(result)), "", *detail_lines(result)]
             print(shown("\n".join(lines)), flush=True)
+    if step.runs:
+        raise _TimeLimitError(result)
     return result

@@ -21,7 +21,7 @@ from fencepost.scenario.language.setting_names import full_paths, with_setting
 from fencepost.scenario.language.setting_values import stated_value
 from fencepost.scenario.sweep.ranges import ValueRange, parse_range
 from fencepost.scenario.sweep.variations import Variation, value_text
-from fencepost.scenario.tune.settings import Assignments, Choice, Move, Number
+from fencepost.scenario.tune.settings import FURTHER, LEAST, MAIN, STRUCTURAL, Assignments, Choice, Move, Number
 from fencepost.scenario.tune.trials import Trial
 from fencepost.scenario.why.changes import Path
 from fencepost.scenario.why.guarantees import delays_discovery, weakened
@@ -38,9 +38,6 @@ from fencepost.scenario.why.setting_table import (
 )
 from fencepost.scenario.why.values import own_name, value_at
 
-MAIN, FURTHER, STRUCTURAL = range(3)
-"""The ranks of moves: the ends of what the accounts blame, other values and timers, and then other remedies."""
-
 _FACTOR = 10
 _TIMER_FLOOR_MS = 1000
 _WAITS = ("wait", "stall", "unwritable", "offline", "inactive", "rebalances", "moved")
@@ -49,11 +46,13 @@ _TOLERANCES = (
     *("replica.lag.time.max.ms", "lock.duration.ms", "retention.ms"),
 )
 """Only these timers go beyond their defaults. A longer delay or backoff could help only by letting the fault pass."""
-_FIXED_KEYS = ("acks", "replication.factor", "min.insync.replicas", "keys", "partition", "partitions")
+_FIXED_KEYS = ("acks", "keys", "partition", "partitions")
+_FIXED_ENDINGS = ("replication.factor", "min.insync.replicas", "min.isr")
+"""Only the standard remedies change these."""
 
 
 class Candidates:
-    """`plans_with` returns the plan of each variant with some assignments, and raises ScenarioError."""
+    """`plans_with` returns the plans of the variants whose settings may differ, and raises ScenarioError."""
 
     def __init__(self, plans_with: Callable[[Assignments], Sequence[Plan]]) -> None:
         self._plans_with, self._plans = plans_with, plans_with(())
@@ -87,9 +86,8 @@ class Candidates:
         inner = _inner_values(span, span.low, span.high, depth=3)
         return [Move(number, span.low), Move(number, span.high), *(Move(number, value, FURTHER) for value in inner)]
 
-    def suggested(self, trial: Trial) -> Iterator[Move]:
-        """Yield the moves that a failed run suggests, without those that weaken a guarantee."""
-        plan = next(plan for plan in self._plans if plan.variant == trial.run.case.variant)
+    def suggested(self, plan: Plan, trial: Trial) -> Iterator[Move]:
+        """Yield the moves that a failed run of a plan suggests, without those that weaken a guarantee."""
         harms = {harm for check in trial.failures for harm in check.harms}
         of_records = harms.difference(_WAITS)
         if harms != of_records or not harms:
@@ -109,6 +107,11 @@ class Candidates:
                 for move in self._of_number(plan, paths, own, is_main=is_main):
                     is_unlikely = only_waits_fail and config.name.endswith(".ms") and move.value > own
                     yield move._replace(rank=FURTHER) if is_unlikely else move
+        for config, share in trial.needed_shares:
+            if number := self._numbers.get(_paths_of(plan, config)):
+                value = Decimal(f"{float(config.value) * share:.2g}") // 1
+                if number.span.low <= value < Decimal(config.value):
+                    yield Move(number, Decimal(int(value)), LEAST)
 
     def _of_remedy(self, plan: Plan, remedy: Remedy, rank: int) -> Iterator[Move]:
         edits = remedy.edits(plan)
@@ -116,13 +119,17 @@ class Candidates:
             return  # it changes the faults or the load
         first, value = next(iter(edits.items()))
         is_amount = first[-1].endswith(".ms") or first[-1] in ("instances", "max.poll.records")
-        if not (is_amount and isinstance(value, int) and value > 0 and _own_text(plan, first).isdecimal()):
-            yield from self._of_edits(plan, edits, rank, is_default=remedy.is_default, trade_off=remedy.trade_off)
+        if not (is_amount and isinstance(value, int) and value > 0 and _has_positive_value(plan, first)):
+            may_reduce_margin = remedy.is_default or remedy.is_worth_a_margin
+            yield from self._of_edits(
+                plan, edits, rank, may_reduce_margin=may_reduce_margin, trade_off=remedy.trade_off
+            )
             return
         for key in dict.fromkeys(path[-1] for path in edits):  # libraries differ in their names
             paths = tuple(path for path in edits if path[-1] == key)
-            if (own := _own_text(plan, paths[0])).isdecimal():
-                yield from self._of_number(plan, paths, Decimal(own), is_main=False, usual=Decimal(value))
+            if _has_positive_value(plan, paths[0]):
+                own = Decimal(_own_text(plan, paths[0]))
+                yield from self._of_number(plan, paths, own, is_main=False, usual=Decimal(value))
 
     def _of_retries(self, plan: Plan, paths: tuple[Path, ...]) -> Iterator[Move]:
         """Restore the default, because a count that is just enough for these faults is poor advice.
@@ -131,16 +138,16 @@ class Candidates:
         """
         retries: dict[Path, Any] = dict.fromkeys(paths, RETRIES_MAX)
         idempotence = {(*path[:-1], "enable.idempotence"): True for path in paths}
-        alone = list(self._of_edits(plan, retries, MAIN, is_default=True))
-        yield from alone or self._of_edits(plan, retries | idempotence, MAIN, is_default=True)
+        alone = list(self._of_edits(plan, retries, MAIN, may_reduce_margin=True))
+        yield from alone or self._of_edits(plan, retries | idempotence, MAIN, may_reduce_margin=True)
 
     def _of_edits(
-        self, plan: Plan, edits: Mapping[Path, Any], rank: int, *, is_default: bool, trade_off: str = ""
+        self, plan: Plan, edits: Mapping[Path, Any], rank: int, *, may_reduce_margin: bool, trade_off: str = ""
     ) -> Iterator[Move]:
         """Yield a move that has no values in between."""
         edits = {path: value for path, value in edits.items() if value is not None or _is_stated(plan, path)}
         option, required = self._assignments(edits), self._assignments(companions(plan, edits))
-        if self._is_safe((*option, *required), is_default):
+        if self._is_safe((*option, *required), may_reduce_margin):
             own = _own_text(plan, next(iter(edits)))
             yield Move(Choice(" ".join(option), (option,), own, trade_off, lambda _: required), Decimal(0), rank)
 
@@ -221,14 +228,14 @@ class Candidates:
             return False
         return True
 
-    def _keeps_guarantees(self, assignments: Assignments, is_default: bool) -> bool:
+    def _keeps_guarantees(self, assignments: Assignments, may_reduce_margin: bool) -> bool:
         """A return to Kafka's default may reduce a margin, as when a commit follows the work again."""
         try:
             pairs = list(zip(self._plans, self._plans_with(assignments), strict=True))
         except ScenarioError:
             return False
         weakenings = (weakening for before, after in pairs for weakening in weakened(before, after))
-        is_weaker = any(weakening.is_given_up or not is_default for weakening in weakenings)
+        is_weaker = any(weakening.is_given_up or not may_reduce_margin for weakening in weakenings)
         return not is_weaker and not any(delays_discovery(*pair) or added_conflicts(*pair) for pair in pairs)
 
 
@@ -240,6 +247,10 @@ def _own_text(plan: Plan, path: Path) -> str:
     if value is None and path[-1] == "instances":
         return "1"
     return "" if value is None else value_text(value)
+
+
+def _has_positive_value(plan: Plan, path: Path) -> bool:
+    return (text := _own_text(plan, path)).isdecimal() and int(text) > 0
 
 
 def _is_stated(plan: Plan, path: Path) -> bool:
@@ -255,7 +266,7 @@ def _default(plan: Plan, path: Path) -> Decimal:
 def _paths_of(plan: Plan, config: Config) -> tuple[Path, ...]:
     """Return where a numeric config of an account is set. An account names one member, and its whole group changes."""
     name, clients = config.name, plan.stated_clients
-    if name in _FIXED_KEYS or not config.value.replace(".", "", 1).isdecimal():
+    if name in _FIXED_KEYS or name.endswith(_FIXED_ENDINGS) or not config.value.replace(".", "", 1).isdecimal():
         return ()
     owner = plan.stated_name(config.owner) if config.owner in plan.clients else config.owner
     if owner in clients and is_number(clients[owner], name):

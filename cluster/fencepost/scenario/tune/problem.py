@@ -2,23 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import combinations
 
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.explore.pools import Pool
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.planning.plan import Plan
-from fencepost.scenario.language.planning.planner import make_all_plans
+from fencepost.scenario.language.planning.planner import make_all_plans, make_plan
 from fencepost.scenario.language.planning.what_if import WHAT_IF, describes_failure
 from fencepost.scenario.language.setting_names import full_paths
 from fencepost.scenario.run.backends.launch import require_backend
 from fencepost.scenario.sweep.combinations import COMBINATIONS_MAX, check_values
 from fencepost.scenario.sweep.search import CONFIRMING_SEEDS_MIN
 from fencepost.scenario.sweep.variations import Variation
-from fencepost.scenario.tune.candidates import STRUCTURAL, Candidates
+from fencepost.scenario.tune.candidates import Candidates
 from fencepost.scenario.tune.search import Step, Trials, next_step
-from fencepost.scenario.tune.settings import Assignments, Move, Number, key_of
+from fencepost.scenario.tune.settings import STRUCTURAL, Assignments, Move, Number, key_of
 from fencepost.scenario.tune.trials import Run, Trial, simulate
 from fencepost.scenario.why.roles import missed_aims
 from fencepost.scenario.why.screening import lower_load
@@ -42,13 +42,12 @@ class Problem:
         seed_count: int | None = None,
     ) -> None:
         self.document, self.overrides, self.variations = document, overrides, variations
-        self.plans = self.plans_with(())
-        self.cures_stated_failure = any(map(describes_failure, self.plans))
+        self.cures_stated_failure = any(map(describes_failure, make_all_plans(document, overrides)))
         """Whether the scenario expects a check to be violated. That check must hold too, as with `what-if`."""
         if self.cures_stated_failure:
             self.overrides = (*overrides, f"{WHAT_IF}=true")
         self.overrides = (*self.overrides, _VARIED_TIMES)
-        self.plans = self.plans_with(())
+        self.plans = make_all_plans(document, self.overrides)
         for plan in self.plans:
             if plan.programs:
                 raise ScenarioError(["tune simulates its runs, so it needs built-in clients in place of programs"])
@@ -56,12 +55,13 @@ class Problem:
         first = self.plans[0].scenario.seed if first_seed is None else first_seed
         self.seeds: Sequence[int] = range(first, first + (seed_count or CONFIRMING_SEEDS_MIN))
         self.variants: Sequence[str | None] = [plan.variant for plan in self.plans]
-        has_faults = any(plan.steps for plan in self.plans)
-        self.quiet_variants: Collection[str | None] = [None] if has_faults and not self.plans[0].steps else []
-        self.empty_variants: Collection[str | None] = [] if self.plans[0].checks else self.quiet_variants
-        self.screenable_variants: Collection[str | None] = [
-            plan.variant for plan in self.plans if plan.variant not in self.quiet_variants and lower_load(plan)
-        ]
+        self.failure_kinds: Mapping[str | None, str] = {
+            plan.variant: kind for plan in self.plans if (kind := _failure_kind(plan))
+        }
+        is_base_quiet = any(plan.steps for plan in self.plans) and not self.plans[0].steps
+        self.empty_variants: Collection[str | None] = [None] if is_base_quiet and not self.plans[0].checks else []
+        loaded = self.plans[1:] if is_base_quiet else self.plans
+        self.screenable_variants: Collection[str | None] = [plan.variant for plan in loaded if lower_load(plan)]
         self._candidates = Candidates(self.plans_with)
         self._check_variations()
         keys = {key_of(variation.name) for variation in variations}
@@ -69,15 +69,20 @@ class Problem:
         self._suggested_moves: dict[Run, list[Move]] = {}
 
     def plans_with(self, assignments: Assignments) -> Sequence[Plan]:
-        """Return the plan of the scenario as written, and of each variant. Raises ScenarioError."""
-        return make_all_plans(self.document, (*self.overrides, *assignments))
+        """Return the plan as written, and those of its own variants. Raises ScenarioError.
+
+        The standard failures are left out, because they have the settings of the first.
+        """
+        own = (variant for variant in self.variants if variant not in self.failure_kinds)
+        return [make_plan(self.document, variant, (*self.overrides, *assignments)) for variant in own]
 
     def moves(self, trial: Trial) -> list[Move]:
         """Return the moves that may help a run that failed."""
         if self.variations:
             return self._stated_moves
         if trial.run not in self._suggested_moves:
-            self._suggested_moves[trial.run] = list(self._candidates.suggested(trial))
+            plan = self.plans[self.variants.index(trial.run.case.variant)]
+            self._suggested_moves[trial.run] = list(self._candidates.suggested(plan, trial))
         return self._suggested_moves[trial.run]
 
     def dodges_fault(self, move: Move, before: Trial, after: Trial) -> bool:
@@ -112,3 +117,7 @@ class Problem:
         for one, other in combinations(paths, 2):
             if shared := sorted(one & other):
                 raise ScenarioError([f"{shared[0]} is varied twice: list all of its values in one place"])
+
+
+def _failure_kind(plan: Plan) -> str | None:
+    return None if plan.variant is None else plan.scenario.variants[plan.variant].failure

@@ -13,7 +13,16 @@ from fencepost.analysis.verdicts import FAIL, INCONCLUSIVE, PASS, VerdictWords
 from fencepost.scenario.language.planning.step_jitter import Anchor, anchor_of, movable_steps
 from fencepost.scenario.language.programs.secret_values import saved_override
 from fencepost.scenario.tune.problem import Problem
-from fencepost.scenario.tune.search import WINDOW_SEEDS, CheckName, Conflict, Finding, Side, Trials, penalties_of
+from fencepost.scenario.tune.search import (
+    BRIEF_SEEDS,
+    WINDOW_SEEDS,
+    CheckName,
+    Conflict,
+    Finding,
+    Side,
+    Trials,
+    penalties_of,
+)
 from fencepost.scenario.tune.settings import (
     Choice,
     Configuration,
@@ -113,6 +122,8 @@ class TuneResult:
     unmoved: tuple[TunedCheck, ...]
     account: tuple[str, ...]
     """The lines of the account of the run in which the first unmoved check fails."""
+    unmoved_seed: int | None
+    """The seed of that run."""
     cause: str
     tried: tuple[str, ...]
     """The names of all settings that were tried."""
@@ -124,12 +135,18 @@ class TuneResult:
     cures_stated_failure: bool
     """Whether the scenario expects a violation, so that a run with the settings needs `what-if=true` to pass."""
     variants: int
+    """Without the standard failures."""
+    failures: tuple[str, ...]
+    """The kinds of standard failure."""
     seeds: int
+    brief_failures: tuple[str, ...]
+    """The kinds that were confirmed on only `brief_seeds`, because their waits stay below half of their limits."""
+    brief_seeds: int
     anchors: tuple[Anchor, ...]
     """What kept the seeds from moving the faults of some variant. `timer-phases` also fixes the timers' phases."""
     window_seeds: int
     lacks_windows: bool
-    """Whether a confirmed search was interrupted while it measured the windows."""
+    """Whether a confirmed search ended while it measured the windows."""
     is_screened: bool
     """Whether the windows, and the figures of an answer that is not confirmed, were measured at a lower load."""
     runs: int
@@ -165,8 +182,9 @@ def result_of(problem: Problem, finding: Finding, trials: Trials, file: str = ""
     dropped = (
         DroppedChecks(plan.variant, tuple(name for name in stated if CheckName(plan.variant, name) not in names))
         for plan in problem.plans
+        if plan.variant not in problem.failure_kinds
     )
-    pairs = zip(problem.plans, problem.plans_with(settings), strict=True)
+    pairs = zip(problem.plans_with(()), problem.plans_with(settings), strict=True)
     tried = {assignment.partition("=")[0] for run in trials for assignment in run.assignments}
     changes_number = any(isinstance(setting, Number) for setting in configuration)
     return TuneResult(
@@ -178,6 +196,7 @@ def result_of(problem: Problem, finding: Finding, trials: Trials, file: str = ""
         conflict=finding.conflict and _conflict(finding.conflict, configuration, trials),
         unmoved=tuple(checks[name] for name in finding.unmoved),
         account=failed[0].account if failed else (),
+        unmoved_seed=failed[0].run.case.seed if failed else None,
         cause=failed[0].cause if failed else "",
         tried=tuple(sorted(tried)),
         dropped_checks=tuple(each for each in dropped if each.ids),
@@ -186,7 +205,10 @@ def result_of(problem: Problem, finding: Finding, trials: Trials, file: str = ""
         ),
         weakened=tuple(dict.fromkeys(each.consequence for old, new in pairs for each in weakened(old, new))),
         cures_stated_failure=problem.cures_stated_failure,
-        variants=len(problem.variants) - 1,
+        variants=len(problem.variants) - len(problem.failure_kinds) - 1,
+        failures=tuple(dict.fromkeys(problem.failure_kinds.values())),
+        brief_failures=tuple(sorted(finding.brief_kinds)) if len(problem.seeds) > BRIEF_SEEDS else (),
+        brief_seeds=BRIEF_SEEDS,
         seeds=len(problem.seeds),
         anchors=tuple(dict.fromkeys(_anchors(problem))),
         window_seeds=min(WINDOW_SEEDS, len(problem.seeds)),

@@ -1,12 +1,13 @@
 """Chooses the next runs of `fencepost tune` from the trials so far.
 
-The search has a few *cases*, at first each variant on one seed, and goes through these stages:
+The search has a few *cases*, at first each variant that fails on one seed, and goes through these stages:
 
 1. Descend. Try the moves that the failing runs suggest, and make the best one as far as it breaks no other check.
 2. If no move helps, let one break a check, and repair that with other settings. If that fails too, the checks conflict.
    If no single move even makes a check pass, try two at once.
 3. Drop the changes that are not needed. Move the others inside their windows, because an edge fails on other seeds.
-4. Confirm on all seeds at the full load. A run that fails becomes a case, and the search continues at stage 1.
+4. Confirm on all variants and seeds at the full load. A run that fails becomes a case, and stage 1 follows.
+   If its variant is new, the search starts over, because no move has respected that variant's checks.
 5. Measure each setting's window again, now that the others have their final values.
 
 `next_step` goes through the stages from the start each time, and stops where it needs a trial that it lacks. So its
@@ -19,18 +20,20 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, S
 from dataclasses import dataclass, field, replace
 from decimal import Decimal
 from functools import partial
-from itertools import chain, combinations, groupby
+from itertools import chain, combinations, groupby, starmap
 from math import inf, isclose
 from operator import attrgetter
 from typing import Literal, NamedTuple, Protocol, TypeAlias
 
 from fencepost.scenario.sweep import search as ranges
 from fencepost.scenario.sweep.search import PROBE_SEEDS, Window
-from fencepost.scenario.tune.settings import Configuration, Move, Number, Setting, assignments_of, changed
+from fencepost.scenario.tune.settings import LEAST, MAIN, Configuration, Move, Number, Setting, assignments_of, changed
 from fencepost.scenario.tune.trials import CRASHED, REJECTED, Case, Run, Trial
 
 WINDOW_SEEDS = 5
 """The edges of a window are tried on this many seeds, and on those that failed during the search."""
+BRIEF_SEEDS = 3
+"""They confirm a kind of standard failure whose waits stay below half of their limits."""
 
 _GAIN_SHARE_MIN = 0.1
 """A move helps if it closes this share of the distance between a figure and its limit."""
@@ -38,7 +41,7 @@ _GAIN_MIN = 0.01
 _TRADES_MAX = 3
 _PAIRS_MAX = 30
 _CONFIRMATIONS_MAX = 12
-_CONFIRMATION_BATCHES = (3, 8, None)
+_CONFIRMATION_BATCHES = (1, BRIEF_SEEDS, 8, None)
 """A configuration that fails usually does so on one of the first seeds."""
 _SCREENING_TOLERANCE = 0.25
 _INSET = Decimal("1.3")
@@ -66,10 +69,10 @@ class Problem(Protocol):
 
     seeds: Sequence[int]
     variants: Sequence[str | None]
-    quiet_variants: Collection[str | None]
-    """Those without faults. Unless they fail, they are run only to confirm and to measure the final windows."""
+    failure_kinds: Mapping[str | None, str]
+    """The kind of each variant that is a standard failure."""
     empty_variants: Collection[str | None]
-    """Those that also have no checks. Only the first batch of a confirmation runs them."""
+    """Those without faults and checks. A confirmation runs them on `BRIEF_SEEDS`."""
     screenable_variants: Collection[str | None]
 
     def moves(self, trial: Trial) -> Iterable[Move]:
@@ -104,6 +107,9 @@ class Finding:
     windows: Mapping[Number, Window] = field(default_factory=dict)
     conflict: Conflict | None = None
     unmoved: Sequence[CheckName] = ()
+    """While the search is unconfirmed, these are the checks that no single setting moves."""
+    brief_kinds: Collection[str] = ()
+    """The kinds of failure that were confirmed on `BRIEF_SEEDS`."""
 
 
 class Step(NamedTuple):
@@ -161,26 +167,32 @@ class _Search:
     def __init__(self, problem: Problem, trials: Trials) -> None:
         self._problem, self._trials = problem, trials
         self._cases: list[Case] = []
-        self._screened: set[str | None] = set()
+        self._is_screened: dict[str | None, bool] = {}
         self._known_moves: dict[tuple[Setting, Decimal], Move] = {}
         self.stage, self.finding = "running the scenario as it is", Finding()
 
     def solve(self) -> None:
-        self._choose_cases()
+        first_cases = [Case(variant, self._problem.seeds[0]) for variant in self._problem.variants]
         configuration: Configuration = {}
+        self._add_failing(configuration, first_cases)
         for _ in range(_CONFIRMATIONS_MAX):
-            self.stage = "trying settings"
+            variants = self._variants
             configuration, trades = self._repaired(configuration)
             if self._penalties(configuration):
-                self.finding = self._without_solution(configuration, trades)
-                return
-            self.stage, self.finding = "choosing values", Finding("unconfirmed", configuration, self._cases)
-            configuration, known = self._centered(self._pruned(configuration))
-            self.stage, self.finding = "confirming", Finding("unconfirmed", configuration, self._cases)
-            if self._is_confirmed(configuration):
-                self.stage, self.finding = "measuring the windows", replace(self.finding, kind="confirmed")
-                self.finding = replace(self.finding, windows=self._final_windows(configuration, known))
-                return
+                if not self._add_failing(configuration, [case for case in first_cases if case.variant not in variants]):
+                    self.finding = self._without_solution(configuration, trades)
+                    return
+            else:
+                self.stage, self.finding = "choosing values", Finding("unconfirmed", configuration, self._cases)
+                configuration, known = self._centered(self._pruned(configuration))
+                self.stage, self.finding = "confirming", Finding("unconfirmed", configuration, self._cases)
+                if self._is_confirmed(configuration):
+                    self.stage = "measuring the windows"
+                    self.finding = replace(self.finding, kind="confirmed", brief_kinds=self._brief_kinds(configuration))
+                    self.finding = replace(self.finding, windows=self._final_windows(configuration, known))
+                    return
+            if self._variants != variants:
+                configuration = {}
 
     def _results(self, runs: Iterable[Run]) -> list[Trial]:
         runs = list(runs)
@@ -195,25 +207,35 @@ class _Search:
     def _penalties(self, configuration: Configuration, cases: Iterable[Case] | None = None) -> Penalties:
         return penalties_of(self._trials_of(configuration, cases))
 
-    def _choose_cases(self) -> None:
+    def _add_failing(self, configuration: Configuration, cases: Sequence[Case]) -> bool:
+        """Add the first of each variant's cases that fails, at a lower load if it fails there too."""
+        failed: dict[str | None, int] = {}
+        for trial in self._trials_of(configuration, cases):
+            if trial.failures:
+                failed.setdefault(trial.run.case.variant, trial.run.case.seed)
+        self._decide_screening(failed)
+        self._trials_of(configuration, starmap(self._cheapest, failed.items()))  # as one round
+        for variant, seed in failed.items():
+            if not self._penalties(configuration, [self._cheapest(variant, seed)]):
+                self._is_screened[variant] = False
+            self._cases.append(self._cheapest(variant, seed))
+        return bool(failed)
+
+    def _decide_screening(self, variants: Iterable[str | None]) -> None:
         """Screen a variant at a lower load only if its checks have about the same figures there."""
         problem, seed = self._problem, self._problem.seeds[0]
-        screened = [Case(variant, seed, is_screened=True) for variant in problem.screenable_variants]
-        full = [Case(variant, seed) for variant in problem.variants]
-        trials = {trial.run.case: trial for trial in self._trials_of({}, [*full, *screened])}
-        for case in screened:
-            if _is_alike(trials[case], trials[case._replace(is_screened=False)]):
-                self._screened.add(case.variant)
-        for case in full:
-            if case.variant not in problem.quiet_variants or trials[case].failures:
-                self._cases.append(self._cheapest(case.variant, seed))
+        new = [each for each in variants if each in problem.screenable_variants and each not in self._is_screened]
+        for screened in self._trials_of({}, [Case(variant, seed, is_screened=True) for variant in new]):
+            (full,) = self._trials_of({}, [screened.run.case._replace(is_screened=False)])
+            self._is_screened[full.run.case.variant] = _is_alike(screened, full)
 
     def _cheapest(self, variant: str | None, seed: int) -> Case:
-        return Case(variant, seed, variant in self._screened)
+        return Case(variant, seed, self._is_screened.get(variant, False))
 
     def _repaired(self, configuration: Configuration) -> tuple[Configuration, list[_Trade]]:
         """Return the best configuration. If it fails, also return the trades that did not improve on it."""
         while True:
+            self.stage = "trying settings"
             configuration, blocked = self._descended(configuration)
             failing, trades = self._penalties(configuration).keys(), []
             for move in blocked[:_TRADES_MAX]:
@@ -223,7 +245,10 @@ class _Search:
                     break
                 trades.append(_Trade(move, traded))
             else:
-                if not self._unmoved(configuration, trades) or (paired := self._paired(configuration)) is None:
+                if not (unmoved := self._unmoved(configuration, trades)):
+                    return configuration, trades
+                self.stage, self.finding = "trying pairs of settings", replace(self.finding, unmoved=unmoved)
+                if (paired := self._paired(configuration)) is None:
                     return configuration, trades
                 configuration = paired
 
@@ -258,7 +283,7 @@ class _Search:
             trials = self._trials_of(changed(configuration, move.setting, move.value), cases)
             suggested = (other for trial in trials if trial.failures for other in self._problem.moves(trial))
             revealed = (other for other in suggested if (other.setting, other.value) not in self._known_moves)
-            pairs += ((move, other) for other in revealed if other.rank == 0)
+            pairs += ((move, other) for other in revealed if other.rank == MAIN)
         of_two_settings = dict.fromkeys((one, other) for one, other in pairs if one.setting != other.setting)
         return sorted(of_two_settings, key=lambda pair: sorted(move.rank for move in pair))
 
@@ -286,11 +311,15 @@ class _Search:
     def _moves(self, configuration: Configuration, fixed: Setting | None) -> list[Move]:
         """Return the moves by rank. A setting stays a candidate after its part of a wait has become small."""
         known = self._known_moves
+        least: dict[Setting, Move] = {}  # the one that suffices for every trial
         for trial in self._trials_of(configuration):
             for move in self._problem.moves(trial) if trial.failures else ():
-                if move.rank < known.setdefault((move.setting, move.value), move).rank:
+                if move.rank == LEAST:
+                    least[move.setting] = min(least.get(move.setting, move), move, key=attrgetter("value"))
+                elif move.rank < known.setdefault((move.setting, move.value), move).rank:
                     known[move.setting, move.value] = move
-        moves = (move for move in known.values() if move.value != configuration.get(move.setting, move.setting.own))
+        suggested = [*least.values(), *known.values()]
+        moves = (move for move in suggested if move.value != configuration.get(move.setting, move.setting.own))
         return sorted((move for move in moves if move.setting != fixed), key=attrgetter("rank"))
 
     def _helpful_moves(self, configuration: Configuration, fixed: Setting | None) -> Iterator[Move]:
@@ -325,7 +354,7 @@ class _Search:
         """Shorten all main timers at once. If two run side by side, shortening one of them gains nothing."""
         together = configuration
         for setting, value, rank in self._moves(configuration, fixed):
-            if rank == 0 and isinstance(setting, Number) and value < together.get(setting, setting.own or inf):
+            if rank == MAIN and isinstance(setting, Number) and value < together.get(setting, setting.own or inf):
                 together = self._without_breaking(together, Move(setting, value))
         return together
 
@@ -397,7 +426,14 @@ class _Search:
         """Return the variants that limit a setting, or else all. They suffice for choosing a value."""
         assignments = (assignments_of(changed(configuration, setting, value)) for value in values)
         failing = penalties_of(self._results(Run(each, case) for each in assignments for case in self._cases))
-        return list(dict.fromkeys(name.variant for name in failing)) or self._variants
+        return self._deciding(failing) or self._variants
+
+    def _deciding(self, failing: Penalties) -> list[str | None]:
+        """Return the variants of some checks. Of the standard failures, the worst one for a check stands for all."""
+        standard = self._problem.failure_kinds
+        worst = {name.id: name for name in sorted(failing, key=failing.__getitem__) if name.variant in standard}
+        deciding = (name for name in failing if name.variant not in standard or worst[name.id] == name)
+        return list(dict.fromkeys(name.variant for name in deciding))
 
     def _seeds(self, count: int) -> list[int]:
         """Return the seeds of the cases, and the first `count` of all."""
@@ -448,33 +484,58 @@ class _Search:
         return windows
 
     def _is_confirmed(self, configuration: Configuration) -> bool:
-        """Run all seeds. The first run that fails becomes a case, at a lower load if it fails there too."""
-        variants = self._problem.variants
+        """Run the seeds in batches, until one has runs that fail. Those become cases."""
+        problem, variants = self._problem, self._problem.variants
         for size in _CONFIRMATION_BATCHES:
-            cases = [Case(variant, seed) for seed in self._problem.seeds[:size] for variant in variants]
-            variants = [variant for variant in variants if variant not in self._problem.empty_variants]
-            if failed := [trial.run.case for trial in self._trials_of(configuration, cases) if trial.failures]:
-                cheapest = self._cheapest(failed[0].variant, failed[0].seed)
-                if not self._penalties(configuration, [cheapest]):
-                    self._screened.discard(cheapest.variant)
-                self._cases.append(self._cheapest(cheapest.variant, cheapest.seed))
+            cases = [Case(variant, seed) for seed in problem.seeds[:size] for variant in variants]
+            if self._add_failing(configuration, cases):
                 return False
+            if size == BRIEF_SEEDS:
+                brief_kinds = self._brief_kinds(configuration)
+                variants = [
+                    each for each in self._tested_variants if problem.failure_kinds.get(each) not in brief_kinds
+                ]
         return True
 
+    @property
+    def _tested_variants(self) -> list[str | None]:
+        empty = self._problem.empty_variants
+        return [variant for variant in self._problem.variants if variant not in empty or variant in self._variants]
+
+    def _brief_kinds(self, configuration: Configuration) -> set[str]:
+        """Return the kinds of failure that are far from every limit. One that has failed on a later seed is not."""
+        kinds, seeds = self._problem.failure_kinds, self._problem.seeds[:BRIEF_SEEDS]
+        trials = self._trials_of(configuration, [Case(variant, seed) for variant in kinds for seed in seeds])
+        near = [trial.run.case for trial in trials if not trial.has_short_waits]
+        late = [case for case in self._cases if case.seed not in seeds]
+        return set(kinds.values()) - {kinds.get(case.variant) for case in (*near, *late)}
+
     def _final_windows(self, configuration: Configuration, known: Mapping[Number, _Known]) -> dict[Number, Window]:
-        """Follow a window beyond its reach only if the end of the range fails, to find the check that breaks there."""
-        windows, problem = {}, self._problem
-        tested = (variant for variant in problem.variants if variant not in problem.empty_variants)
-        variants = list(dict.fromkeys([*self._variants, *tested]))
-        cases = [*self._cases, *(self._cheapest(variant, problem.seeds[0]) for variant in variants)]
-        for setting in (setting for setting in known if setting in configuration):
-            value, values = configuration[setting], known[setting].values
-            end = setting.span.low if _is_lowered(setting, known[setting].window) else setting.span.high
-            if self._penalties(changed(configuration, setting, end), cases):
-                values.append(end)
+        settings = [setting for setting in known if setting in configuration]
+        self._decide_screening(self._tested_variants if settings else ())
+        return {setting: self._final_window(configuration, setting, known[setting]) for setting in settings}
+
+    def _final_window(self, configuration: Configuration, setting: Number, known: _Known) -> Window:
+        """Follow a window beyond its reach only if the end of the range fails, to find the check that breaks there.
+
+        The search has the scenario's own variants, the worst standard failures, and any other that fails at an edge.
+        """
+        value, values, problem = configuration[setting], known.values, self._problem
+        cases = [*self._cases, *(self._cheapest(variant, problem.seeds[0]) for variant in self._tested_variants)]
+        end = setting.span.low if _is_lowered(setting, known.window) else setting.span.high
+        if at_end := self._penalties(changed(configuration, setting, end), cases):
+            values.append(end)
+        variants = [variant for variant in self._tested_variants if variant not in problem.failure_kinds]
+        variants += self._variants_failing(configuration, setting, known.ends) + self._deciding(at_end)
+        while True:
+            variants = list(dict.fromkeys(variants))
             found = self._windows(configuration, setting, [value, *values], variants, WINDOW_SEEDS, confirmed=value)
-            windows[setting] = next(window for window in found if window.low <= value <= window.high)
-        return windows
+            window = next(window for window in found if window.low <= value <= window.high)
+            edges = [assignments_of(changed(configuration, setting, edge)) for edge, _ in window.boundaries]
+            runs = (Run(edge, case) for edge in edges for case in cases if case.variant not in variants)
+            if not (broken := self._deciding(penalties_of(self._results(runs)))):
+                return window
+            variants += broken
 
     def _without_solution(self, configuration: Configuration, trades: Sequence[_Trade]) -> Finding:
         failing = self._penalties(configuration)
@@ -548,7 +609,7 @@ def _is_alike(screened: Trial, full: Trial) -> bool:
 def _is_extreme(move: Move) -> bool:
     """Whether a move is a main one, an option of a choice, or an end of a range."""
     setting = move.setting
-    return move.rank == 0 or not isinstance(setting, Number) or move.value in (setting.span.low, setting.span.high)
+    return move.rank == MAIN or not isinstance(setting, Number) or move.value in (setting.span.low, setting.span.high)
 
 
 def _is_rejected(penalties: Penalties) -> bool:

@@ -12,6 +12,10 @@ from fencepost.scenario.sweep.ranges import ValueRange
 Assignments: TypeAlias = tuple[str, ...]
 """Each is `NAME=VALUE`, as `--set` takes it."""
 
+LEAST, MAIN, FURTHER, STRUCTURAL = range(-1, 3)
+"""The ranks of moves: the least change that an account predicts to suffice, the ends of what the accounts blame, other
+values and timers, and then other remedies."""
+
 
 def _no_companions(_value: Decimal) -> Assignments:
     return ()
@@ -71,7 +75,7 @@ class Move(NamedTuple):
 
     setting: Setting
     value: Decimal
-    rank: int = 0
+    rank: int = MAIN
 
 
 def assignments_of(configuration: Configuration) -> Assignments:

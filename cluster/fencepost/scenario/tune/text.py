@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from math import inf
 
 from fencepost.analysis.cluster.wording import count, first_few, listed
 from fencepost.analysis.report.figures.definitions import wait_text
@@ -15,6 +16,7 @@ from fencepost.scenario.tune.result import ConflictSide, Measured, TunedCheck, T
 
 _SETTING_HEADINGS = ("setting", "was", "set", "works", "too low breaks", "too high breaks")
 _CHECK_HEADINGS = ("variant", "check", "limit", "was", "now")
+_LISTED_VARIANTS_MAX = 4
 _ANCHORS = {
     "window": "a check has a fixed window",
     "client": "a client has starts or count",
@@ -26,8 +28,7 @@ def headline(result: TuneResult) -> str:
     """Return the answer in a few sentences."""
     settings = listed(result.settings) if result.settings else ""
     if result.answer == "confirmed":
-        where = {0: "", 1: " in the variant", 2: " in both variants"}.get(result.variants, " in all variants")
-        holds = f"holds{where}, on {result.seeds} of {count(result.seeds, 'seed')}."
+        holds = f"holds{_where(result)}{_seeds(result)}."
         return f"Set {settings}. Then every check {holds}" if settings else f"Every check already {holds}"
     if result.answer == "unconfirmed":
         best = f"The best so far is {settings}, which is unconfirmed." if settings else "No setting has helped so far."
@@ -63,6 +64,8 @@ def notes(result: TuneResult) -> Iterator[str]:
     for check in result.unmoved:
         if check.after is not None and check.after.margin is None and check.after.detail:
             yield f"{_label(check)}: {check.after.detail.removesuffix('.')}."
+    if result.unmoved_seed is not None:
+        yield f"{_label(result.unmoved[0])} fails on seed {result.unmoved_seed}."
     if result.unmoved and result.tried:
         yield f"Tried: {', '.join(result.tried)}. To try others, use --vary."
     if result.companions:
@@ -79,6 +82,11 @@ def notes(result: TuneResult) -> Iterator[str]:
     for ids in dict.fromkeys(dropped.ids for dropped in result.dropped_checks):
         variants = [str(dropped.variant) for dropped in result.dropped_checks if dropped.ids == ids]
         yield f"The patch of {listed(variants)} drops the scenario's {'checks' if ids[1:] else 'check'} {listed(ids)}."
+    if result.brief_failures:
+        yield (
+            f"Confirmed on {result.brief_seeds} seeds, because their waits stay below half of their limits: "
+            f"{', '.join(result.brief_failures)}."
+        )
     if result.answer == "confirmed":
         yield from _unvaried(result.anchors)
     if result.cures_stated_failure and result.answer == "confirmed":
@@ -95,13 +103,55 @@ def tables(result: TuneResult) -> list[SummaryTable]:
     """Return the table of settings, if there is a recommendation, and that of checks."""
     changes = result.changes if result.answer == "confirmed" else ()
     settings = SummaryTable(_SETTING_HEADINGS, [SummaryRow(_setting_cells(change)) for change in changes])
+    has_many_variants = bool(result.failures) or result.variants > _LISTED_VARIANTS_MAX
+    checks = _worst_checks(result) if has_many_variants else _all_checks(result)
+    return [table for table in (settings, checks) if table.rows]
+
+
+def _all_checks(result: TuneResult) -> SummaryTable:
     columns = len(_CHECK_HEADINGS) - (not result.settings)
     rows = [
         SummaryRow(_check_cells(check)[:columns], needs_attention=check.after is not None and not check.after.passes)
         for check in result.checks
     ]
     headings = _CHECK_HEADINGS if result.settings else (*_CHECK_HEADINGS[:3], "worst")
-    return [table for table in (settings, SummaryTable(headings, rows, label_count=2)) if table.rows]
+    return SummaryTable(headings, rows, label_count=2)
+
+
+def _worst_checks(result: TuneResult) -> SummaryTable:
+    """Return one row for each check and limit, with the variant that is now the worst."""
+    limits = {check.id: limit for check in result.checks if (limit := _limit_of(check))}  # a run may lack the figure
+    alike: dict[tuple[str, str], list[TunedCheck]] = {}
+    for check in result.checks:
+        alike.setdefault((check.id, _limit_of(check) or limits.get(check.id, "")), []).append(check)
+    rows = []
+    for (name, limit), checks in alike.items():
+        before = max((check.before for check in checks), key=_badness)
+        worst = max(checks, key=lambda check: _badness(check.after))
+        differs = len({_badness(check.after) for check in checks}) > 1 or len(checks) == 1
+        figures = (_cell(before), _cell(worst.after)) if result.settings else (_cell(before),)
+        cells = name, limit, *figures, (worst.variant or "as written") if differs else ""
+        rows.append(SummaryRow(cells, needs_attention=worst.after is not None and not worst.after.passes))
+    headings = ("was", "now") if result.settings else ("worst",)
+    return SummaryTable(("check", "limit", *headings, "worst variant"), rows)
+
+
+def _badness(measured: Measured | None) -> tuple[int, float]:
+    """A failure is the worst, and then a variant that has not run."""
+    if measured is None:
+        return 1, 0
+    return 0 if measured.passes else 2, measured.margin.excess if measured.margin else -inf
+
+
+def progress_line(stage: str, settings: Sequence[str]) -> str:
+    """Return what a search does now, with its best settings so far."""
+    return f"{stage}: {' '.join(settings)}" if settings else stage
+
+
+def early_warning(result: TuneResult) -> list[str]:
+    """Return the checks that no single setting moves, with the account of the first, while the search goes on."""
+    checks = listed([_label(check) for check in result.unmoved])
+    return [*wrapped(f"No single setting moves {checks} on seed {result.unmoved_seed}.", 0, 2), *result.account]
 
 
 def headline_lines(result: TuneResult) -> list[str]:
@@ -136,6 +186,24 @@ def summary_of(result: TuneResult, command: str) -> MarkdownSummary:
         failures=failures,
         notes=list(notes(result)),
     )
+
+
+def _where(result: TuneResult) -> str:
+    kinds = len(result.failures)
+    failures = f"under all {kinds} kinds of failure" if kinds > 2 else ""
+    if 1 <= kinds <= 2:
+        failures = f"under {listed(result.failures)}"
+    variants = {0: "", 1: "in the variant", 2: "in both variants"}.get(result.variants, "in all variants")
+    places = " and ".join(filter(None, (failures, variants)))
+    return places and f" {places}"
+
+
+def _seeds(result: TuneResult) -> str:
+    if not result.brief_failures:
+        return f", on {result.seeds} of {count(result.seeds, 'seed')}"
+    brief = f"on {result.brief_seeds} seeds for {count(len(result.brief_failures), 'kind')} far from every limit"
+    has_others = result.variants or len(result.brief_failures) < len(result.failures)
+    return f": {brief}, and on {result.seeds} for the others" if has_others else f": {brief}"
 
 
 def _unvaried(anchors: Sequence[Anchor]) -> Iterator[str]:
@@ -175,9 +243,12 @@ def _setting_cells(change: TunedSetting) -> tuple[str, ...]:
 
 
 def _check_cells(check: TunedCheck) -> tuple[str, ...]:
+    return check.variant or "as written", check.id, _limit_of(check), _cell(check.before), _cell(check.after)
+
+
+def _limit_of(check: TunedCheck) -> str:
     margins = [each.margin for each in (check.before, check.after) if each and each.margin]
-    limit = _limit(margins[0]) if margins else ""
-    return check.variant or "as written", check.id, limit, _cell(check.before), _cell(check.after)
+    return _limit(margins[0]) if margins else ""
 
 
 def _cell(measured: Measured | None) -> str:

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial
 from math import log
 from typing import NamedTuple
 
-from fencepost.analysis.account.link import Config
+from fencepost.analysis.account.link import Account, Config
 from fencepost.analysis.report import CheckResult
 from fencepost.analysis.report.account_text import harm_lines
 from fencepost.analysis.report.failures import cause_of
@@ -22,13 +23,16 @@ from fencepost.scenario.run.phases import runner
 from fencepost.scenario.tune.settings import Assignments
 from fencepost.scenario.why.roles import Aim, Firing, aims_of, firings_of
 from fencepost.scenario.why.screening import lower_load
-from fencepost.scenario.why.setting_table import added_conflicts
+from fencepost.scenario.why.setting_table import added_conflicts, conflicts
 from fencepost.scenario.why.suspects import Suspects
 
 REJECTED = "(rejected)"
 """The check that a configuration fails if the scenario, its brokers or its clients do not accept it."""
 CRASHED = "(crashed)"
 """The check that a run fails if the simulation ends with an error."""
+
+_AIM = 0.75
+"""The share of its limit at which a first guess aims a wait. Other seeds wait longer."""
 
 _SMALLEST = {"s": 0.001, "": 1}
 """By unit, what is added to a figure and to its limit, because either may be zero."""
@@ -89,6 +93,14 @@ class Trial:
     aims: tuple[Aim, ...] = ()
     """The roles that its faults hit to do their harm."""
     firings: tuple[Firing, ...] = ()
+    needed_shares: tuple[tuple[Config, float], ...] = ()
+    """For each timer that could by itself bring a wait within its limit, the share of its value that may remain."""
+
+    @property
+    def has_short_waits(self) -> bool:
+        """Whether it has limits on waits, and stays below half of each."""
+        margins = _wait_margins(self.checks)
+        return bool(margins) and all(2 * margin.figure < margin.limit for margin in margins)
 
     @property
     def failures(self) -> list[Checked]:
@@ -116,8 +128,8 @@ def simulate(document: Document, overrides: Assignments, run: Run) -> Trial:
 def _plan_of(document: Document, overrides: Assignments, run: Run) -> Plan:
     """Raises ScenarioError, also for settings that are legal only one at a time."""
     plan = make_plan(document, run.case.variant, (*overrides, *run.assignments))
-    if run.assignments and (conflicts := added_conflicts(make_plan(document, run.case.variant, overrides), plan)):
-        raise ScenarioError(conflicts)
+    if conflicts(plan) and (added := added_conflicts(make_plan(document, run.case.variant, overrides), plan)):
+        raise ScenarioError(added)
     return _at_lower_load(plan) if run.case.is_screened else plan
 
 
@@ -140,7 +152,26 @@ def _trial_of(run: Run, plan: Plan, finished: runner.Run) -> Trial:
     configs = tuple(dict.fromkeys(config for account in result.accounts for config in account.configs))
     account, cause = tuple(harm_lines(result.accounts)), cause_of(first) if first.harm else ""
     aims = aims_of(result.accounts, firings)
-    return Trial(run, checks, suspects.configs, configs, suspects.links, account, cause, aims, firings)
+    exceeded = _wait_margins(check for check in checks if not check.passes)
+    shares = tuple(share for each in result.accounts for share in _needed_shares(each, exceeded))
+    return Trial(run, checks, suspects.configs, configs, suspects.links, account, cause, aims, firings, shares)
+
+
+def _wait_margins(checks: Iterable[Checked]) -> list[Margin]:
+    margins = (check.margin for check in checks if check.margin)
+    return [margin for margin in margins if margin.unit == "s" and margin.bound == "upper"]
+
+
+def _needed_shares(account: Account, exceeded: Sequence[Margin]) -> Iterator[tuple[Config, float]]:
+    """An account does not name its check, so that is the one whose figure is nearest to its wait."""
+    if not (exceeded and (wait_s := account.wait_s)):
+        return
+    limit_s = min(exceeded, key=lambda margin: abs(margin.figure - wait_s)).limit
+    excess_s = wait_s - _AIM * limit_s
+    for config in account.configs:
+        waited_s = sum(part.wait_s or 0 for part in account.parts if config in part.configs)
+        if config.name.endswith(".ms") and wait_s > limit_s and waited_s > excess_s:
+            yield config, 1 - excess_s / waited_s
 
 
 def _checked(check: CheckResult) -> Checked:

@@ -159,6 +159,8 @@ def _of_brokers(before: Plan, after: Plan) -> Iterator[Weakening]:
     yield from _by_rules(_BROKER_RULES, old, new)
     for topic, min_isr_config in needed_internal_topics(after).items():
         old_replicas, new_replicas = (configs.integer(REPLICATION_FACTORS[topic]) for configs in (old, new))
+        if old_replicas > len(before.cluster.brokers):  # the topic could not be created
+            continue
         if new_replicas < old_replicas:
             yield Weakening(f"{topic} has fewer replicas", is_given_up=False)
         yield from _fewer_copies(

@@ -27,7 +27,7 @@ from fencepost.scenario.why.setting_table import (
     nearest_legal,
     trade_off_of_value,
 )
-from fencepost.scenario.why.values import broker_configs, client_number, own_name, value_at
+from fencepost.scenario.why.values import broker_configs, client_number, number_at, own_name
 
 Edits = dict[Path, Any]
 
@@ -48,6 +48,8 @@ _FINER_KEY = "to keep related records in order, choose a key with more values"
 _MORE_PARTITIONS = "more processes to run, and added partitions move keys"
 _OVERLOAD = ("hot-partition", "overloaded")
 _RATE_FACTOR = 10
+_SEGMENT_BYTES_MIN = 2**20
+_LONG_TRANSACTION_MS = 600_000
 _WAITS_FOR_ISR = "each send waits for all in-sync replicas"
 
 
@@ -58,6 +60,7 @@ class Remedy:
     `is_default`: it restores the behavior of Kafka's defaults, so omitting the same setting would repeat the trial.
     `links`: it is tried only if an account has a link of one of these kinds.
     `is_named_by_edits`: its label has the names and values that it sets, which depend on the scenario.
+    `is_worth_a_margin`: `tune` offers it although it reduces a safety margin, because nothing works without it.
     A remedy without a `trade_off` has one in `setting_table`, or weakens one of the `guarantees`.
     """
 
@@ -69,6 +72,7 @@ class Remedy:
     origin: Origin = "standard"
     links: tuple[str, ...] = ()
     is_named_by_edits: bool = False
+    is_worth_a_margin: bool = False
 
 
 def _clients(applies: Callable[[Client], object], keys: Mapping[str, Any]) -> Callable[[Plan], Edits]:
@@ -92,14 +96,10 @@ def _lower(config: str, value: int, harms: tuple[str, ...], settings: Callable[[
 
     def edits(plan: Plan) -> Edits:
         legal = {path: nearest_legal(plan, path, value) for path in settings(plan)}
-        return {path: new for path, new in legal.items() if _may_exceed(value_at(plan, path), new)}
+        return {path: new for path, new in legal.items() if (old := number_at(plan, path)) is None or old > new}
 
     trade_off = trade_off_of_value(config, value + 1, value)
     return Remedy(f"{config}={value}", harms, edits, trade_off=trade_off, is_named_by_edits=True)
-
-
-def _may_exceed(current: object, value: int) -> bool:
-    return current is None or int(str(current)) > value
 
 
 def _lower_on_clients(config: str, value: int, harms: tuple[str, ...], applies: Callable[[Client], object]) -> Remedy:
@@ -140,6 +140,26 @@ def _more_replicas(plan: Plan) -> Edits:
             if topic.replicas:
                 edits["cluster", "topics", name, "replicas"] = [extended(replicas) for replicas in topic.replicas]
     return edits
+
+
+def _fitting_replication_factors(plan: Plan) -> Edits:
+    """Lower them together, because a client may need several topics. The minimum ISR is capped by the replicas."""
+    brokers, configs = sum(not broker.joins_later for broker in plan.cluster.brokers), broker_configs(plan)
+    names = [*(REPLICATION_FACTORS[topic] for topic in needed_internal_topics(plan)), "default.replication.factor"]
+    return {("cluster", "config", name): brokers for name in names if configs.integer(name) > brokers}
+
+
+def _fitting_retention(plan: Plan) -> Edits:
+    """Let the replicas fill half of a disk. Retention counts for each partition, and spares its active segment."""
+    cluster = plan.scenario.cluster
+    own_sizes = [broker.capacity for broker in cluster.brokers] if isinstance(cluster.brokers, list) else []
+    if not (capacity := min(filter(None, [cluster.storage.capacity, *own_sizes]), default=0)):
+        return {}
+    replicas = sum(topic.partitions * topic.replication_factor for topic in plan.cluster.topics)
+    share = capacity // (2 * max(1, ceil(replicas / len(plan.cluster.brokers))))
+    segment = max(_SEGMENT_BYTES_MIN, share // 2)
+    retention = _topics("retention.bytes", share, lambda now, _: not 0 <= int(now) <= share)(plan)
+    return retention | _topics("segment.bytes", segment, lambda now, _: int(now) > segment)(plan)
 
 
 def _stricter_isr(plan: Plan) -> Edits:
@@ -333,6 +353,31 @@ REMEDIES = (
     _lower_on_brokers("broker.session.timeout.ms", 3_000, _WAIT),
     _lower_on_brokers("replica.lag.time.max.ms", 10_000, _WAIT),
     Remedy(
+        "message.timestamp.type=LogAppendTime",
+        (*_LAG, "skipped", "missed", "unread", "check"),
+        _topics("message.timestamp.type", "LogAppendTime", lambda now, _: now == "CreateTime"),
+        trade_off="records get the broker's time instead of the producer's",
+        links=("old-timestamps",),
+    ),
+    Remedy(
+        "replication factors that fit the brokers",
+        (*_WAIT, "missed", "check"),
+        _fitting_replication_factors,
+        trade_off="fewer copies of the state; more brokers would help too",
+        links=("too-few-brokers",),
+        is_named_by_edits=True,
+        is_worth_a_margin=True,
+    ),
+    Remedy(
+        "retention that fits the disks",
+        (*_WAIT, "check"),
+        _fitting_retention,
+        trade_off="records are deleted sooner",
+        links=("disk-filled",),
+        is_named_by_edits=True,
+        is_worth_a_margin=True,
+    ),
+    Remedy(
         "compression.type=lz4",
         _WAIT,
         _clients(_is_uncompressed, {"compression.type": "lz4"}),
@@ -498,21 +543,47 @@ def _for_expiry(plan: Plan) -> Iterator[Remedy]:
             yield Remedy(f"{records.name} and {offsets.name}", harms, both, trade_off=_GROWING_LOG)
 
 
-_OF_PLAN = (_for_internal_topics, _for_large_records, _for_backlogs, _for_hot_partitions, _for_throttles, _for_expiry)
+def _for_idle_connections(plan: Plan) -> Iterator[Remedy]:
+    """Close an idle connection before the network silently drops it."""
+    faults = [step.action.settings for step in plan.steps if isinstance(step.action, FaultAction)]
+    if idle_us := min((int(settings["idle"]) for settings in faults if settings.get("idle")), default=0):
+        yield _lower_on_clients("connections.max.idle.ms", idle_us // 2000, (*_WAIT, "check"), lambda _: True)
+
+
+def _for_slow_copiers(plan: Plan) -> Iterator[Remedy]:
+    """Fit the work on a batch into a transaction."""
+    harms = (*_WAIT, "missed", "check")
+
+    def is_slow(client: Client) -> bool:
+        return client.transact is not None and client.work > 0
+
+    yield _lower_on_clients("max.poll.records", 1, harms, is_slow)
+    paths = _clients(is_slow, {"transaction.timeout.ms": _LONG_TRANSACTION_MS})(plan)
+    legal = {path: nearest_legal(plan, path, _LONG_TRANSACTION_MS) for path in paths}
+    edits = _fixed({path: value for path, value in legal.items() if (number_at(plan, path) or 0) < value})
+    trade_off = trade_off_of_value("transaction.timeout.ms", 0, _LONG_TRANSACTION_MS)
+    yield Remedy("a longer transaction.timeout.ms", harms, edits, trade_off=trade_off, is_named_by_edits=True)
+
+
+_OF_PLAN = (
+    *(_for_internal_topics, _for_large_records, _for_backlogs, _for_hot_partitions, _for_throttles, _for_expiry),
+    *(_for_idle_connections, _for_slow_copiers),
+)
 
 
 def remedies(plan: Plan, harms: Collection[str], links: Collection[str] = ()) -> Iterator[tuple[Remedy, Change]]:
     """Yield the remedies that would change the scenario, for some kinds of harm and of links in their accounts."""
     for remedy in (*REMEDIES, *(remedy for source in _OF_PLAN for remedy in source(plan))):
         has_link = not remedy.links or not set(links).isdisjoint(remedy.links)
-        if has_link and not set(harms).isdisjoint(remedy.harms) and (edits := remedy.edits(plan)):
+        fills_disks = remedy.edits is _more_replicas and "disk-filled" in links
+        if has_link and not fills_disks and not set(harms).isdisjoint(remedy.harms) and (edits := remedy.edits(plan)):
             required = companions(plan, edits)
             names = edits_text(edits) if remedy.is_named_by_edits else [remedy.name]
             change = Change(
                 "remedy",
                 f"with {' and '.join([*names, *edits_text(required)])}",
                 patch_of(edits | required),
-                names_value="=" in remedy.name,
+                names_value=remedy.is_named_by_edits or "=" in remedy.name,
                 trade_off=remedy.trade_off,
                 origin=remedy.origin,
                 cures=remedy.harms,

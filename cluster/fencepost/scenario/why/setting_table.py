@@ -22,7 +22,7 @@ from fencepost.scenario.language.keys.library_configs import counterpart, defini
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.sweep.variations import value_text
 from fencepost.scenario.why.changes import Change, Path, paths_of
-from fencepost.scenario.why.values import broker_configs, client_number, own_name, own_number, value_at
+from fencepost.scenario.why.values import client_number, number_at, own_name, own_number, value_at
 
 IN_FLIGHT = "max.in.flight.requests.per.connection"
 RETRIES_MAX = 2**31 - 1
@@ -261,9 +261,9 @@ def companions(plan: Plan, edits: Mapping[Path, Any]) -> dict[Path, int]:
 
 def added_conflicts(before: Plan, after: Plan) -> list[str]:
     """Describe each tie that a change of settings breaks. One that the user's own values break does not count."""
-    conflicts = list(_conflicts(after))
-    accepted = set(_conflicts(before)) if conflicts else set()
-    return [conflict for conflict in conflicts if conflict not in accepted]
+    broken = conflicts(after)
+    accepted = conflicts(before) if broken else []
+    return [conflict for conflict in broken if conflict not in accepted]
 
 
 def edits_text(edits: Mapping[Path, Any]) -> list[str]:
@@ -277,7 +277,7 @@ def _required_by(plan: Plan, path: Path, value: object) -> Iterator[tuple[Path, 
     if isinstance(value, bool) or not isinstance(value, int):
         return
     for pair in _pairs(plan, path):
-        lesser, greater = (value if side == path else _number_at(plan, side) for side in (pair.lesser, pair.greater))
+        lesser, greater = (value if side == path else number_at(plan, side) for side in (pair.lesser, pair.greater))
         if lesser is None or greater is None or greater >= pair.least_greater(lesser):
             continue
         if path == pair.lesser and pair.tie.follows in ("greater", "either"):
@@ -301,7 +301,7 @@ def _lowest(plan: Plan, path: Path, with_companions: bool) -> float:
     for pair in _pairs(plan, path):
         follows = with_companions and pair.tie.follows in ("lesser", "either")
         if path == pair.greater:
-            lesser = max(1, _lowest(plan, pair.lesser, True)) if follows else _number_at(plan, pair.lesser)
+            lesser = max(1, _lowest(plan, pair.lesser, True)) if follows else number_at(plan, pair.lesser)
             lowest = lowest if lesser is None else max(lowest, ceil(pair.least_greater(lesser)))
     return lowest
 
@@ -311,7 +311,7 @@ def _highest(plan: Plan, path: Path, with_companions: bool) -> float:
     for pair in _pairs(plan, path):
         follows = with_companions and pair.tie.follows in ("greater", "either")
         if path == pair.lesser:
-            greater = _highest(plan, pair.greater, True) if follows else _number_at(plan, pair.greater)
+            greater = _highest(plan, pair.greater, True) if follows else number_at(plan, pair.greater)
             highest = highest if greater in (None, inf) else min(highest, floor(pair.greatest_lesser(greater or 0)))
     return highest
 
@@ -358,18 +358,15 @@ def _pairs_of(plan: Plan, owner: str | None) -> Iterator[_Pair]:
             yield _Pair(tie, lesser, greater, tie.margin + (added or 0))
 
 
-def _conflicts(plan: Plan) -> Iterator[str]:
+def conflicts(plan: Plan) -> list[str]:
+    """Describe each tie that a plan breaks."""
+    broken = []
     for owner in (None, *plan.stated_clients):
         for pair in _pairs_of(plan, owner):
-            lesser, greater = _number_at(plan, pair.lesser), _number_at(plan, pair.greater)
+            lesser, greater = number_at(plan, pair.lesser), number_at(plan, pair.greater)
             if lesser is not None and greater is not None and greater < pair.least_greater(lesser):
-                yield f"{pair.greater[-1]}={greater} is too low for {pair.lesser[-1]}={lesser}"
-
-
-def _number_at(plan: Plan, path: Path) -> int | None:
-    if path[0] == "clients":
-        return own_number(plan.stated_clients[path[1]], path[-1])
-    return broker_configs(plan).integer(path[-1])
+                broken.append(f"{pair.greater[-1]}={greater} is too low for {pair.lesser[-1]}={lesser}")
+    return broken
 
 
 def trade_off_of_value(config: str, old: float, new: float) -> str:

@@ -29,7 +29,7 @@ _WAIT_SHARE_MIN = 0.15
 
 _OPEN_ENDED_PARTS = (
     *("backlog", "full-fetch", "send-queue", "busy", "capacity", "quota"),
-    *("link", "follower", "slow-follower", UNEXPLAINED),
+    *("link", "follower", "slow-follower", "earlier-requests", "rejected-again", UNEXPLAINED),
 )
 """No timer ends these waits. Any size of a batch or a buffer may change them."""
 

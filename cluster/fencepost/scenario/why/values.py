@@ -46,6 +46,13 @@ def own_number(client: Client, name: str) -> int | None:
     return known.bounds[1] if is_off and known.bounds else number
 
 
+def number_at(plan: Plan, path: Path) -> int | None:
+    """Return the value of a numeric config of a client or of the brokers, or None if that is not known."""
+    if path[0] == "clients":
+        return own_number(plan.stated_clients[path[1]], path[-1])
+    return broker_configs(plan).integer(path[-1])
+
+
 def values_text(change: Change, plan: Plan, changed: Plan) -> str:
     """Return the new and the old value of a change's first setting, such as `45000, was 9000`, as far as known."""
     first = next(paths_of(change.patch))
