@@ -18,8 +18,7 @@ FIGURES = ("outage(controllers)", "outage(orders)", "outage(shop)", "delay(shop)
 TOLERANCE_S = 1.0
 
 
-def run(steps, limits, seed=1, **cluster):
-    """Return the outcome and the measured figure of a check for each limit."""
+def result_of(steps, limits, seed=1, **cluster):
     document = {
         "lab": "v2",
         "name": "cuts",
@@ -34,7 +33,12 @@ def run(steps, limits, seed=1, **cluster):
         ],
     }
     plan = make_plan(read_document(json.dumps(document)), None, ())
-    checks = {check.id: check for check in run_in_simulation(plan, seed, "").result.checks}
+    return run_in_simulation(plan, seed, "").result
+
+
+def run(steps, limits, seed=1, **cluster):
+    """Return the outcome and the measured figure of a check for each limit."""
+    checks = {check.id: check for check in result_of(steps, limits, seed, **cluster).checks}
     return {figure: checks[f"c{index}"] for index, figure in enumerate(limits)}
 
 
@@ -108,3 +112,19 @@ def test_spellings_of_one_cut_give_equal_waits_and_verdicts(seed):
 def test_quorum_is_out_from_the_moment_at_which_it_is_cut(step, controllers, outcome):
     (check,) = run([step], {"outage(controllers)": 2.9}, controllers=controllers).values()
     assert check.outcome == outcome
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "verdict"),
+    [
+        ({"drop": "shop -> brokers"}, {"drop": "brokers -> shop"}, "as-expected"),
+        ({"hold": "clients -> brokers"}, {"hold": "brokers -> shop", "at": "2s", "for": "1s"}, "as-expected"),
+        ({"drop": "shop -> brokers"}, {"drop": "shop -> c1"}, "inconclusive"),
+        ({"drop": "shop -> c1", "optional": True}, {"drop": "c1 -> shop"}, "inconclusive"),
+        ({"isolate": "shop", "for": "1s"}, {"drop": "shop -> c1"}, "inconclusive"),
+    ],
+    ids=str,
+)
+def test_cut_needs_no_hit_if_another_step_stops_the_calls_on_its_links(first, second, verdict):
+    steps = [{"optional": False, **step} for step in (first, second)]
+    assert result_of(steps, {"outage(controllers)": 1}).verdict == verdict

@@ -6,14 +6,21 @@ A repeated step fires as `crash`, `crash/2` and so on. Queries take the base ID,
 from __future__ import annotations
 
 from collections.abc import Iterable
+from itertools import product
+from math import inf
 
 from msgspec import Struct
 
 from fencepost.analysis.cluster.handlers import Handlers, dispatch
+from fencepost.analysis.cluster.network import Network, whole_cuts
+from fencepost.base.fault_hits import ANY_CLIENT
 from fencepost.base.trace.clients import ClientConnected, HandshakeFailed, RequestThrottled
 from fencepost.base.trace.events import REFUSED, TIMED_OUT, StepEnded, StepFired, Traced, base_step
 from fencepost.base.trace.faults import FaultHits, HealingBegan
 from fencepost.base.trace.selection import select
+
+_SKEW_US = 500_000
+"""On real processes, steps with equal times fire and end one after the other."""
 
 
 class StepExecution(Struct):
@@ -24,6 +31,11 @@ class StepExecution(Struct):
     ended_us: int | None = None
     healing_us: int | None = None
     """When the healing of its fault began."""
+
+    def spans(self, other: StepExecution) -> bool:
+        """Whether it was active for as long as another one."""
+        end_us, other_end_us = (inf if one.ended_us is None else one.ended_us for one in (self, other))
+        return self.fired_us <= other.fired_us + _SKEW_US and other_end_us <= end_us + _SKEW_US
 
 
 class Steps:
@@ -146,4 +158,23 @@ class Steps:
             before = totals.get(step, FaultHits(step, 0))
             seen = tuple(dict.fromkeys((*before.clients_seen, *event.clients_seen)))
             totals[step] = FaultHits(step, before.hits + event.hits, clients_seen=seen, final=True, reason=event.reason)
-        return {step: total for step, total in totals.items() if not total.hits}
+        return {step: total for step, total in totals.items() if not (total.hits or self._is_part_of_a_cut(step))}
+
+    def _is_part_of_a_cut(self, step: str) -> bool:
+        """Whether other faults, which had hits, stopped all calls on the links that a step cuts.
+
+        A cut can be written as one step for each direction. If no request passes, the second has no response to hit.
+        """
+        effective = [one for name, one in self.executions.items() if self.hits.get(base_step(name))]
+
+        def is_covered(execution: StepExecution) -> bool:
+            pairs = (pair for cut in whole_cuts(execution.event) for pair in product(cut.sources, cut.targets))
+            if not (links := [(source, target) for source, target in pairs if source != target]):
+                return False
+            # Each name is compared as it is written, because it is not known here which ones are clients.
+            names = {name for link in links for name in link} - {ANY_CLIENT}
+            network = Network((one.event for one in effective if one.spans(execution)), names)
+            return not any(network.can_call(*link) for link in links)
+
+        executions = self._by_step.get(step, ())
+        return bool(executions) and all(map(is_covered, executions))
