@@ -57,3 +57,16 @@ def test_each_counted_firing_must_finish():
 def test_step_after_an_unfinished_rollout_is_not_told_to_be_optional():
     unknown = unknown_checks(f"{{{WORKERS}, up: 9s}}, {{id: next, after: roll.end, kill: shop}}")
     assert unknown["steps"] == "without next. Raise `duration`"
+
+
+@pytest.mark.parametrize(
+    ("keys", "expected"),
+    [
+        ("at: 11s", {"faults": "the duration is too short: at its end, all had restarted 0 of 2. Raise `duration`"}),
+        ("at: 11s, optional: true", {}),
+        pytest.param("at: 1s", {}, marks=pytest.mark.extended),
+    ],
+)
+def test_restart_of_several_nodes_that_the_duration_cuts_short_is_told_to_raise_it(keys, expected):
+    overrides = (*TWO_BROKERS, "cluster/config/fencepost.shutdown.time.ms=3000", "overtime=false")
+    assert unknown_checks(f"{{id: all, restart: brokers, {keys}}}", overrides) == expected

@@ -2,6 +2,8 @@
 
 `optional` does not excuse one: the step had an effect, but the run shows only part of it. What a rollout does in
 overtime does not count either, because the load has stopped.
+
+A `restart` also takes its targets in turn. It counts here only if it is required, and the run ended before the last.
 """
 
 from __future__ import annotations
@@ -21,7 +23,12 @@ def unfinished_rollouts(
 ) -> dict[str, str]:
     """Describe, by step, how far each unfinished rollout had come at `end_us`. Its last `up` need not have passed."""
     unfinished = {}
-    for step in (step for step in steps if step.verb == "rolling-restart"):
+    missed_at_end = moments.misses().keys() & moments.misses(end_us).keys()
+
+    def is_interrupted_restart(step: PlannedStep) -> bool:
+        return step.verb == "restart" and not step.is_optional and step.id in missed_at_end
+
+    for step in (step for step in steps if step.verb == "rolling-restart" or is_interrupted_restart(step)):
         for rollout in _active_at(step, moments, end_us):
             targets = rollout.event.targets
             done = {retired.event.client for retired in select(trace, ClientRetired) if retired.time_us < end_us}
