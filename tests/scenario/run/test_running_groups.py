@@ -15,6 +15,7 @@ pytestmark = pytest.mark.thorough
 
 KAFKAS_DELAY = "cluster/config/group.initial.rebalance.delay.ms=3000"
 SHORT = "duration=3s"
+SLOW_NETWORK = "cluster/network={latency: 70ms}"
 FRESH = '{id: fresh, finally: "delay(group:g) < 1s"}'
 MEMBER = "consume: orders, group: g, committed: end"
 COMMITS_OFTEN = "enable.auto.commit: true, auto.commit.interval.ms: 20"
@@ -117,3 +118,14 @@ def test_librdkafka_members_join_during_set_up_on_real_processes():
     run = run_on_processes(plan_of("", "{finally: worked-at-least-once}", groups, overrides), 1, "")
     assert run.result.verdict == "as-expected"
     assert min(times_us(run, ConsumerPlaced)) < 0 <= min(times_us(run, RecordsFetched, OffsetCommitted))
+
+
+def test_errors_of_the_join_during_set_up_are_not_counted():
+    members = f"w: {{{MEMBER}}}, late: {{{MEMBER}, starts: 500ms}}"
+    run = run_with(members, expect='{finally: "errors(w, JoinGroup) == 0"}, {finally: "errors(late, JoinGroup) == 1"}')
+    assert run.result.verdict == "as-expected"
+
+
+def test_limit_that_a_producers_first_write_breaks_is_explained():
+    run = run_with(f"w: {{{MEMBER}}}", overrides=[SLOW_NETWORK])
+    assert "only during start-up, while shop made its first write" in run.result.checks[0].detail

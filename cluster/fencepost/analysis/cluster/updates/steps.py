@@ -14,6 +14,10 @@ from fencepost.base.trace.faults import TimeSkipped
 
 
 def _on_phase(cluster: ClusterView, traced: Traced, event: PhaseBegan) -> None:
+    if (cluster.phase, event.phase) == ("start", "faults"):  # the first join of a running group is no part of a run
+        for name in cluster.observed.keys() & cluster.declared:
+            if cluster.setting.client(name).group:
+                cluster.observed[name].errors.clear()
     cluster.phase = event.phase
     cluster.is_verifying = event.phase in ("start", "recover", "read-back", "end")
     if event.phase in ("faults", "test"):

@@ -141,6 +141,7 @@ def _last_start_up(tracker: OutageTracker, subjects: set[str]) -> _StartUp | Non
             began_us, acked_us = first_wait
             activity = f"while {shown(producer.name)} made its first write"
             start_ups.append(_StartUp(_caught_up_us(producer.delays, acked_us), began_us, activity, {*producer.names}))
+    first_writes = list(start_ups)
     for reader in tracker.reads.readers():
         if reader.was_running:
             continue
@@ -154,9 +155,8 @@ def _last_start_up(tracker: OutageTracker, subjects: set[str]) -> _StartUp | Non
     is_running_group = any(
         reader.was_running and subjects & {reader.name, *reader.names} for reader in tracker.reads.readers()
     )
-    if is_running_group:
-        return max(named, default=None)
-    initial = [start_up for start_up in start_ups if start_up.began_us < tracker.phases["faults"] + OUTAGE_US]
+    awaited = first_writes if is_running_group else start_ups
+    initial = [start_up for start_up in awaited if start_up.began_us < tracker.phases["faults"] + OUTAGE_US]
     return max(named or initial, default=None)
 
 
