@@ -107,7 +107,7 @@ def test_wait_for_a_paused_follower_is_stated_of_commits_and_not_of_writes():
     result = run(text, PAIR, "clients/shop/acks=1", "cluster/config/broker.session.timeout.ms=9000", "duration=4s")
     assert not [outage for outage in result.outages if outage.name == "shop"]
     texts = [event.text for outage in result.outages for event in outage.events]
-    assert "commits to orders-0 wait for b2, still in the ISR" in texts
+    assert any(text.startswith("The commit waits for b2, which only a timeout removes") for text in texts)
 
 
 def test_election_that_moves_a_reader_back_does_not_end_its_outage():
@@ -138,7 +138,7 @@ def test_headline_names_only_the_eligible_replica(back):
     text = SHOP + f"overtime: false\nsteps: [{{id: a, at: 1s, stop: b1}}, {{id: b, at: 2s, stop: b2}}{back}]"
     result = run(text, PAIR)
     assert harm.harms(result)[0].endswith("were waiting for b2 in orders-0.")
-    assert any("it waits for b2" in event.text for event in outage_of(result, "orders-0").events)
+    assert any("orders-0 waits for b2," in event.text for event in outage_of(result, "orders-0").events)
 
 
 def test_headline_lists_a_coordinator_among_the_partitions():

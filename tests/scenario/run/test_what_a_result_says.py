@@ -43,7 +43,7 @@ def test_stalled_client_is_shown_with_its_last_repeated_error():
     result = run(text, "cluster/config/offsets.topic.replication.factor=4", "duration=1s")
     (check,) = (one for one in result.checks if one.id == "clients-recover")
     assert "its last repeated error was COORDINATOR_NOT_AVAILABLE from FindCoordinator" in check.violations[0]
-    assert "no coordinator's topic was created" in result.obstacles[0]
+    assert "was never created: offsets.topic.replication.factor=4, with 3 brokers" in result.obstacles[0]
 
 
 @pytest.mark.thorough

@@ -24,10 +24,12 @@ Blockers call each other, down to a step or a setting:
     of_group      a member, a rebalance, or a timer
     of_send       the commit, a transaction, or its request
     of_request    a quota, a connection, a leader, a backoff or a timeout
+    of_rejection  what makes a broker return the error that a client retries
     of_partition  a follower, the minimum ISR, a session, an eligible replica, or the quorum
+    of_topic      too few brokers for a topic, the logs that fill a disk, or old timestamps
     backlog       the interruptions that put other records ahead of it
-    faults        the step that took a process or a link away
+    faults        the step that took a process or a link away, or `idle_connections` that it silenced
 
-To add a kind of wait, return a new kind from a blocker, and give it a sentence in `wording`. `of_record` has the
-accounts that are no waits. `report.accounts` gives each harm of a result its account.
+To add a kind of wait, return a new kind from a blocker, and give it a sentence in `wording`. `of_record` and
+`of_copy` have the accounts that are no waits. `report.accounts` gives each harm of a result its account.
 """

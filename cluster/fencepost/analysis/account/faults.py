@@ -6,6 +6,8 @@ from collections.abc import Callable, Iterable
 from itertools import combinations, permutations
 from typing import Any
 
+from fencepost.analysis.account.idle_connections import is_idle_timeout, silent_connections
+from fencepost.analysis.account.of_topic import filled_disk
 from fencepost.analysis.account.reason import Events, Now, Reason, between, last_by
 from fencepost.analysis.account.run import Run
 from fencepost.analysis.cluster.event_text import step_text
@@ -27,6 +29,8 @@ from fencepost.base.trace.waits import OperationRequested
 
 PLAIN_ACTIONS = ("kill", "stop", "start", "restart", "pause", "resume", "power-off")
 """The change of the process says all about these."""
+SILENT = ("paused", "powered-off", "fault")
+"""A broker in these states does not close its connections, so only a timeout tells a client."""
 _PROMPT_US = 250_000
 
 
@@ -105,9 +109,17 @@ def added_load(run: Run, now: Now) -> list[Reason]:
 
 
 def absence(run: Run, now: Now, name: str) -> list[Reason]:
-    """Return the event since which a process has been down or paused, if it is."""
+    """Return the event since which a process has been down or paused, if it is, and the logs that made it exit."""
     change = now.last(processes(run, name))
-    return [] if change is None or change.event.state in BACK else [process_event(run, change)]
+    if change is None or change.event.state in BACK:
+        return []
+    return _with_filled_disk(run, change)
+
+
+def _with_filled_disk(run: Run, change: Traced[Any]) -> list[Reason]:
+    event = process_event(run, change)
+    failures = disk_failure(run, Now(change.time_us, 0), event.subject) if event.kind == "exited" else []
+    return [event, *(failure for failure in failures if failure.kind == "disk-filled")]
 
 
 def last_absence(run: Run, now: Now, name: str, since_us: int = 0) -> list[Reason]:
@@ -117,7 +129,7 @@ def last_absence(run: Run, now: Now, name: str, since_us: int = 0) -> list[Reaso
         return absence(run, now, name)
     if last.time_us < since_us:
         return []
-    return [process_event(run, change) for change in between(changes, 0, last.time_us)[-2:]]
+    return [event for change in between(changes, 0, last.time_us)[-2:] for event in _with_filled_disk(run, change)]
 
 
 def step_event(run: Run, step: StepExecution) -> Reason:
@@ -155,7 +167,10 @@ def network(run: Run, now: Now, names: Iterable[str]) -> Network:
 
 def link_faults(run: Run, now: Now, one: str, other: str) -> list[Reason]:
     """Return the faults that stop the traffic between two parties, or else those that delay or fail some of it."""
-    return cuts(run, now, one, other) or _active(run, now, lambda fault: _is_between(run, fault, one, other))
+    if blocking := cuts(run, now, one, other):
+        return blocking
+    degrading = _active(run, now, lambda fault: _is_between(run, fault, one, other))
+    return [*degrading, *silent_connections(run, now, one, other)]
 
 
 def local_faults(run: Run, now: Now, node: str) -> list[Reason]:
@@ -168,7 +183,8 @@ def disk_failure(run: Run, now: Now, broker: str) -> list[Reason]:
     start = now.last(run.of(NodeStarted, node=broker))
     for failure in now.past(run.of(DiskFailed, node=broker), start.time_us if start else 0)[:1]:
         event = Reason("disk-full" if failure.event.is_full else "disk-error", broker, evidence=(failure,))
-        return [*local_faults(run, Now(failure.time_us, 0), broker), event]
+        injected = local_faults(run, Now(failure.time_us, 0), broker)
+        return [*injected, event] if injected else [filled_disk(run, failure) or event]
     return []
 
 
@@ -203,7 +219,7 @@ def _active(run: Run, now: Now, matches: Callable[[StepFired], bool]) -> list[Re
 def _is_between(run: Run, fault: StepFired, one: str, other: str) -> bool:
     """Whether a fault acts on the traffic between two parties, in either direction."""
     group = kind_of(fault.action).group
-    if one == other or group not in ("network", "requests"):
+    if one == other or group not in ("network", "requests") or is_idle_timeout(run, fault):
         return False
     if whole_cuts(fault):
         return not Network([fault], run.names.values()).can_call(one, other)

@@ -30,7 +30,7 @@ class Config:
     @property
     def risks_records(self) -> bool:
         """Whether it protects records, so that the change which ends the wait can lose or skip some."""
-        return self.name == "min.insync.replicas" or (self.name, self.value) in _PROTECTIVE
+        return self.name.endswith(("min.insync.replicas", "min.isr")) or (self.name, self.value) in _PROTECTIVE
 
 
 @dataclass(frozen=True, slots=True)

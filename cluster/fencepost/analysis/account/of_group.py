@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_right
+from collections import Counter
 from collections.abc import Iterator
 from functools import cache
 from itertools import dropwhile, groupby, pairwise
@@ -12,8 +13,9 @@ from msgspec.structs import replace
 
 from fencepost.analysis.account import faults
 from fencepost.analysis.account.link import Config, Move
-from fencepost.analysis.account.of_partition import coordinator_of
-from fencepost.analysis.account.of_request import Requests, coordinator_wait
+from fencepost.analysis.account.of_partition import coordinator_of, coordinator_wait
+from fencepost.analysis.account.of_request import Requests
+from fencepost.analysis.account.of_topic import SHARE_TOPIC, creation_wait
 from fencepost.analysis.account.overlap import Overlap
 from fencepost.analysis.account.reason import Events, Now, Reason, between, last_by
 from fencepost.analysis.account.run import Run
@@ -22,7 +24,7 @@ from fencepost.base.config.configs import configs_by_name
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace import groups
 from fencepost.base.trace.clients import ClientConnected, RecordsFetched, RequestFailed
-from fencepost.base.trace.events import RecordConsumed, Traced, TraceEvent
+from fencepost.base.trace.events import RecordConsumed, RecordSent, Traced, TraceEvent
 from fencepost.base.trace.faults import ClientFaulted
 from fencepost.base.trace.shares import ShareMemberAssigned, ShareRecordProcessed
 from fencepost.base.trace.waits import WorkloadBackedOff, WorkloadStarted
@@ -114,11 +116,11 @@ def _was_kept(changes: list[Ownership], assignment: Ownership) -> bool:
 
 
 def work_wait(run: Run, now: Now, client: str) -> Reason | None:
-    """Return the record that a built-in consumer is processing, if its work takes time."""
+    """Return the record that a built-in consumer or copier is processing, if its work takes time."""
     settings = run.of(WorkloadStarted, node=client)
     if not any(start.event.work_us for start in settings):
         return None
-    done = now.next(run.of(RecordConsumed, ShareRecordProcessed, node=client))
+    done = now.next(run.of(RecordConsumed, ShareRecordProcessed, RecordSent, node=client))
     kill = now.next(faults.processes(run, client), lambda change: change.event.state == "killed")
     if kill and (done is None or kill.time_us < done.time_us):
         return _interrupted_work(run, now, client, kill)
@@ -199,7 +201,7 @@ class GroupWait:
     def _wait(self, now: Now) -> Reason | None:
         if (owner := self.owner(now)) is None:
             reason = self._without_owner(now)
-            lacks_candidate = reason is None or reason.kind in ("no-member", "rejected", "retry")
+            lacks_candidate = reason is None or reason.kind in ("no-member", "rejected", "retry", "rejected-again")
             rejection = self._rejection(now) if lacks_candidate else None
             return rejection.because(reason.causes if reason else ()) if rejection else reason
         gone = self._gone(now, self._process(now, owner.member, owner.client), owner.time_us) or self._replaced(
@@ -246,6 +248,21 @@ class GroupWait:
         owner = self.owner(now)
         return self._owned_by(owner.member, now.time_us + 1) if owner and owner.client == client else ()
 
+    def imbalance(self, client: str, now: Now) -> list[Reason]:
+        """Return the range assignor, if it has given a client at least two partitions more than another member."""
+        run, owner = self._run, self.owner(now)
+        configs = run.client_configs(client, "partition.assignment.strategy")
+        if owner is None or not configs or "range" not in configs[0].value.split(",")[0].lower():
+            return []
+        owners = (last_by(changes, now.time_us) for changes in self._ownerships.values())
+        counts = Counter(one.client for one in owners if one and not one.is_over)
+        present = (name for name in run.members(self._group) if not faults.absence(run, now, name))
+        others = tuple(name for name in present if counts[name] <= counts[client] - 2 and self._has_joined(name, now))
+        return [Reason("uneven", client, others, configs=configs, evidence=(owner.traced,))] if others else []
+
+    def _has_joined(self, client: str, now: Now) -> bool:
+        return now.last(self._run.of(groups.GroupAssigned, client=client)) is not None
+
     def _rejection(self, now: Now) -> Reason | None:
         """Return the latest rejected join, if its client still runs and has no assignment."""
         run = self._run
@@ -282,7 +299,7 @@ class GroupWait:
         if holders:
             holder = holders[0].event
             return self._member_wait(now, holder.member, holder.client, silences[0]) if all(silences) else None
-        if stuck := self._coordinator_wait(now):
+        if stuck := self._coordinator_wait(now) or creation_wait(self._run, now, SHARE_TOPIC):
             return stuck
         taken = now.next(assignments, lambda one: self._partition in one.event.partitions)
         if taken is None or self._are_all_away(now):

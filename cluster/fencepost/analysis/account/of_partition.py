@@ -12,8 +12,9 @@ from fencepost.analysis.account import faults
 from fencepost.analysis.account.chain import event_links
 from fencepost.analysis.account.harm import Harm
 from fencepost.analysis.account.link import Account, Config
+from fencepost.analysis.account.of_topic import creation_wait, topic_config
 from fencepost.analysis.account.overlap import Blocker, Overlap
-from fencepost.analysis.account.reason import Events, Now, Reason, between, where
+from fencepost.analysis.account.reason import Events, Now, Reason, between, time_of, where
 from fencepost.analysis.account.run import Run
 from fencepost.base.ids import NO_NODE, TopicPartition
 from fencepost.base.trace import events
@@ -21,6 +22,7 @@ from fencepost.base.trace.capacity import CapacityAwaited, fetcher_name
 from fencepost.base.trace.events import Traced
 from fencepost.base.trace.faults import HeartbeatTimedOut
 from fencepost.base.trace.restarts import BrokerPhaseBegan
+from fencepost.base.trace.waits import WorkloadStarted
 
 _SESSION = "broker.session.timeout.ms"
 _NO_THROTTLE = str(2**63 - 1)
@@ -28,6 +30,8 @@ _PROPAGATION_US = 250_000
 """Nodes apply the records of one decision within this time."""
 _ROUNDS_MAX = 4
 """The timers do not account for an election that needs more rounds."""
+_TOLERANT_VOTERS_MIN = 3
+"""A smaller quorum survives no failure."""
 _ELECTION_TIMERS = ("controller.quorum.fetch.timeout.ms", "controller.quorum.election.timeout.ms")
 
 
@@ -38,7 +42,8 @@ def quorum_wait(run: Run, now: Now) -> Reason | None:
         return None
     known = now.last(run.all(events.RaftVotersChanged))
     voters = run.named(known.event.voters) if known and known.event.voters else run.voters
-    running = [name for name in voters if not faults.absence(run, now, name)]
+    lost_votes = _lost_votes(run, now, voters)
+    running = [name for name in voters if not faults.absence(run, now, name) and name not in lost_votes]
     absent, network = {*voters} - {*running}, faults.network(run, now, running)
     with_majority = [name for name in running if network.reaches_majority(name, voters, absent)]
     successor = now.next(run.all(events.ControllerActivated))
@@ -47,7 +52,10 @@ def quorum_wait(run: Run, now: Now) -> Reason | None:
         absences = [event for name in voters for event in faults.absence(run, now, name)]
         broken = [pair for pair in permutations(running, 2) if not network.replicates(*pair)]
         cuts = [cut for pair in broken for cut in faults.link_faults(run, now, *pair)]
-        return Reason("no-quorum", evidence=(active,)).because(absences, cuts, ending)
+        too_few = (Config("controllers", str(len(voters))),) if len(voters) < _TOLERANT_VOTERS_MIN else ()
+        return Reason("no-quorum", configs=too_few, evidence=(active,)).because(
+            absences, lost_votes.values(), cuts, ending
+        )
     has_resigned = any(change.node == active.node for change in now.past(changes, active.time_us + 1))
     interruptions = faults.last_absence(run, now, active.node, active.time_us)
     has_restarted = any(event.kind not in ("paused", "resumed") for event in interruptions)
@@ -68,6 +76,18 @@ def quorum_wait(run: Run, now: Now) -> Reason | None:
     return Reason("controller-election", configs=configs, evidence=(active,)).because(causes, ending)
 
 
+def _lost_votes(run: Run, now: Now, voters: tuple[str, ...]) -> dict[str, Reason]:
+    """Return the voters of a dynamic quorum that have come back with a new disk, and so are only observers."""
+    reports = now.past(run.all(events.RaftVotersChanged))
+    directories = next((one.event.directories for one in reversed(reports) if one.event.voters), ())
+    own = {one.node: one for one in reports if one.node in voters} if directories else {}
+    return {
+        name: Reason("lost-vote", name, evidence=(report,))
+        for name, report in own.items()
+        if report.event.directory not in directories
+    }
+
+
 def account_of_replicas(run: Run, harm: Harm) -> Account | None:
     """Return why a partition lacked replicas in its ISR when it failed a check, if the trace shows that."""
     then = Now(run.time_us(harm.end_s) + 1000, 0)  # a result's times are rounded to milliseconds
@@ -80,6 +100,27 @@ def coordinator_of(run: Run, topic: str, name: str) -> Partition | None:
     """Return the partition whose leader coordinates a group or a transactional ID, if its topic exists."""
     key = run.coordinator_partition(topic, name)
     return None if key is None else Partition(run, key)
+
+
+def coordinator_wait(run: Run, now: Now, topic: str, name: str) -> Reason | None:
+    """Return why the coordinator of a group or a transactional ID cannot store anything."""
+    if missing := creation_wait(run, now, topic):
+        return missing
+    partition = coordinator_of(run, topic, name)
+    if partition is None or (reason := partition.any_wait(now)) is None:
+        return None
+    if reason.kind == "broker-session" and _returns_from_silence(partition, now):
+        reason = replace(reason, kind="leader-away", configs=())  # clients would stay with it after an earlier election
+    began = min(reason.causes, key=time_of, default=reason)
+    return reason.because([Reason("coordinator", name, partitions=partition.names, evidence=began.evidence[:1])])
+
+
+def _returns_from_silence(partition: Partition, now: Now) -> bool:
+    """Whether a leader is frozen or cut off, and comes back before it is replaced."""
+    leader, election = partition.leader(now), partition.next_election(now)
+    began = partition.away(now, leader)[0]
+    at_election = partition.away(Now(election.time_us, 0), leader) if election else []
+    return began.kind in faults.SILENT and began not in at_election
 
 
 def capacity_wait(run: Run, now: Now, broker: str, peer: str) -> Reason | None:
@@ -159,7 +200,7 @@ class Partition:
             is_unaware = role.event.role == "leader" and not (own and own[-1].event.role == "leader")
             if is_unaware:
                 reason = Reason("leader-unaware", leader, partitions=self.names, evidence=(role,))
-                return reason.because(self._controller_faults(now, leader))
+                return reason.because(self.controller_faults(now, leader))
         return None
 
     def away(self, now: Now, broker: str) -> list[Reason]:
@@ -193,9 +234,10 @@ class Partition:
         if roles[-1:] != ["leader"] or self.away(now, former):
             return []
         quorum = quorum_wait(self.run, now)
-        return list(quorum.causes) if quorum else self._controller_faults(now, former)
+        return list(quorum.causes) if quorum else self.controller_faults(now, former)
 
-    def _controller_faults(self, now: Now, broker: str) -> list[Reason]:
+    def controller_faults(self, now: Now, broker: str) -> list[Reason]:
+        """Return what keeps a broker from getting the active controller's metadata."""
         active = now.last(self.run.all(events.ControllerActivated))
         return faults.obstacles(self.run, now, broker, active.node) if active else []
 
@@ -254,8 +296,11 @@ class Partition:
 
     def _eligible_wait(self, now: Now, state: Traced[Any], eligible: tuple[str, ...]) -> Reason:
         replicas = self.run.named(state.event.replicas)
+        failures = [event for name in eligible for event in faults.last_absence(self.run, now, name)]
+        if sum(event.kind == "disk-filled" for event in failures) == len(eligible):  # other replicas would fill up too
+            return Reason("full-replica", "", eligible, self.names, evidence=(state,)).because(failures)
         if len(replicas) == 1:
-            configs = (Config("replication.factor", "1", self.key.topic),)
+            configs = (topic_config(self.run, self.key.topic, "replication.factor", 1),)
             return Reason("only-replica", "", replicas, self.names, configs, evidence=(state,))
         others = [name for name in replicas if name not in eligible]
         setting = self.run.topic_setting(self.key.topic, eligible[0], now.time_us)
@@ -267,7 +312,7 @@ class Partition:
     def _history(self, now: Now, broker: str) -> list[Reason]:
         """Return what keeps a broker from serving, or else what did so last."""
         present = self.away(now, broker) or faults.disk_failure(self.run, now, broker)
-        present = present or self._controller_faults(now, broker)
+        present = present or self.controller_faults(now, broker)
         return present or self._why_out_of_sync(now, broker)
 
     def _why_out_of_sync(self, now: Now, broker: str) -> list[Reason]:
@@ -281,7 +326,7 @@ class Partition:
         then = Now(left.time_us - 1, left.time_us)
         peers = [name for name in run.named(before.event.isr) if name != broker]
         causes = self.away(then, broker) or faults.disk_failure(run, then, broker)
-        causes = causes or self._controller_faults(then, broker)
+        causes = causes or self.controller_faults(then, broker)
         causes = causes or [fault for peer in peers for fault in faults.link_faults(run, then, broker, peer)]
         causes = causes or self._lost_heartbeats(broker, left.time_us)
         return [*causes, *faults.last_absence(run, now, broker, left.time_us)]
@@ -355,7 +400,7 @@ class Partition:
         if len(present) >= min(needed, len(replicas)):
             return None
         missing = tuple(name for name in replicas if name not in present)
-        configs = (Config("min.insync.replicas", str(needed), self.key.topic),)
+        configs = (topic_config(run, self.key.topic, "min.insync.replicas", needed),)
         return Reason(kind, leader, missing, self.names, configs, evidence=(state,))
 
     def _under_throttle(self, now: Now, shortage: Reason, awaited: tuple[str, ...]) -> Reason | None:
@@ -480,8 +525,12 @@ class Partition:
         return Overlap(self._outage_wait, end_us, self.replica_shortage)
 
     def _outage_wait(self, now: Now) -> Reason | None:
-        """Like `any_wait`, or else return what the oldest uncommitted record waits for."""
+        """Like `any_wait`, or else return what cuts all clients off, or holds up the oldest uncommitted record."""
         if reason := self.any_wait(now):
             return reason
+        clients = dict.fromkeys(start.node for start in self.run.all(WorkloadStarted))
+        cuts = [self.cut_off(now, client) for client in clients]
+        if cuts and all(cuts):
+            return cuts[0]
         mark = now.last(self.watermarks)
         return self.commit_wait(now, mark.event.high_watermark, mark.time_us) if mark else None

@@ -13,8 +13,8 @@ from fencepost.analysis.account.backlog import Backlog
 from fencepost.analysis.account.harm import Harm
 from fencepost.analysis.account.link import Config
 from fencepost.analysis.account.of_group import GroupWait, work_wait
-from fencepost.analysis.account.of_partition import Partition, coordinator_of
-from fencepost.analysis.account.of_request import Requests, coordinator_wait, error_causes
+from fencepost.analysis.account.of_partition import Partition, coordinator_of, coordinator_wait
+from fencepost.analysis.account.of_request import Requests, error_causes
 from fencepost.analysis.account.of_send import OpenTransaction, SendWait
 from fencepost.analysis.account.overlap import SLIVER_US, Overlap
 from fencepost.analysis.account.reason import Now, Reason, between
@@ -52,7 +52,9 @@ class ReadWait:
         self._backlog = Backlog(partition, self._readers, (events.RecordConsumed, ShareRecordProcessed), start_us)
         self._requests = cache(partial(Requests, partition, since_us=start_us))
         self._stored_us = self._storage_time(end_us)
-        self._send = SendWait(partition, record.producer, record.sent_us, end_us, stored_us=self._stored_us)
+        self._send = SendWait(
+            partition, record.producer, record.sent_us, end_us, stored_us=self._stored_us, offset=record.offset
+        )
         marks = between(partition.watermarks, 0, end_us)
         self._commits = [next(same) for _, same in groupby(marks, self._is_committed)]
         """When the leader's high watermark passed the record. That of a new leader may be below it again."""
@@ -110,6 +112,8 @@ class ReadWait:
             return reason.because(causes)
         owned = self._members.owned_by(reason.subject, now) if self._members and not self._is_shared else ()
         overload = self._backlog.overload(reason.subject, now.time_us, owned)
+        if self._members and any(event.kind == "overloaded" for event in overload):
+            overload += self._members.imbalance(reason.subject, now)
         return replace(reason, partitions=self._partition.names).because(causes, overload)
 
     def _replica_shortage(self, now: Now) -> Reason | None:

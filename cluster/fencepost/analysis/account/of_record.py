@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
+from itertools import islice
 from sys import maxsize
 from typing import Any
 
@@ -13,6 +14,7 @@ from fencepost.analysis.account.harm import Harm
 from fencepost.analysis.account.link import Account, Config, Link
 from fencepost.analysis.account.of_group import GroupWait, ownerships, reassignments
 from fencepost.analysis.account.of_partition import Partition
+from fencepost.analysis.account.of_topic import early_expiry
 from fencepost.analysis.account.reason import Now, Reason, between, last_by
 from fencepost.analysis.account.record_event import RecordEvent
 from fencepost.analysis.account.records import appends_of
@@ -75,13 +77,20 @@ def _deciding_configs(run: Run, traced: Traced[Any]) -> tuple[Config, ...]:
         case events.RecordAcknowledged():
             response = last_by(run.of(ProduceCompleted, client=traced.node), traced.time_us)
             return (Config("acks", "1", traced.node),) if response and response.event.acks == 1 else ()
-        case events.LogStartMoved(reason="retention"):
+        case events.LogStartMoved(reason="retention") if not early_expiry(run, traced):
             setting = run.topic_setting(event.topic, traced.node, traced.time_us)
             limits = {"retention.ms": setting.retention_ms, "retention.bytes": setting.retention_bytes}
             return tuple(Config(name, str(limit), event.topic) for name, limit in limits.items() if limit is not None)
         case OffsetRemoved(reason="expired"):
             return run.broker_configs(traced.node, traced.time_us, "offsets.retention.minutes")
     return ()
+
+
+def expiry_links(run: Run, links: list[Link]) -> list[Link]:
+    """Return the old timestamps behind the first deletion among some links, if they caused it."""
+    rows = (row for link in links for row in link.events if row["kind"] == events.LogStartMoved.kind)
+    expiries = (early_expiry(run, Traced.from_json(row)) for row in rows)
+    return event_links(run, islice(filter(None, expiries), 1))
 
 
 def account_of_record(harm: Harm, subject: str, links: list[Link]) -> Account:
@@ -151,13 +160,15 @@ def _gap(run: Run, error: Traced[RequestFailed], name: str) -> tuple[list[Traced
     missed = [ack for ack in acks if last.event.offset < ack.event.offset < end and not is_probe(ack.event.value)]
     deletion = passing[0]
     configs = _deciding_configs(run, deletion)
-    requested = [] if configs else faults.operations(run, deletion.time_us, "delete-records")
+    expiry = early_expiry(run, deletion)
+    requested = [] if configs or expiry else faults.operations(run, deletion.time_us, "delete-records")
     policy = run.client_configs(reader, "auto.offset.reset")
     causes = [
         *faults.last_absence(run, then, reader, last.time_us),
         *faults.past_faults(run, then, reader, error.node, last.time_us),
         *requested,
         Reason("deleted", deletion.node, (reader,), (name,), configs, evidence=(deletion,)),
+        *([expiry] if expiry else []),
         Reason("skipped", reader, configs=policy, detail=count(len(missed)), evidence=(error,)),
     ]
     return (missed, causes) if missed else None

@@ -5,12 +5,11 @@ from __future__ import annotations
 from sys import maxsize
 from typing import Any
 
-from msgspec.structs import replace
-
 from fencepost.analysis.account import faults
 from fencepost.analysis.account.link import Config
-from fencepost.analysis.account.of_partition import Partition, capacity_wait, coordinator_of
-from fencepost.analysis.account.reason import Now, Reason, between, time_of, where
+from fencepost.analysis.account.of_partition import Partition, capacity_wait
+from fencepost.analysis.account.of_rejection import obstacle_behind, repetition
+from fencepost.analysis.account.reason import Now, Reason, between, where
 from fencepost.analysis.account.run import Run, reported_configs
 from fencepost.analysis.cluster.stored_cuts import with_cuts
 from fencepost.analysis.outages.outage import OFFSETS_TOPIC
@@ -25,32 +24,13 @@ _BACKOFF_US = 1_000_000
 _DOUBLINGS_MAX = 20
 _SLACK_US = 250_000
 """For the jitter of a timer, and the requests that follow it."""
-_SILENT = ("paused", "powered-off", "fault")
-"""A broker in these states does not close its connections, so only a timeout tells a client."""
 _OF_TRANSACTIONS = ("InitProducerId", "AddPartitionsToTxn", "AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn")
 _TIMEOUT_KINDS = {CONNECT: "connect-timeout", HANDSHAKE: "handshake-timeout", REQUEST: "request-timeout"}
 _RETRIABLE = frozenset(code.name for code in RETRIABLE)
 _LEADER_MOVED = ("NOT_LEADER_OR_FOLLOWER", "FENCED_LEADER_EPOCH")
+_BARE_ERRORS = ("retry", "rejected", "rejected-again")
+"""These parts name only an error, so any other explanation comes first."""
 _OF_PROTOCOL = ("MEMBER_ID_REQUIRED", "REBALANCE_IN_PROGRESS")
-
-
-def coordinator_wait(run: Run, now: Now, topic: str, name: str) -> Reason | None:
-    """Return why the coordinator of a group or a transactional ID cannot store anything."""
-    partition = coordinator_of(run, topic, name)
-    if partition is None or (reason := partition.any_wait(now)) is None:
-        return None
-    if reason.kind == "broker-session" and _returns_from_silence(partition, now):
-        reason = replace(reason, kind="leader-away", configs=())  # clients would stay with it after an earlier election
-    began = min(reason.causes, key=time_of, default=reason)
-    return reason.because([Reason("coordinator", name, partitions=partition.names, evidence=began.evidence[:1])])
-
-
-def _returns_from_silence(partition: Partition, now: Now) -> bool:
-    """Whether a leader is frozen or cut off, and comes back before it is replaced."""
-    leader, election = partition.leader(now), partition.next_election(now)
-    began = partition.away(now, leader)[0]
-    at_election = partition.away(Now(election.time_us, 0), leader) if election else []
-    return began.kind in _SILENT and began not in at_election
 
 
 def error_causes(run: Run, error: Traced[RequestFailed]) -> list[Reason]:
@@ -109,8 +89,8 @@ class Requests:
     def delay(self, now: Now) -> Reason | None:
         """Return what else delays the client, although it can reach a working leader."""
         leader = self._partition.leader(now)
-        retry = self._retry_wait(now)
-        if retry and retry.causes:
+        retry = self.retry_wait(now)
+        if retry and (retry.causes or retry.kind not in _BARE_ERRORS):
             return retry
         return (
             self._link_wait(now, leader)
@@ -157,7 +137,7 @@ class Requests:
         run = self._run
         causes = faults.absence(run, now, broker) or faults.cuts(run, now, broker, self._client)
         causes = causes or faults.past_faults(run, now, broker, self._client, self._since_us)
-        is_silent = bool(causes) and causes[0].kind in _SILENT
+        is_silent = bool(causes) and causes[0].kind in faults.SILENT
         return causes if is_silent and not self.has_failed(now, broker, causes[0].time_us) else []
 
     def _expiry_us(self, now: Now, broker: str) -> int:
@@ -296,23 +276,47 @@ class Requests:
         departure = departure or faults.last_absence(run, now, former, since_us)
         return [*departure[:1], partition.election_event(election)]
 
-    def _retry_wait(self, now: Now) -> Reason | None:
+    def retry_wait(self, now: Now) -> Reason | None:
+        """Return what made a broker reject the last request. The backoff gets only the time after that has gone."""
         error = now.last(self._errors)
-        if error is None:
+        if error is None or self.is_served_since(now, error.time_us):
             return None
+        is_retriable = error.event.error in _RETRIABLE
+        will_recur = is_retriable and self._recurs(error)
+        if not (will_recur or now.is_before(self._retry_us(now, error))):
+            return None
+        causes, detail = error_causes(self._run, error), f"{error.event.api} with {error.event.error}"
+        if not is_retriable:
+            return Reason("rejected", self._client, (error.node,), detail=detail, evidence=(error,)).because(causes)
+        if obstacle := obstacle_behind(self._partition, now, error):
+            return obstacle
+        if will_recur or self._is_still_injected(now, error):
+            return repetition(self._partition, error).because(causes)
+        backoff = Reason("retry", self._client, configs=self._backoff_configs(), detail=detail, evidence=(error,))
+        return backoff.because(causes)
+
+    def _retry_us(self, now: Now, error: Traced[RequestFailed]) -> int:
+        """Return when the backoff after an error ends at the latest."""
         attempts = len(now.past(self._errors, self._since_us - _BACKOFF_US))
         first_us = self._run.client_us(self._client, "retry.backoff.ms") or _BACKOFF_US
-        doubled_us = first_us * 2 ** min(attempts, _DOUBLINGS_MAX)
-        if not now.is_before(error.time_us + min(doubled_us, self._backoff_us())):
-            return None
-        if self.is_served_since(now, error.time_us):
-            return None
-        detail = f"{error.event.api} with {error.event.error}"
-        if error.event.error in _RETRIABLE:
-            reason = Reason("retry", self._client, configs=self._backoff_configs(), detail=detail, evidence=(error,))
-        else:
-            reason = Reason("rejected", self._client, (error.node,), detail=detail, evidence=(error,))
-        return reason.because(error_causes(self._run, error))
+        return error.time_us + min(first_us << min(attempts, _DOUBLINGS_MAX), self._backoff_us())
+
+    def _same_errors(self, error: Traced[RequestFailed], start_us: int, end_us: int) -> list[Traced[RequestFailed]]:
+        kind = error.event.api, error.event.error
+        return [one for one in between(self._errors, start_us, end_us) if (one.event.api, one.event.error) == kind]
+
+    def _recurs(self, error: Traced[RequestFailed]) -> bool:
+        """Whether the retry gets the same error. It may follow one backoff for metadata, and one of its own."""
+        later = self._same_errors(error, error.time_us + 1, error.time_us + 2 * self._backoff_us())
+        return bool(later) and not between(self._responses, error.time_us + 1, later[0].time_us)
+
+    def _is_still_injected(self, now: Now, error: Traced[RequestFailed]) -> bool:
+        """Whether a fault that has failed several attempts in a row is active. One failure may be chance."""
+        if not error.event.injected:
+            return False
+        earlier = self._same_errors(error, error.time_us - 2 * self._backoff_us(), error.time_us - 1)
+        is_repeated = bool(earlier) and self._recurs(earlier[-1])
+        return is_repeated and bool(faults.link_faults(self._run, now, error.node, self._client))
 
     def _reconnect_wait(self, now: Now) -> Reason | None:
         run, leader = self._run, self._partition.leader(now)

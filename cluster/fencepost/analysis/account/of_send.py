@@ -5,10 +5,14 @@ from __future__ import annotations
 from functools import cache, partial
 from typing import Any, NamedTuple
 
+from msgspec.structs import replace
+
 from fencepost.analysis.account import faults
 from fencepost.analysis.account.backlog import Backlog
-from fencepost.analysis.account.of_partition import Partition, coordinator_of
-from fencepost.analysis.account.of_request import Requests, coordinator_wait
+from fencepost.analysis.account.link import Config
+from fencepost.analysis.account.of_group import work_wait
+from fencepost.analysis.account.of_partition import Partition, coordinator_of, coordinator_wait
+from fencepost.analysis.account.of_request import Requests
 from fencepost.analysis.account.overlap import Blocker, Overlap
 from fencepost.analysis.account.reason import Now, Reason, between, last_by, time_of, where
 from fencepost.analysis.account.run import Run
@@ -37,11 +41,19 @@ class _Attempt(NamedTuple):
     traced: Traced[Any]
 
 
+def _is_ahead(batch: ProduceCompleted | ProduceAppended, offset: int | None) -> bool:
+    """Whether a batch was acknowledged without the record at an offset."""
+    if offset is None or not (isinstance(batch, ProduceCompleted) and batch.is_acknowledged):
+        return False
+    return offset < 0 or batch.base_offset + batch.count <= offset
+
+
 class SendWait:
     """A producer's batches to one partition complete in order, so each send waits for what the oldest one does.
 
     With `is_delivery_only`, the wait ends with the broker's response, and not with the record's transaction.
-    `stored_us` is when a leader appended the record, if the wait continues after that.
+    `stored_us` is when a leader appended the record, if the wait continues after that. `offset` is the record's: -1 if
+    it never got one, and None if that is not known.
     """
 
     def __init__(
@@ -53,6 +65,7 @@ class SendWait:
         *,
         is_delivery_only: bool = False,
         stored_us: int | None = None,
+        offset: int | None = None,
     ) -> None:
         self._is_delivery_only, self._delivered_us = is_delivery_only, stored_us or end_us
         self._run, self._partition, self._producer, self._start_us = partition.run, partition, producer, start_us
@@ -61,6 +74,7 @@ class SendWait:
         self._workload = self._run.workload(producer, start_us)
         self._is_prompt = end_us - start_us < _PROMPT_US
         self._attempts = sorted(self._find_attempts(end_us), key=time_of)
+        self._ahead = {attempt for attempt in self._attempts if _is_ahead(attempt.traced.event, offset)}
         batches = self._run.of(ProduceCompleted, client=producer)
         self._awaits_commit = any(batch.event.acks == _ALL_REPLICAS for batch in (*batches[:1], *batches[-1:]))
         self._held_elsewhere = [
@@ -169,10 +183,24 @@ class SendWait:
         if batch.acks != _ALL_REPLICAS:
             return None
         commit = partition.commit_wait(now, batch.base_offset + batch.count - 1, attempt.arrived_us)
-        if commit is None or commit.kind != "slow-follower":
+        if commit is None or commit.kind not in ("follower", "slow-follower"):
             return commit
-        # A follower that came back during the wait also has to catch up over its slow link.
-        return commit.because(*(faults.last_absence(self._run, now, name, self._start_us) for name in commit.parties))
+        if commit.kind == "slow-follower":  # one that came back during the wait also has to catch up over its slow link
+            returns = (faults.last_absence(self._run, now, name, self._start_us) for name in commit.parties)
+            commit = commit.because(*returns)
+        if attempt not in self._ahead:
+            return commit
+        configs = (*commit.configs, *self._queue_configs())
+        queued = Reason("earlier-requests", self._producer, commit.parties, partition.names, configs, broker)
+        return replace(queued, evidence=(attempt.traced,), causes=commit.causes)
+
+    def _queue_configs(self) -> tuple[Config, ...]:
+        """Return what decides how many requests are ahead of the record. Only full batches wait in the producer."""
+        in_flight = self._run.client_configs(self._producer, "max.in.flight.requests.per.connection")
+        if not in_flight or len(self._ahead) <= 1:
+            return ()
+        has_full_batches = len(self._ahead) > int(in_flight[0].value) + 1
+        return self._run.client_configs(self._producer, "batch.size") if has_full_batches else in_flight
 
     def _behind_other_partition(self, now: Now) -> Reason | None:
         """A broker handles one request of a connection at a time, so a blocked commit holds up its other partitions."""
@@ -211,6 +239,8 @@ class SendWait:
             return (requests and (requests.wait(now) or requests.delay(now))) or ending
         if held := self._transaction.write_wait(now):
             return held
+        if working := work_wait(run, now, self._producer):
+            return Reason("transaction-work", self._producer, configs=working.configs, evidence=working.evidence)
         if not self._requests.is_served_since(now, self._start_us) or not self._workload.transaction_us:
             return None
         length = run.client_configs(self._producer, "transaction")

@@ -3,22 +3,24 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 
 from fencepost.analysis.account import faults
 from fencepost.analysis.account.chain import event_links, link_of
-from fencepost.analysis.account.harm import Harm
+from fencepost.analysis.account.harm import Harm, HarmKind
 from fencepost.analysis.account.link import UNEXPLAINED, Account, Config, Link
 from fencepost.analysis.account.of_partition import Partition, quorum_wait
 from fencepost.analysis.account.of_read import ReadWait
+from fencepost.analysis.account.of_request import Requests
 from fencepost.analysis.account.of_send import SendWait
 from fencepost.analysis.account.overlap import SLIVER_US, Blocker
 from fencepost.analysis.account.reason import Now, Reason, between
 from fencepost.analysis.account.records import Record, failed_record, waiting_record
 from fencepost.analysis.account.run import Run, reported_configs
 from fencepost.analysis.account.wording import meanwhile_sentence, wait_title
+from fencepost.analysis.outages.outage import Outage, OutageEvent
 from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.base.ids import TopicPartition
 from fencepost.base.plain_text import shown
@@ -32,7 +34,11 @@ _PERIODS_MAX = 2
 """A reason that recurs more often is one part."""
 _MEANWHILE_SHARE = 0.1
 """A shorter wait beside the parts is left out."""
-_ROUTINE_PARTS = (UNEXPLAINED, "linger", "retry", "initializing", "no-metadata")
+_OUTAGES_MAX = 200
+"""One failure can interrupt thousands of partitions alike, and each account takes milliseconds."""
+_TRANSITION_S = 0.5
+"""An outage does not list a shorter part."""
+_ROUTINE_PARTS = (UNEXPLAINED, "linger", "retry", "rejected-again", "initializing", "no-metadata")
 """A send that is soon rejected did not fail because of these, so their settings would mislead."""
 _UNKNOWN = Reason(UNEXPLAINED)
 
@@ -63,12 +69,39 @@ def account_of_wait(run: Run, harm: Harm) -> Account:
     if harm.kind == "partition-outage":
         return _account(run, harm, Partition(run, TopicPartition.parse(harm.partition)).outage_blocker(end_us))
     if (record := waiting_record(run, harm)) is None:
-        return _account(run, harm, lambda _: None)
+        return _account(run, harm, _without_record(run, harm))
     if harm.kind == "send-wait":
-        blocker: Blocker = SendWait(Partition(run, record.partition), harm.client, start_us, end_us)
+        blocker: Blocker = SendWait(
+            Partition(run, record.partition), harm.client, start_us, end_us, offset=record.offset
+        )
     else:
         blocker = ReadWait(run, record, harm)
     return _account(run, _of_record(harm, record), blocker, _giving_up(run, record, end_us))
+
+
+def _without_record(run: Run, harm: Harm) -> Blocker:
+    """Return the errors that keep a client from its topics altogether, so that no record shows its wait."""
+    clients = run.members(harm.group) if harm.group else [harm.client]
+    topics = [Partition(run, TopicPartition(topic, -1)) for topic in harm.topics]
+    requests = [Requests(topic, client, run.time_us(harm.start_s)) for topic in topics for client in clients]
+    return lambda now: next(filter(None, (own.retry_wait(now) for own in requests)), None)
+
+
+def with_reasons(run: Run, outages: Sequence[Outage]) -> tuple[Outage, ...]:
+    """Add the parts of their accounts to the events of the first outages of partitions and of the quorum."""
+    explained = (_with_parts(run, outage) for outage in outages[:_OUTAGES_MAX])
+    return (*explained, *outages[_OUTAGES_MAX:])
+
+
+def _with_parts(run: Run, outage: Outage) -> Outage:
+    if outage.kind not in ("partition", "controllers") or outage.problem == "blocked":
+        return outage
+    kind: HarmKind = "partition-outage" if outage.kind == "partition" else "quorum-outage"
+    harm = Harm(kind, outage.sentence, partition=outage.name, start_s=outage.start_s, end_s=outage.end_s)
+    explained = (part for part in account_of_wait(run, harm).parts if part.kind != UNEXPLAINED)
+    states = (OutageEvent(part.at_s, "cluster", part.text, lasted_s=part.wait_s or 0) for part in explained)
+    lasting = (state for state in states if state.lasted_s >= _TRANSITION_S)
+    return replace(outage, events=tuple(sorted((*outage.events, *lasting), key=lambda event: event.at_s)))
 
 
 def account_of_failure(run: Run, harm: Harm, errors: set[str]) -> Account | None:

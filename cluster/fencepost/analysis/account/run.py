@@ -165,6 +165,13 @@ class Run:
         known = names if timeline.is_traced else ()
         return tuple(Config(name, str(timeline.lowest(name, node, time_us, time_us))) for name in known)
 
+    def broker_flags(self, node: str, time_us: int, *names: str) -> tuple[Config, ...]:
+        """Return some of a node's configs that are true or false at a time, if nodes report their configs."""
+        if not self._timeline.is_traced:
+            return ()
+        configs = self._timeline.topic_configs("", node, time_us)
+        return tuple(Config(name, str(configs.flag(name)).lower()) for name in names)
+
     def topic_configs(self, topic: str, node: str, time_us: int, *names: str) -> tuple[Config, ...]:
         """Return some configs of a topic at a time, if nodes report their configs."""
         if not self._timeline.is_traced:

@@ -23,7 +23,8 @@ class Reason(NamedTuple):
     With `needs_controller`, a controller could end the state.
     """
 
-    text: str
+    text: str = ""
+    """Only for a state that has no account, such as a fenced broker or an open transaction."""
     nodes: tuple[str, ...] = ()
     needs_controller: bool = False
     ineligible: tuple[str, ...] = ()

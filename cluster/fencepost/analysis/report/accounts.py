@@ -7,10 +7,12 @@ from itertools import chain
 
 from fencepost.analysis.account.harm import Harm
 from fencepost.analysis.account.link import Account
+from fencepost.analysis.account.of_copy import account_of_failed_copy
 from fencepost.analysis.account.of_partition import account_of_replicas
 from fencepost.analysis.account.of_record import (
     account_of_rebalances,
     account_of_record,
+    expiry_links,
     fact_link,
     group_history,
     history_link,
@@ -71,7 +73,8 @@ def _account(result: RunResult, run: Run, harm: Harm, end_us: int) -> Account:
     elif harm.kind == "group-state":
         account = account_of_rebalances(run, harm)
     elif harm.kind in _OF_RECORDS:
-        account = _of_record(result, run, harm)
+        failed_copy = None if _anomalies_of(result, harm) else account_of_failed_copy(run, harm)
+        account = failed_copy or _of_record(result, run, harm)
     return account or what_happened(run, end_us, harm)
 
 
@@ -90,6 +93,7 @@ def _of_record(result: RunResult, run: Run, harm: Harm) -> Account | None:
     links += (fact_link(run, fact.kind, fact.at_s, fact.sentence, fact.events) for fact in further)
     if not links:
         return None
+    links += expiry_links(run, links)
     if anomaly and anomaly.group:
         harm = replace(harm, kind="read", group=harm.group or anomaly.group)
     if harm.group:

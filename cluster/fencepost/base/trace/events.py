@@ -40,11 +40,31 @@ class NodeStopped(TraceEvent, frozen=True):
 
 
 class DiskFailed(TraceEvent, frozen=True):
-    """A broker took a replica offline because its disk is full or returned an error."""
+    """A broker took a replica offline because its disk is full or returned an error.
+
+    The other fields describe a full disk: its size, that of all its logs, and the topic that takes up most of it.
+    """
 
     topic: str
     partition: int
     is_full: bool
+    capacity_bytes: int = 0
+    logs_bytes: int = 0
+    largest_topic: str = ""
+    largest_partitions: int = 0
+    largest_bytes: int = 0
+
+
+class TopicCreationFailed(TraceEvent, frozen=True):
+    """The controller rejected a topic that a broker tried to create for a client, with the message `reason`.
+
+    If it needs more than the registered `brokers`, `limit` is the config of its replication factor, as `name=value`.
+    """
+
+    topic: str
+    reason: str
+    limit: str = ""
+    brokers: int = 0
 
 
 # --- Raft and the controller -----------------------------------------------------------------------

@@ -13,6 +13,7 @@ from fencepost.base.errors import ErrorCode, LogUnreadable
 from fencepost.base.ids import IDENTITY_PATH, METADATA_TOPIC, NO_EPOCH, NodeId, TopicId, TopicPartition, id_text
 from fencepost.base.log_dirs import FUTURE_SUFFIX
 from fencepost.base.ports import Disk, DiskError
+from fencepost.base.trace.events import DiskFailed
 from fencepost.server.metadata import MetadataImage
 from fencepost.server.replication.high_watermark_checkpoint import read_high_watermarks, write_high_watermarks
 from fencepost.server.replication.stray_logs import partition_of, rename_to_stray
@@ -63,6 +64,18 @@ class LogDirectory:
     def had_clean_shutdown(self) -> bool:
         """Whether the previous process flushed and closed this directory's logs."""
         return self.clean_shutdown_epoch != NO_EPOCH
+
+    def full_event(self, failed: TopicPartition) -> DiskFailed:
+        """Describe what takes up the disk, after a write to one of its logs has found it full. It does not raise."""
+        sizes: dict[str, list[int]] = {}
+        for key, log in (*self.logs.items(), *self.futures.items()):
+            sizes.setdefault(key.topic, []).append(log.size_bytes)
+        try:
+            capacity_bytes = self.disk.space().total_bytes
+        except DiskError:
+            return DiskFailed(*failed, True)
+        topic, own = max(sizes.items(), key=lambda item: sum(item[1]), default=("", []))
+        return DiskFailed(*failed, True, capacity_bytes, sum(map(sum, sizes.values())), topic, len(own), sum(own))
 
     # --- startup ----------------------------------------------------------------------------------
 

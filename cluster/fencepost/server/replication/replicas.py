@@ -388,7 +388,9 @@ class Replicas:
         failed = self._partitions[topic_partition]
         if self.tracer.enabled:
             cause = error if isinstance(error, DiskError) else error.__cause__  # an append wraps it
-            self.tracer.emit(DiskFailed(*topic_partition, isinstance(cause, DiskError) and cause.errno == errno.ENOSPC))
+            is_full = isinstance(cause, DiskError) and cause.errno == errno.ENOSPC
+            directory = self._directory_of(topic_partition)
+            self.tracer.emit(directory.full_event(topic_partition) if is_full else DiskFailed(*topic_partition, False))
         go_offline(failed, ErrorCode.KAFKA_STORAGE_ERROR)
         self._role_changed(failed)
         self.fail_directory(self._directory_of(topic_partition), error)

@@ -23,9 +23,9 @@ def until_deletion(periods: Iterable[Period], healing_us: int | None) -> list[Pe
         if not is_deleted:
             clipped.append(period)
             continue
-        *earlier, (deleted_us, deletion) = final
+        *earlier, (deleted_us, _) = final
         if earlier:
-            clipped.append(Period(period.began_us, deleted_us, reasons=tuple(earlier), recovery=deletion.text))
+            clipped.append(Period(period.began_us, deleted_us, reasons=tuple(earlier), recovery="the topic is deleted"))
     return clipped
 
 

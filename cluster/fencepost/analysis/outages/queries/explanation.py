@@ -1,7 +1,7 @@
 """Turns the periods that a tracker has measured into the outages of a result.
 
-An outage lists facts of its own time: the steps that were active, and its subject's errors or states.
-It names no cause.
+An outage lists facts of its own time: the steps that were active, and its subject's errors.
+It names no cause: `account.of_wait.with_reasons` adds what a partition or the quorum waited for.
 """
 
 from __future__ import annotations
@@ -232,7 +232,7 @@ class Explanation:
                 )
 
     def _states(self, period: Period) -> Iterator[OutageEvent]:
-        """Yield the states that prevented service, and the recovery. Those under half a second are only transitions."""
+        """Yield the states that have no account, and the recovery. Those under half a second are only transitions."""
         ends_us = [*(time_us for time_us, _ in period.reasons[1:]), period.ended_us]
         for (time_us, reason), end_us in zip(period.reasons, ends_us, strict=True):
             is_transition = end_us - time_us < OUTAGE_US / 2 and len(period.reasons) > 1

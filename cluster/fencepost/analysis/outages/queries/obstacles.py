@@ -6,13 +6,19 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from math import inf
 
+from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.outages.queries.saturation import saturations
-from fencepost.base.ids import is_internal_topic
 from fencepost.base.own_clients import OWN_CLIENTS
 from fencepost.base.plain_text import shown
 from fencepost.base.trace.clients import HandshakeFailed, LoginFailed, RequestFailed
 from fencepost.base.trace.event import Traced
-from fencepost.base.trace.events import DiskFailed, NodeFaulted, PartitionMetadataApplied, PhaseBegan
+from fencepost.base.trace.events import (
+    DiskFailed,
+    NodeFaulted,
+    PartitionMetadataApplied,
+    PhaseBegan,
+    TopicCreationFailed,
+)
 from fencepost.base.trace.log_dirs import LogDirectoryChanged
 from fencepost.base.trace.restarts import GracePeriodExpired, RegistrationRejected
 from fencepost.base.trace.selection import select
@@ -44,7 +50,7 @@ _REJECTIONS = (
 def obstacles(trace: Sequence[Traced], since_us: int, start_us: int) -> dict[str, str]:
     """Return the failures since a time: for the text of each, a sentence that adds how often and when it happened.
 
-    Failures of a node's process, saturated resources and missing coordinators are all listed. Of the other failures,
+    Failures of a node's process, saturated resources and missing topics are all listed. Of the other failures,
     only the first few are. Times count from `start_us`.
     """
     process_failures = _summarize(
@@ -57,7 +63,7 @@ def obstacles(trace: Sequence[Traced], since_us: int, start_us: int) -> dict[str
     )
     hastened = _failures_without_backoff(trace)
     others = [(text, sentence + _without_backoff_clause(hastened[text])) for text, sentence in others]
-    lasting_problems = (*saturations(trace, since_us, start_us), *_without_coordinator(trace, since_us))
+    lasting_problems = (*saturations(trace, since_us, start_us), *_uncreated_topics(trace, since_us))
     return dict((*process_failures, *((text, text) for text in lasting_problems), *others[:_LISTED_MAX]))
 
 
@@ -79,25 +85,16 @@ def rejections(trace: Sequence[Traced]) -> list[str]:
     return list(dict.fromkeys(event.error for event in failures if event.error != "NOT_ENOUGH_REPLICAS"))
 
 
-def _without_coordinator(trace: Sequence[Traced], since_us: int) -> list[str]:
-    """Describe each client whose FindCoordinator requests failed repeatedly, if no internal topic was created.
-
-    Such failures are normal while `__consumer_offsets` or `__transaction_state` is being created. So nothing is
-    returned if the trace shows any topic whose name begins with two underscores.
-    """
-    failures = Counter(
-        (event.client, event.error)
-        for traced in select(trace, RequestFailed)
-        if (event := traced.event).api == "FindCoordinator" and not event.injected
-        if traced.time_us >= since_us and event.client not in OWN_CLIENTS
-    )
-    if not failures or any(is_internal_topic(traced.event.topic) for traced in select(trace, PartitionMetadataApplied)):
-        return []
+def _uncreated_topics(trace: Sequence[Traced], since_us: int) -> list[str]:
+    """Describe each topic that brokers tried to create for a client, and that never came to exist."""
+    failures = {one.event.topic: one.event for one in select(trace, TopicCreationFailed) if one.time_us >= since_us}
+    created = {traced.event.topic for traced in select(trace, PartitionMetadataApplied)} if failures else set()
     return [
-        f"{shown(client)} got {error} from FindCoordinator ({times:,} times), and no coordinator's topic was created"
-        for (client, error), times in failures.items()
-        if times > 1
-    ]
+        f"Topic {shown(topic)} was never created: "
+        + (f"{event.limit}, with {count(event.brokers, 'broker')}" if event.limit else shown(event.reason, 200))
+        for topic, event in failures.items()
+        if topic not in created
+    ][:_LISTED_MAX]
 
 
 def _summarize(events: Iterable[Traced], since_us: int, start_us: int) -> list[tuple[str, str]]:

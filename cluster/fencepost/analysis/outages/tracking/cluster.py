@@ -16,7 +16,7 @@ from fencepost.analysis.cluster.faults import sides_of
 from fencepost.analysis.cluster.handlers import Handlers, LeaderOnly
 from fencepost.analysis.cluster.network import Network, whole_cuts
 from fencepost.analysis.cluster.reachability import Reachability
-from fencepost.analysis.cluster.wording import count, listed
+from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.outages.periods import Period, Reason, union
 from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.base.fault_catalogue import kind_of
@@ -138,11 +138,11 @@ class ClusterOutages:
         self._current_commit_waits: dict[TopicPartition, _CommitWait] = {}
         """For each leader with uncommitted records: since when its high watermark has not advanced."""
         self._past_commit_waits: defaultdict[TopicPartition, list[Period]] = defaultdict(list)
-        self._absent_nodes: dict[str, str] = {}
-        """The nodes that no other can reach, and whether each is down, paused or isolated."""
+        self._absent_nodes: set[str] = set()
+        """The nodes that are down, paused or isolated."""
         self._reachability = Reachability(state)
-        self._unreachable_brokers: dict[str, str] = {}
-        """The absent nodes, and the brokers that only clients cannot reach, each with its condition."""
+        self._unreachable_brokers: set[str] = set()
+        """The absent nodes, and the brokers that only clients cannot reach."""
         self._restarting: set[str] = set()
         self._exited_by_themselves: set[str] = set()
         self._fenced: set[str] = set()
@@ -192,12 +192,10 @@ class ClusterOutages:
         self._proven.clear()
         steps = state.active_steps.values()
         self._reachability = Reachability(state)
-        self._absent_nodes = dict.fromkeys(self._reachability.isolated, "isolated")
-        self._absent_nodes |= {name: "paused" for name, node in state.nodes.items() if node.state == "paused"}
-        self._absent_nodes |= {name: "down" for name, node in state.nodes.items() if not node.is_running}
+        stopped = {name for name, node in state.nodes.items() if node.state == "paused" or not node.is_running}
+        self._absent_nodes = stopped.union(self._reachability.isolated)
         self._restarting = {name for name, node in state.nodes.items() if node.is_restarting}
-        cut_off = dict.fromkeys(self._reachability.without_clients, "cut off from every client")
-        self._unreachable_brokers = cut_off | self._absent_nodes
+        self._unreachable_brokers = self._absent_nodes.union(self._reachability.without_clients)
         self._fails_requests = any(step.action == "fail" for step in steps)
         if not self._fails_requests:
             for track in self._rejecting.values():
@@ -238,7 +236,7 @@ class ClusterOutages:
         or rejected write is noted as a possible outage. With acks=all, it also withdraws that proof.
         """
         if self._fails_requests:
-            error = None if event.error == "NONE" else Reason(event.error)
+            error = None if event.error == "NONE" else Reason()
             self._rejecting[partition_key(event.topic, event.partition)].update(traced.time_us, error)
         if event.error != "NONE" or event.latency_us >= OUTAGE_US:
             self._note_unserved(traced, event)
@@ -329,26 +327,24 @@ class ClusterOutages:
             return []
         followers = tuple(name for name in self._state.named(isr) if name != leader)
         removed = [name for name in followers if name not in self._state.isr(key)]
-        text = f"{leader} cannot commit new records of {key}"
-        text += f", and waits for its ISR ({', '.join(followers)})" if followers else ""
-        reason = Reason(text, (leader, *followers), needs_controller=True)
+        reason = Reason(nodes=(leader, *followers), needs_controller=True)
         recovery = f"the ISR of {key} no longer has {listed(removed)}" if removed and not is_open else ""
         return [Period(since_us, now_us, is_open, reasons=((since_us, reason),), recovery=recovery)]
 
     def _update_partitions(self, keys: Iterable[TopicPartition]) -> None:
-        """Record whether each of some partitions can be read and written now, and if not, why."""
+        """Record whether each of some partitions can be read and written now, and if not, what it lacks."""
         state, now_us = self._state, self._state.now_us
         for key in keys:
             leader = self._reachable_leader(key)
             for tracks, affects in (self.stopping_faults, self._may_stop), (self.delaying_faults, self._may_delay):
                 fault = next((step for step in state.active_steps.values() if affects(step, key, leader)), None)
-                tracks[key].update(now_us, None if fault is None else Reason(fault.step))
+                tracks[key].update(now_us, None if fault is None else Reason())
             if key in self._current_commit_waits and self._current_commit_waits[key].leader != leader:
                 # The leader is gone. Its wait ends a microsecond later, to overlap the time without a leader.
                 self._past_commit_waits[key] += self._commit_wait_as_outage(key, now_us + 1)
                 del self._current_commit_waits[key]
             if not leader:
-                reason = None if key in self._proven else self._why_leaderless(key)
+                reason = None if key in self._proven else self._lacked_for_leader(key)
                 self.unreadable[key].update(now_us, reason)
                 self._unwritable[key].update(now_us, reason)
                 continue
@@ -359,7 +355,7 @@ class ClusterOutages:
                 self.leaders[key].append((now_us, *leadership))
             recovery = f"{leader} leads {key}, with the ISR {', '.join(isr)}"
             self.unreadable[key].update(now_us, None, recovery, isr)
-            reason = None if key in self._proven else self._why_unwritable(key, leader, isr)
+            reason = None if key in self._proven else self._lacked_for_commits(key, leader, isr)
             self._unwritable[key].update(now_us, reason, recovery, isr)
 
     def _may_stop(self, fault: events.StepFired, key: TopicPartition, leader: str) -> bool:
@@ -402,40 +398,27 @@ class ClusterOutages:
                 return ""
         return replica.node
 
-    def _why_leaderless(self, key: TopicPartition) -> Reason | None:
-        """Return why a partition has no reachable leader, or None if it has not been created yet.
-
-        A reason also has the nodes that are missing, and whether a controller could end the state.
-        """
+    def _lacked_for_leader(self, key: TopicPartition) -> Reason | None:
+        """Return the nodes that a partition without a reachable leader lacks, or None if it has not been created."""
         state = self._state
         metadata = state.metadata(key)
         if metadata is None:
             is_deleted = key.topic in state.incarnations.deleted and not state.partition_count(key.topic)
-            return Reason(f"topic {key.topic} is deleted") if is_deleted else None
-        if metadata.leader == NO_NODE:
-            eligible = state.named(metadata.electable or metadata.last_known_elr)
-            which = "its only replica is on" if len(metadata.replicas) == 1 else "it waits for"
-            text = f"{key} has no leader" + (f": {which} {' or '.join(eligible)}" if eligible else "")
-            others = [name for name in state.replicas(key) if name not in eligible]
-            text += f" (not eligible: {', '.join(others)})" if others and eligible else ""
-            ineligible = tuple(others) if eligible else ()
-            return Reason(text, state.replicas(key), needs_controller=True, ineligible=ineligible)
-        leader = state.name(metadata.leader)
-        condition = self._unreachable_brokers.get(leader, "not serving it")
-        return Reason(f"the leader of {key}, {leader}, is {condition}", (leader,), needs_controller=True)
+            return Reason() if is_deleted else None
+        if metadata.leader != NO_NODE:
+            return Reason(nodes=(state.name(metadata.leader),), needs_controller=True)
+        eligible = state.named(metadata.electable or metadata.last_known_elr)
+        ineligible = tuple(name for name in state.replicas(key) if name not in eligible) if eligible else ()
+        return Reason(nodes=state.replicas(key), needs_controller=True, ineligible=ineligible)
 
-    def _why_unwritable(self, key: TopicPartition, leader: str, isr: tuple[str, ...]) -> Reason | None:
-        """Return why a partition with a leader cannot commit: its ISR is too small, or has a missing member."""
+    def _lacked_for_commits(self, key: TopicPartition, leader: str, isr: tuple[str, ...]) -> Reason | None:
+        """Return the nodes without which a leader cannot commit: its ISR is too small, or has a missing member."""
         replicas = self._state.replicas(key)
-        needed = self._state.min_isr(leader, key.topic, len(replicas))
-        if len(isr) < needed:
-            text = f"{key} has {count(len(isr), 'replica')} in sync, and needs {needed} (min.insync.replicas)"
-            return Reason(text, tuple(name for name in replicas if name not in isr), needs_controller=True)
+        if len(isr) < self._state.min_isr(leader, key.topic, len(replicas)):
+            return Reason(nodes=tuple(name for name in replicas if name not in isr), needs_controller=True)
         starting = [name for name in isr if name in self._restarting and name != leader]
-        if missing := tuple(dict.fromkeys((*self._unreachable_from(leader, isr), *starting))):
-            text = f"commits to {key} wait for {listed(missing)}, still in the ISR"
-            return Reason(text, missing, needs_controller=True)
-        return None
+        missing = tuple(dict.fromkeys((*self._unreachable_from(leader, isr), *starting)))
+        return Reason(nodes=missing, needs_controller=True) if missing else None
 
     def _unreachable_from(self, source: str, names: Iterable[str]) -> tuple[str, ...]:
         """Return those of some nodes that are away, or that `source` cannot call."""
@@ -446,7 +429,7 @@ class ClusterOutages:
         """Record whether the quorum has an active controller now, and whether each broker serves clients."""
         state, now_us = self._state, self._state.now_us
         if state.controller_epoch() is not None:
-            self.controllers.update(now_us, self._why_no_controller(), f"{state.controller} is the active controller")
+            self.controllers.update(now_us, self._lacked_for_quorum(), f"{state.controller} is the active controller")
         if state.controller is not None:
             self.active_controllers.setdefault(state.highest_controller_epoch, (now_us, state.controller))
         looping = {name for step in state.active_steps.values() if step.action == "crash-loop" for name in step.targets}
@@ -462,24 +445,20 @@ class ClusterOutages:
             cannot_stay_up = name in looping or name in self._exited_by_themselves
             # A broker that a step simply keeps down is out of service, but is not failing.
             is_failing = cannot_serve if node.is_running else cannot_stay_up
-            reason = Reason(f"{name} is fenced" if is_fenced else "", (name,), needs_controller=True)
+            reason = Reason(nodes=(name,), needs_controller=True, text=f"{name} is fenced" if is_fenced else "")
             self.failing_brokers[name].update(now_us, reason if is_failing else None)
             self.brokers[name].update(
                 now_us, reason if is_failing or name in self._unreachable_brokers else None, f"{name} is back"
             )
 
-    def _why_no_controller(self) -> Reason | None:
-        """Return why the quorum has no working controller, or None if it has one."""
+    def _lacked_for_quorum(self) -> Reason | None:
+        """Return the voters that a quorum without a working controller lacks, or None if it has one."""
         active, voters = self._state.controller, self._state.voters()
         # A voter that has come back with a new disk is only an observer.
         missing = tuple(name for name in voters if name in self._absent_nodes or name in self._state.observers())
-        remaining, needed = len(voters) - len(missing), len(voters) // 2 + 1
-        if voters and remaining < needed:
-            text = f"the quorum has {remaining} of its {count(len(voters), 'voter')}, and needs {needed}"
-            replaced = [name for name in missing if name not in self._absent_nodes]
-            return Reason(text + (f"; {listed(replaced)} cannot vote with a new disk" if replaced else ""), missing)
+        if voters and 2 * len(missing) >= len(voters):
+            return Reason(nodes=missing)
         if active is None or active in self._absent_nodes:
-            return Reason("the voters have not elected a new controller", voters)
-        if voters and not self._reachability.network.reaches_majority(active, voters, missing):
-            return Reason(f"the controller {active} cannot reach a majority of the voters", voters)
-        return None
+            return Reason(nodes=voters)
+        is_cut_off = voters and not self._reachability.network.reaches_majority(active, voters, missing)
+        return Reason(nodes=voters) if is_cut_off else None

@@ -6,6 +6,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 
+from fencepost.analysis.account.of_wait import with_reasons
 from fencepost.analysis.account.run import Run
 from fencepost.analysis.clients.client_values import result_totals
 from fencepost.analysis.clients.ledger import Ledger
@@ -349,6 +350,7 @@ class Evaluation:
         return replace(
             result,
             timeline=replace(result.timeline, owners=tuple(owner_lanes(run, view.groups.values(), end_us))),
+            outages=with_reasons(run, result.outages),
             accounts=accounts_of(result, run, end_us),
             moments=moments_of(trace, view.names, start_us, end_us),
             near_miss=near_miss(trace, view.brokers, start_us, end_us) if self.sees_inside else None,

@@ -15,6 +15,7 @@ from msgspec import Struct
 
 from fencepost.analysis.cluster.incarnations import with_incarnations
 from fencepost.analysis.cluster.network import Network
+from fencepost.analysis.moments.change import some_of
 from fencepost.analysis.report.remarks import Remark, remarks_of
 from fencepost.base.capacity import HANDLER_COUNT, QUEUE_LIMIT
 from fencepost.base.config.configs import DEFINITIONS, GROUP_DEFINITIONS, SAFEGUARDS, TOPIC_DEFINITIONS, configs_by_name
@@ -22,8 +23,9 @@ from fencepost.base.config.ignored import ignored_configs, ignored_levels
 from fencepost.base.config.presets import INITIAL_DELAY, REPLICATION_FACTORS
 from fencepost.base.config.releases import ConfigTable, config_release
 from fencepost.base.fault_catalogue import BY_VERB, CATALOGUE
-from fencepost.base.ids import METADATA_TOPIC, NO_NODE
+from fencepost.base.ids import METADATA_TOPIC, NO_NODE, is_internal_topic
 from fencepost.base.kafka_releases import release_order
+from fencepost.base.plain_text import shown
 from fencepost.base.trace.capacity import LoadMeasured
 from fencepost.base.trace.events import (
     BrokerConfigApplied,
@@ -101,6 +103,7 @@ def kafka_notes(
     notes = remarks_of("ignored", dict.fromkeys(_config_notes(trace)))
     if ("flush.ms" in topic or "log.flush.interval.ms" in broker) and _FLUSH_SCHEDULER not in broker:
         notes.append(Remark("ignored", f"flush.ms has no effect without {_FLUSH_SCHEDULER}, as in Kafka"))
+    notes += remarks_of("ignored", _min_isr_notes(trace, broker))
     topics = {event.topic for event in events if isinstance(event, TopicConfigApplied)}
     unused = {name for internal, name in REPLICATION_FACTORS.items() if internal not in topics}
     if _FLUSH_SCHEDULER not in broker and not list(select(trace, LogStartMoved)):
@@ -121,6 +124,22 @@ def kafka_notes(
     if broker.get(SAFEGUARDS) == "true" and run.has_step(_DESTROYING):
         differences.insert(0, f"{SAFEGUARDS} is on, so records may have survived that Kafka loses")
     return (*notes, *(Remark("difference", f"differs from Kafka: {text}") for text in differences))
+
+
+def _min_isr_notes(trace: Sequence[Traced], broker: Mapping[str, str]) -> list[str]:
+    """Describe the topics with one replica that require more in sync. Kafka caps the minimum at that one."""
+    stated = {one.event.topic: configs_by_name(one.event.configs) for one in select(trace, TopicConfigApplied)}
+    if all(configs.get(_MIN_ISR, "1") == "1" for configs in (broker, *stated.values())):
+        return []
+    replicas = {one.event.topic: len(one.event.replicas) for one in select(trace, PartitionMetadataApplied)}
+    unprotected: dict[str, list[str]] = {}
+    for topic in sorted(name for name in replicas if replicas[name] == 1 and not is_internal_topic(name)):
+        if (minimum := {**broker, **stated.get(topic, {})}.get(_MIN_ISR, "1")) != "1":
+            unprotected.setdefault(minimum, []).append(shown(topic))
+    return [
+        f"{_MIN_ISR}={minimum} protects nothing in {some_of(topics, 'topics')}: there is only one replica"
+        for minimum, topics in unprotected.items()
+    ]
 
 
 def _config_notes(trace: Sequence[Traced]) -> Iterator[str]:

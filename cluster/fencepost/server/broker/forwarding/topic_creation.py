@@ -8,7 +8,10 @@ from collections.abc import Callable, Coroutine, Sequence
 from typing import Any, Protocol
 
 from fencepost.base.config.configs import SAFEGUARDS, Configs
+from fencepost.base.config.presets import REPLICATION_FACTORS
 from fencepost.base.errors import ErrorCode, KafkaError
+from fencepost.base.ports import Tracer
+from fencepost.base.trace.events import TopicCreationFailed
 from fencepost.rpc import controller_pb2
 from fencepost.server.broker.coordinator import InternalTopic
 from fencepost.server.broker.forwarding.timeouts import FORWARDING_TIMEOUT_MS, HOLD_MS, hold_until
@@ -33,6 +36,8 @@ class TopicHost(Protocol):
     configs: Configs
     topics_in_creation: dict[str, None]
 
+    @property
+    def tracer(self) -> Tracer: ...
     @property
     def image(self) -> Callable[[], MetadataImage]: ...
     @property
@@ -92,4 +97,15 @@ async def create_topics(context: TopicHost, topics: Sequence[controller_pb2.NewT
         else:
             failure = KafkaError(ErrorCode(result.error_code), result.error_message)
             log.warning("topic %s could not be created: %s", result.name, failure)
+            if context.tracer.enabled:
+                context.tracer.emit(_failure_event(context, topics[names.index(result.name)], failure))
     return created
+
+
+def _failure_event(context: TopicHost, topic: controller_pb2.NewTopic, failure: KafkaError) -> TopicCreationFailed:
+    brokers = len(context.image().brokers)
+    lacks_brokers = failure.code is ErrorCode.INVALID_REPLICATION_FACTOR and topic.replication_factor > brokers
+    if not lacks_brokers:
+        return TopicCreationFailed(topic.name, failure.message)
+    config = REPLICATION_FACTORS.get(topic.name, "default.replication.factor")
+    return TopicCreationFailed(topic.name, failure.message, f"{config}={topic.replication_factor}", brokers)
