@@ -22,7 +22,7 @@ from fencepost.base.trace.events import (
 from fencepost.base.trace.log_dirs import LogDirectoryChanged
 from fencepost.base.trace.restarts import GracePeriodExpired, RegistrationRejected
 from fencepost.base.trace.selection import select
-from fencepost.base.trace.waits import WorkloadBackedOff, WorkloadFailed
+from fencepost.base.trace.waits import WorkloadBackedOff, WorkloadFailed, WorkloadStarted
 from fencepost.base.units import US_PER_SECOND
 
 REASON_LENGTH_MAX = 2000
@@ -56,9 +56,11 @@ def obstacles(trace: Sequence[Traced], since_us: int, start_us: int) -> dict[str
     process_failures = _summarize(
         select(trace, NodeFaulted, GracePeriodExpired, RegistrationRejected), since_us, start_us
     )
+    # A member that cannot join its group during set-up starts again at time 0, and then meets its error again.
+    has_early_members = any(started.time_us < start_us for started in select(trace, WorkloadStarted))
     others = _summarize(
         select(trace, LoginFailed, HandshakeFailed, RequestFailed, DiskFailed, LogDirectoryChanged, WorkloadFailed),
-        since_us,
+        max(since_us, start_us) if has_early_members else since_us,
         start_us,
     )
     hastened = _failures_without_backoff(trace)
