@@ -41,6 +41,7 @@ class FailuresRequest:
     verbose: bool
     saves_every_row: bool
     explain: Callable[[Plan, RunResult, SavedRuns | None], None] | None
+    _finished: list[Finished] = field(default_factory=list)
     _announced: list[set[str]] = field(default_factory=list)
 
     @property
@@ -62,6 +63,11 @@ class FailuresRequest:
                     print(shown("\n".join(results.lines(verbose=self.verbose))), flush=True)
             if saved is not None and self._is_simulated:
                 request.run_each(list(map(self._run_of, self._worth_saving(results))), saved, lambda _: None)
+            if request.plans[0].scenario.imported is not None:
+                from fencepost.cli.runs.findings_output import report_import
+
+                verbose = self.verbose or request.runs_all_variants
+                report_import(request.plans[0], self._finished, saved, as_json=self.as_json, verbose=verbose)
             if self.explain is not None:
                 self.explain(self._run_of(results.worst_run())[0], results.worst_run(), saved)
         finally:
@@ -71,6 +77,7 @@ class FailuresRequest:
         return results.verdict.exit_code
 
     def _add(self, results: FailureResults, finished: Finished) -> None:
+        self._finished.append(finished)
         results.results.append(result := finished.result)
         if self.as_json:
             print(json.dumps(result.to_json()), flush=True)

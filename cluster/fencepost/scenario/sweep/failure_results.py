@@ -137,7 +137,7 @@ class FailureResults:
             reasons.setdefault(reason, []).append(kind)
         left_out = "; ".join(f"{', '.join(kinds)} ({reason})" for reason, kinds in reasons.items())
         ran = [self.chosen.cases[name] for result in self.results if (name := result.variant) in self.chosen.cases]
-        assumed = list(dict.fromkeys(case.note for case in ran if case.note))
+        assumed = list(dict.fromkeys(note for case in ran for note in case.notes))
         lags = "In the cases named -lagging, followers lag before the crash, and waits are not judged."
         limits_waits = any(check.may_limit_outage for result in self.results for check in result.checks)
         notes = [
@@ -151,7 +151,7 @@ class FailureResults:
 
     def remarks(self) -> list[str]:
         """Return what some runs did not cover, or did otherwise than stated."""
-        noted = {case.note for case in self.chosen.cases.values()}
+        noted = {note for case in self.chosen.cases.values() for note in case.notes}
         remarks = (remark for result in self.results for remark in result.remarks if remark.text not in noted)
         return list(merged_sentences(remarks).values())
 

@@ -192,3 +192,21 @@ def test_saved_scenario_has_the_steps_in_place_of_the_key(variant):
 def test_baseline_document_gets_the_cases_of_a_later_change():
     changed = patched(make_plan(EXAMPLE).document, {"failures": ["deploy"]})
     assert [plan.variant for plan in make_all_plans(changed)] == [None, "deploy-worker"]
+
+
+@pytest.mark.parametrize(("stated", "is_kept"), [("5s", False), ("90s", True)])
+def test_stated_duration_is_the_least_that_a_case_has(stated, is_kept):
+    expected_s = 90 if is_kept else duration_s(EXAMPLE, "controller-crash")
+    assert duration_s(example(duration=stated), "controller-crash") == expected_s
+
+
+def test_only_a_producer_that_sends_rarely_gets_records_at_the_failure():
+    plan = make_plan(example(clients={"shop": {"rate": "2/m"}}), "controller-crash")
+    assert [step.id for step in plan.steps] == ["failure", "first-records-shop"]
+    assert "shop sent some as it began" in plan.warnings[0]
+    assert [step.id for step in make_plan(EXAMPLE, "controller-crash").steps] == ["failure"]
+
+
+def test_restart_leaves_out_a_broker_that_has_not_joined():
+    brokers = [*EXAMPLE["cluster"]["brokers"], {"id": "b4", "joins-later": True}]
+    assert step_of(example(cluster={"brokers": brokers}), "broker-restart")["rolling-restart"] == ["b1", "b2", "b3"]

@@ -14,7 +14,7 @@ from fencepost.base.units import US_PER_SECOND
 from fencepost.client.consumer.config import ConsumerConfig
 from fencepost.client.producer.config import ProducerConfig
 from fencepost.scenario.language.keys.clients import Client
-from fencepost.scenario.language.planning.failure_targets import running_clients, written_partitions
+from fencepost.scenario.language.planning.failure_targets import first_brokers, running_clients, written_partitions
 from fencepost.scenario.language.planning.plan import Plan
 
 REACTION_US = 3 * US_PER_SECOND
@@ -22,6 +22,8 @@ REACTION_US = 3 * US_PER_SECOND
 
 _CATCH_UP_US = 15 * US_PER_SECOND
 _ROUND_S_MAX = 120
+_SPARSE_GAP_S = 2
+_FIRST_RECORDS_MAX = 100
 _BUSY_SHARE = 0.25
 """Members that work for this share of their time may not keep up once most of them are lost."""
 
@@ -39,6 +41,17 @@ class Loads:
         self.round_us = min(ceil(max(rounds_s, default=0)), _ROUND_S_MAX) * US_PER_SECOND
         """How long the slowest producer takes to send a record to each of its partitions."""
         self._needs_backlog = self._checks_amounts() or any(map(self._may_fall_behind, self._clients))
+
+    def sparse_producers(self) -> dict[str, int]:
+        """Return each producer that may send nothing to a broker for long, with the records that reach them all."""
+        sparse = {}
+        for name, client in self._plan.stated_clients.items():
+            if client.produce and not client.joins_later:
+                partitions = len(written_partitions(self._plan, client))
+                leaders = min(partitions, len(first_brokers(self._plan)))
+                if leaders / (client.rate * (client.instances or 1)) > _SPARSE_GAP_S:
+                    sparse[name] = max(2, min(partitions, _FIRST_RECORDS_MAX))
+        return sparse
 
     def of_nodes(self, *, is_silent: bool, has_controller: bool) -> int:
         """Return the load after the loss of some nodes. A new controller begins every broker's session again."""

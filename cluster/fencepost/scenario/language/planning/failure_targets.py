@@ -8,9 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from typing import NamedTuple
-from zlib import crc32
 
-from fencepost.client.producer.partitioner import key_hash
 from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.language.planning.plan import Plan
 
@@ -50,9 +48,7 @@ def written_partitions(plan: Plan, client: Client) -> list[int]:
     if client.partition is not None:
         return [client.partition]
     if isinstance(client.keys, list):
-        uses_crc = client.library == "librdkafka" and "murmur2" not in (client.librdkafka.text("partitioner") or "")
-        hash_of = crc32 if uses_crc else key_hash
-        return sorted({hash_of(key.encode()) % count for key in client.keys})
+        return sorted({client.key_hash(key.encode()) % count for key in client.keys})
     return list(range(min(client.keys or count, count)))
 
 

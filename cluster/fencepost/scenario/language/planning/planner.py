@@ -32,6 +32,7 @@ from fencepost.scenario.language.keys.field_types import IDENTIFIER, VerdictWord
 from fencepost.scenario.language.keys.legacy import legacy_properties
 from fencepost.scenario.language.keys.library_configs import definition
 from fencepost.scenario.language.keys.scenario import KEY_PLACES, Scenario, check_schema
+from fencepost.scenario.language.planning.accepted_outages import without_accepted_waits
 from fencepost.scenario.language.planning.check_planner import plan_check
 from fencepost.scenario.language.planning.failure_documents import (
     sets_failures,
@@ -95,6 +96,8 @@ def _made_plan(document: Document, base: Scenario, variant: str | None, override
     if failures is not None:
         document = without_failure(document)
         scenario = check_schema(document)
+    if (exempted := without_accepted_waits(document, scenario)) is not document:
+        document, scenario = exempted, check_schema(exempted)
     removed = {check.id for check in base.expect} - {check.id for check in scenario.expect}
     if removed.intersection(scenario.observations):  # a change that removes a check need not edit the list too
         document = {**document, OBSERVATIONS: [name for name in scenario.observations if name not in removed]}
@@ -125,7 +128,7 @@ def _plan_with_failures(document: Document, variant: str | None, overrides: tupl
             return replace(plan, document=plan.document | {"variants": document.get("variants", {})})
         return plan
     plan = _variant_plan(changed | {"variants": variants | {case.name: case.variant}}, variant, later)
-    return replace(plan, is_overridden=bool(overrides), warnings=(case.note,) if case.note else ())
+    return replace(plan, is_overridden=bool(overrides), warnings=case.notes)
 
 
 def standard_failures(document: Document, overrides: tuple[str, ...] = ()) -> StandardFailures:

@@ -14,6 +14,7 @@ from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.invariants.registry import INVARIANTS
 from fencepost.base.config.configs import Configs
 from fencepost.base.units import US_PER_SECOND
+from fencepost.lab.quantities import parse_duration_us
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.keys.clients import Client
@@ -48,7 +49,7 @@ class FailureCase:
     patch: Document
     lags: bool = False
     """Whether the followers lag before the failure. Such a case has no checks on waits."""
-    note: str = ""
+    notes: tuple[str, ...] = ()
     """What the case assumes, for the result."""
 
     @property
@@ -137,7 +138,7 @@ class _Generator:
         self._loads = Loads(plan)
         self._clients = targets.running_clients(plan)
         self._jitter_us = plan.scenario.step_jitter if "step-jitter" in document else _JITTER_US
-        self._lag_us = min(max(LAG_US, self._loads.round_us), self._loads.replica_lag_us // 2)
+        self._lag_us = min(LAG_US, self._loads.replica_lag_us // 2)
         self._at_us = wanted.at or self._settled_us()
 
     def _settled_us(self) -> int:
@@ -218,8 +219,10 @@ class _Generator:
                 for target in targets.broker_targets(plan):
                     yield _temporary(target, {"disk-slow": target.selector, **options}, wanted.slow_disk.for_)
             case "broker-restart":  # the run waits for the end of this step, which takes at least this long
-                roll = {"rolling-restart": "brokers", **roll_options(wanted.broker_restart.down)}
-                lasts_us = (wanted.broker_restart.down + US_PER_SECOND) * len(targets.first_brokers(plan))
+                brokers = targets.first_brokers(plan)
+                selector = "brokers" if len(brokers) == len(plan.cluster.brokers) else brokers
+                roll = {"rolling-restart": selector, **roll_options(wanted.broker_restart.down)}
+                lasts_us = (wanted.broker_restart.down + US_PER_SECOND) * len(brokers)
                 yield _Failure("", roll, lasts_us, lasts_us)
             case "consumer-crash":
                 for target in targets.member_targets(plan):
@@ -264,10 +267,12 @@ class _Generator:
         if failure.lags:  # the crash follows this step, so that a seed moves both
             steps[0] = {"id": FAILURE_STEP, "after": f"followers-lag + {time_text(self._lag_us)}", **failure.action}
             steps.insert(0, lag_step(at_us, self._lag_us))
+        sparse = self._loads.sparse_producers()
+        steps += (_first_records(name, records, steps[0]["id"]) for name, records in sparse.items())
         end_us = at_us + max(failure.load_us, failure.lasts_us + self._loads.round_us)
         own_ends_us = (_end_us(step, self._plan, at_us, failure.lasts_us) for step in self._plan.steps)
         windows_us = (_window_end_us(check, self._plan, at_us, failure.lasts_us) for check in self._plan.checks)
-        stated_us = self._plan.scenario.duration if "duration" in self._document else 0
+        stated_us = parse_duration_us(self._document.get("duration", "0s"))
         patch = {
             "duration": time_text(max(end_us, stated_us, *own_ends_us, *windows_us)),
             "steps": {step["id"]: step for step in steps},
@@ -280,7 +285,10 @@ class _Generator:
             self._require_windows(name, at_us, at_us + self._jitter_us + failure.lasts_us)
         elif of_waits := [check.id for check in self._plan.checks if not _judges_records(check)]:
             patch["expect"] = dict.fromkeys(of_waits)
-        return FailureCase(name, kind, patch, failure.lags, failure.note)
+        notes = [failure.note]
+        if sparse:
+            notes.append(f"So that no failure falls between two records, {listed(list(sparse))} sent some as it began.")
+        return FailureCase(name, kind, patch, failure.lags, tuple(filter(None, notes)))
 
     def _require_windows(self, case: str, first_us: int, last_us: int) -> None:
         """A check that ends before a failure, or begins after it, would pass without having seen it."""
@@ -302,6 +310,11 @@ def _temporary(target: Target, action: Step, lasts_us: int) -> _Failure:
     return _Failure(target.name, {**action, "for": time_text(lasts_us)}, lasts_us + REACTION_US, lasts_us)
 
 
+def _first_records(producer: str, records: int, after: str) -> Step:
+    change = {"client": producer, "rate": f"{records}/s"}
+    return {"id": f"first-records-{producer}", "after": after, "reconfigure": change, "for": "1s"}
+
+
 def _judges_records(check: PlannedCheck) -> bool:
     """Whether a check is about what became of records, and not about how long anything took."""
     return check.statement in INVARIANTS or (check.expression is not None and check.expression.at_end_only)
@@ -318,9 +331,10 @@ def _end_us(step: PlannedStep, plan: Plan, failure_us: int, failure_lasts_us: in
 
 
 def _window_end_us(check: PlannedCheck, plan: Plan, failure_us: int, failure_lasts_us: int) -> int:
-    """Return until when the load must last for a check's window. Overtime awaits the deadline of an `eventually`."""
+    """Return until when the load must last for a check's window. Overtime awaits an `eventually` about a state."""
     end = check.of if check.between is None else check.between[1]
-    if end is None or check.kind == "eventually":
+    depends_on_waits = check.expression is not None and bool(check.expression.sensitivities)
+    if end is None or (check.kind == "eventually" and not depends_on_waits):
         return 0
     return _time_us(end, plan, failure_us, failure_lasts_us) + (check.within_us or 0) + US_PER_SECOND
 
