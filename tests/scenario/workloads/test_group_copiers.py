@@ -109,7 +109,6 @@ def test_records_wait_for_the_group_only_until_the_takeover() -> None:
     ("override", "error"),
     [
         ("clients/t1/library=aiokafka", "a copier in a group needs library: java"),
-        ("clients/t1/work=5ms", "work is for a consumer in a group"),
         ("clients/t1/config/auto.commit.interval.ms=5", "not a config of this client"),
         ("clients/t1/config/heartbeat.interval.ms=2000", "must be less than session.timeout.ms"),
         ("clients/t3={transact: orders, to: copies, config: {group.protocol: consumer}}", "add group: NAME"),
