@@ -141,7 +141,7 @@ DIAGRAMS = {
     "degraded-disk": ("disk-slow b3", "The commit waits for b3"),
     "expired-offsets": ("never processes", "expired", "no committed offset"),
     "idempotent-producer-stall": ("stop b2", "OUT_OF_ORDER_SEQUENCE_NUMBER"),
-    "idle-connection-dropped": ("blackhole", "The request has not reached b1"),
+    "idle-connection-dropped": ("blackhole", "(dropped by balancer)", "until its Produce request to b1 times out"),
     "late-end-txn": ("(held by delayed)", "(took 6,000 ms: delayed)", "PrepareCommit", "INVALID_TXN_STATE"),
     "one-directory-fills": ("reassign", "its disk is full", "waits for b2, its only replica"),
     "poison-record": ("has not processed orders-0@40", "crashes on the poison record"),
