@@ -354,7 +354,7 @@ class OutageTracker:
         member interrupts a working group, so all of the wait counts. A wait at the start counts from the first fault.
         """
         if reader.was_running:
-            return False
+            return self._awaits_first_write(reader, period)
         first_progress_us = reader.first_progress_us or period.ended_us
         for name, started_us in reader.members.items():
             is_first_member = started_us <= first_progress_us + OUTAGE_US
@@ -363,6 +363,13 @@ class OutageTracker:
             if is_first_member and is_within_startup and began_before_it_worked:
                 return True
         return False
+
+    def _awaits_first_write(self, reader: Reader, period: Period) -> bool:
+        """Whether a running group, which has no start of its own, waits only for that of a producer."""
+        producers = (one for one in self.sends.producers.values() if not set(one.topics).isdisjoint(reader.topics))
+        first_writes = filter(None, (next(producer.delays.rows(), None) for producer in producers))
+        is_awaited = any(acked_us > max(period.began_us, period.ended_us - OUTAGE_US) for _, acked_us in first_writes)
+        return is_awaited and period.ended_us <= reader.began_us + STARTUP_US
 
     def observed_until_us(self, reader: Reader, now_us: int) -> int:
         """Return until when a reader was expected to work. A user's consumer need not outlast the fault phase."""
