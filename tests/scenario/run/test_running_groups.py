@@ -129,3 +129,14 @@ def test_errors_of_the_join_during_set_up_are_not_counted():
 def test_limit_that_a_producers_first_write_breaks_is_explained():
     run = run_with(f"w: {{{MEMBER}}}", overrides=[SLOW_NETWORK])
     assert "only during start-up, while shop made its first write" in run.result.checks[0].detail
+
+
+def test_producers_first_write_is_no_outage_of_the_group():
+    run = run_with(f"w: {{{MEMBER}}}", expect='{finally: "outage(group:g) < 1s"}', overrides=[SLOW_NETWORK])
+    assert run.result.verdict == "as-expected"
+
+
+def test_errors_of_a_member_that_cannot_join_count_from_time_zero():
+    run = run_with(f"w: {{{MEMBER}, instances: 2}}", overrides=["cluster/config/group.max.size=1"])
+    assert run.result.obstacles
+    assert all(obstacle.endswith("from 0.0s)") for obstacle in run.result.obstacles)
