@@ -27,7 +27,7 @@ def run(steps: dict[str, Step], brokers: int = 2) -> RunResult:
 
 
 def misses(result: RunResult) -> set[str]:
-    details = (check.detail.rpartition(". Correct the step")[0] for check in result.checks if check.id == "faults")
+    details = (check.detail.partition(". Correct the step")[0] for check in result.checks if check.id == "faults")
     found = {part for detail in details for part in detail.split("; ")}
     assert result.verdict == ("inconclusive" if found else "as-expected")
     return found
@@ -53,7 +53,10 @@ def test_process_faults_need_a_running_target():
     [
         ({"rolling-restart": "brokers", "for": "500ms"}, {"it did not reach b2"}),
         ({"rolling-restart": "brokers", "down": "10ms", "up": "10ms"}, set()),
-        ({"restart": "brokers", "at": "1999999us"}, {"it did not reach b2"}),
+        (
+            {"restart": "brokers", "at": "1999999us"},
+            {"the duration is too short: at its end, it had restarted 0 of 2. Raise `duration`"},
+        ),
         ({"rolling-restart": "b2", "down": "10ms"}, set()),
     ],
 )
