@@ -119,3 +119,11 @@ def test_poison_record_is_skipped_unless_the_application_stores_offsets(stores, 
     member = f"consume: one, group: g, committed: end, config: {{enable.auto.offset.store: {stores}}}"
     (group,) = simulate(8, {"p": "produce: one, count: 5, poison: [2]", "w": member}).result.groups
     assert group.skipped == skipped
+
+
+@pytest.mark.parametrize(("timeout_ms", "causes"), [(1500, {"retry-in-new-epoch"}), (9000, set())])
+def test_idempotent_producer_stores_records_again_only_after_one_has_expired(timeout_ms, causes):
+    config = f"enable.idempotence: true, message.timeout.ms: {timeout_ms}, reconnect.backoff.max.ms: 100"
+    step = "{at: 1s, lose-reply: b1, apis: [Produce], for: 3s}"
+    result = simulate(5, {"p": f"produce: many, rate: 10/s, config: {{{config}}}"}, step).result
+    assert {anomaly.cause for anomaly in result.anomalies} == causes and result.verdict == "as-expected"

@@ -82,6 +82,8 @@ class Connection(asyncio.Protocol):
         """From then on, `authenticate` must precede other requests, or the broker may close the connection."""
         self.is_writable = True
         self.last_sent_ms = 0
+        self.scan_phase_ms = 0
+        """One of the times at which timeouts are checked, if the rules check them periodically."""
         self._rules = rules
         self._client_id = client_id
         self._timeout_ms = timeout_ms
@@ -96,7 +98,6 @@ class Connection(asyncio.Protocol):
         self._correlation_id = 0
         self._received = bytearray()
         self._last_used_ms = 0
-        self._created_ms = now_ms(self._loop)
         self._request_limit = limit or f"request.timeout.ms={timeout_ms}"
         self._alarm = Alarm(self._check_deadlines)
 
@@ -283,7 +284,7 @@ class Connection(asyncio.Protocol):
         deadline_ms = min(
             [self._last_used_ms + self._max_idle_ms, *(request.deadline_ms for request in self.in_flight)]
         )
-        noticed_ms = self._rules.next_scan_ms(deadline_ms, self._created_ms)
+        noticed_ms = self._rules.next_scan_ms(deadline_ms, self.scan_phase_ms)
         if now_ms() >= noticed_ms:
             if self.in_flight:
                 self.expiry = self._expiry(deadline_ms)

@@ -1,4 +1,5 @@
-# Scenarios that were written after the model, to see whether it holds beyond the measured faults.
+# Scenarios that were written after the model, to see whether it holds beyond the measured faults. `may` has the
+# harms that depend on timing.
 records-expire-while-too-few-replicas-are-in-sync:
   clients: {p: {produce: single, config: {message.timeout.ms: 5000}}, r: {consume: single}}
   steps: [{at: 3s, stop: [b2, b3], for: 12s}]
@@ -47,9 +48,15 @@ producer-cut-off-from-one-leader:
   clients: {p: {produce: orders, acks: 1, config: {socket.timeout.ms: 4000, retries: 0}}, r: {consume: orders}}
   steps: [{at: 3s, partition: {one: [p], other: [b1]}, for: 10s}]
   duration: 24s
+  may: [reordered] # the simulator's network delivers what a closed connection had sent, once the partition heals
 coordinator-paused-with-a-short-session:
   clients:
     p: {produce: orders, config: {socket.timeout.ms: 10000}}
     w: {consume: orders, group: g, committed: end, config: {session.timeout.ms: 15000, auto.commit.interval.ms: 1000}}
   steps: [{at: 6s, pause: coordinator(group:g)}]
   duration: 44s
+  may: [repeated]
+expiry-makes-an-idempotent-producer-store-records-again:
+  clients: {p: {produce: single, config: {enable.idempotence: true, message.timeout.ms: 3000, reconnect.backoff.max.ms: 300}}}
+  steps: [{at: 3s, stop: b3}, {at: 5s, pause: b2, for: 6s}]
+  duration: 14s

@@ -380,6 +380,16 @@ class SendFailed(Fact, frozen=True):
         return f"{shown(self.client)} got {shown(self.error)} for its first send{at}"
 
 
+class GaveUp(Fact, frozen=True):
+    """A workload's producer gave up on a record, because it reached a limit."""
+
+    client: str
+    error: str
+
+    def _clause(self, at: str) -> str:
+        return f"{shown(self.client)} gave up on a record with {shown(self.error)}{at}"
+
+
 class Polled(Fact, frozen=True):
     """A consumer handed a record to the application."""
 

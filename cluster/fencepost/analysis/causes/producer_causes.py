@@ -22,7 +22,7 @@ from fencepost.analysis.outcomes.checker.versions import KeyVersions
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.analysis.outcomes.findings import Finding
 from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted
-from fencepost.base.trace.events import LogTruncated, NodeStarted
+from fencepost.base.trace.events import LogTruncated, NodeStarted, RecordFailed, RecordUnknown, Traced
 from fencepost.base.trace.histories import SendEnded
 from fencepost.base.trace.selection import select
 
@@ -134,24 +134,58 @@ class ProducerCauses:
         # With idempotence, a retry is stored again only if its producer began a new epoch. Find out why it did.
         if may_be_retry(original, copy) and (overtaken := self._first_batch_overtaken(original, copy)):
             return overtaken.because(facts.Resent(self.append_of(copy), copy.event.client))
-        return self._producer_reloaded(original, copy) or (
-            self._new_epoch_after_failure(original, copy) if is_retry else None
-        )
+        if reloaded := self._producer_reloaded(original, copy):
+            return reloaded
+        if not (is_retry and is_in_new_epoch(original, copy)):
+            return None
+        sent_us = original.appended_us if sender is None else sender.invoked_us
+        failure = self._final_rejection(original, copy) or self._gave_up(copy.event.client, sent_us, copy.appended_us)
+        failure = failure or self._overtaken_rejection(original, copy)
+        resent = facts.Resent(self.append_of(copy), copy.event.client)
+        return None if failure is None else contract.RETRY_IN_NEW_EPOCH.because(failure, resent)
 
-    def _new_epoch_after_failure(self, original: LedgerBatch, copy: LedgerBatch) -> PermittedAnomaly | None:
-        """Explain a retry in a new epoch, which a producer begins when another of its batches has failed for good.
+    def _rejections_between(self, original: LedgerBatch, copy: LedgerBatch) -> list[Rejection]:
+        """Return the rejections between two appends, in any partition, of the producer epoch of the first."""
+        producer = original.event.producer_id, original.event.producer_epoch
+        return [
+            rejection
+            for rejection in self._writes.rejections
+            if (rejection.event.producer_id, rejection.event.producer_epoch) == producer
+            and original.appended_us <= rejection.arrived_us <= copy.appended_us
+        ]
+
+    def _final_rejection(self, original: LedgerBatch, copy: LedgerBatch) -> facts.Fact | None:
+        """Find another batch that has failed for good, after which a producer begins a new epoch.
 
         An error about its sequence or its ID is no explanation, because a broker's bug causes those too.
         """
-        if not is_in_new_epoch(original, copy):
-            return None
-        for rejection in self._writes.rejections:
-            is_own = _sequence_owner(rejection.event) == _sequence_owner(original.event)
-            is_between = original.appended_us <= rejection.arrived_us <= copy.appended_us
-            is_other_final_error = is_final_error(rejection) and rejection.event.error not in _PRODUCER_STATE_ERRORS
-            if is_own and is_between and is_other_final_error:
-                resent = facts.Resent(self.append_of(copy), copy.event.client)
-                return contract.RETRY_IN_NEW_EPOCH.because(self.attempted("another batch", rejection), resent)
+        for rejection in self._rejections_between(original, copy):
+            if is_final_error(rejection) and rejection.event.error not in _PRODUCER_STATE_ERRORS:
+                return self.attempted("another batch", rejection)
+        return None
+
+    def _overtaken_rejection(self, original: LedgerBatch, copy: LedgerBatch) -> facts.Fact | None:
+        """Find a rejected batch whose successor was then out of order. librdkafka begins a new epoch after that."""
+        rejected: dict[tuple[str, int, int, int], Rejection] = {}
+        for rejection in self._rejections_between(original, copy):
+            event, earlier = rejection.event, rejected.get(_sequence_owner(rejection.event))
+            is_out_of_order = event.error == "OUT_OF_ORDER_SEQUENCE_NUMBER"
+            if is_out_of_order and earlier is not None and earlier.event.base_sequence < event.base_sequence:
+                return self.attempted("another batch", earlier)
+            if event.error not in _PRODUCER_STATE_ERRORS:
+                rejected.setdefault(_sequence_owner(event), rejection)
+        return None
+
+    @cached_property
+    def _given_up(self) -> list[Traced[RecordFailed | RecordUnknown]]:
+        return [traced for traced in select(self._evidence.trace, RecordFailed, RecordUnknown) if traced.event.limits]
+
+    def _gave_up(self, client: str, from_us: int, until_us: int) -> facts.Fact | None:
+        """Find a record that reached a limit of its producer. librdkafka begins a new epoch after that."""
+        for traced in self._given_up:
+            if traced.node == client and from_us <= traced.time_us <= until_us:
+                when = self._losses.at(traced.time_us, type(traced.event), node=client, value=traced.event.value)
+                return facts.GaveUp(when, client, traced.event.error)
         return None
 
     def _not_deduplicated(self, finding: Finding, original: LedgerBatch, copy: LedgerBatch) -> PermittedAnomaly | None:

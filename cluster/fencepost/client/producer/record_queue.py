@@ -3,6 +3,9 @@
 A send fails at once or is queued, even without metadata. Each record has its own deadline. A request carries one
 partition, and times out with its first record at the latest. The next request is built before a response arrives, so
 a retry reorders records even with one request in flight, unless the producer is idempotent.
+
+After any record has failed, an idempotent producer waits until nothing is in flight, and moves all partitions to a new
+epoch. A record whose earlier attempt was stored is then stored again.
 """
 
 from __future__ import annotations
@@ -65,7 +68,7 @@ class RecordQueue(Accumulator):
         self._records_in_flight: Counter[TopicPartition] = Counter()
         self._draining: set[TopicPartition] = set()
         self._last_expected_ms: dict[str, int] = {}  # by topic: until when its absence may be a propagation delay
-        self._has_failed = False
+        self._has_failed = self._needs_new_epoch = False
 
     def admit(self, partition: TopicPartition, record: PendingRecord) -> None:
         """Raise ClientError if a record cannot be queued."""
@@ -130,6 +133,8 @@ class RecordQueue(Accumulator):
         if batch not in self.incomplete:
             return
         batch.may_be_stored |= code not in BEFORE_APPEND
+        if error.__cause__ is not None:  # a lost connection starts a scan, so overdue records are not sent again
+            self._scan_phase_ms = now_ms
         if code in _STALE_METADATA:
             self._metadata.request_update()
         has_wrong_sequence = is_idempotent and code in _WRONG_SEQUENCE
@@ -140,8 +145,7 @@ class RecordQueue(Accumulator):
         if self._has_failed or not (is_free_retry or is_counted_retry):
             self._give_up(batch, error)
             return
-        if has_wrong_sequence:
-            self.sequences.should_retry(batch, code, log_start_offset)  # it arranges for a new epoch, if needed
+        self._needs_new_epoch |= has_wrong_sequence
         batch.retries += is_counted_retry
         batch.backoff_until_ms = now_ms + config.retry_backoff(max(batch.retries - 1, 0), self._rng)
         self._requeue(batch)
@@ -168,8 +172,13 @@ class RecordQueue(Accumulator):
                 self._forget(expired)
                 batch.drop_first(len(expired))
                 fail_records(expired, error)
-                if batch.sequence >= 0:
-                    self.sequences.renumber_later(batch.partition)
+                self._needs_new_epoch = True
+
+    def bump_epoch_if_drained(self) -> None:
+        """Number all queued records again, if a failure calls for that and nothing is in flight any more."""
+        if self._needs_new_epoch and not self._records_in_flight.total():
+            self._needs_new_epoch = False
+            self.sequences.renumber_all()
 
     def fail_unsendable(self, now_ms: int) -> None:
         """Fail the queued records of a producer that has failed, and those for partitions that do not exist."""
@@ -210,12 +219,14 @@ class RecordQueue(Accumulator):
         if error.code in _RETRIABLE and not self._has_failed:
             final.due_to(self._config.limit("retries"))
         final.is_never_stored = not batch.may_be_stored
-        self._fail(batch, final, is_rejected=True)
+        self._fail(batch, final, is_rejected=False)
+        self._needs_new_epoch = True
 
     def _fail_queued(self, batch: ProducerBatch, error: ClientError) -> None:
         error.is_never_stored = not batch.may_be_stored
         self._dequeue(batch)
-        self._fail(batch, error, is_rejected=batch.sequence >= 0)
+        self._fail(batch, error, is_rejected=False)
+        self._needs_new_epoch = True
 
     def _on_landed(self, batch: ProducerBatch) -> None:
         self._records_in_flight[batch.partition] -= batch.record_count
@@ -227,7 +238,8 @@ class RecordQueue(Accumulator):
         if self.transactions is None:
             return True
         has_room = self._records_in_flight[batch.partition] < IDEMPOTENT_IN_FLIGHT_MAX
-        return has_room and batch.partition not in self._draining and super()._is_in_order(batch)
+        is_draining = self._needs_new_epoch or batch.partition in self._draining
+        return has_room and not is_draining and super()._is_in_order(batch)
 
     def _expected_ratio(self, topic: str) -> float:
         return 1.0  # a batch's size is limited before compression
@@ -261,6 +273,7 @@ class QueueSender(Sender):
             queue.fail_unsendable(now)
             if queue.next_expiry_ms() <= now:
                 queue.expire(now)
+        queue.bump_epoch_if_drained()
         super()._run()
         self.alarm.set(queue.next_expiry_ms())
 
@@ -269,6 +282,7 @@ class QueueSender(Sender):
         for leader in list(self._built_ahead):
             if not network.is_connected(leader):
                 self._queue.put_back(self._built_ahead.pop(leader))
+                self.alarm.set_now()  # it may have been the last record in flight
             elif network.ready(leader, now):
                 self._produce(leader, [self._built_ahead.pop(leader)])
         while self._queue.queues:

@@ -131,9 +131,9 @@ class Sequences:
         is_next = batch.sequence == self._partitions[batch.partition].acknowledged_sequence
         return is_next and not batch.was_renumbered
 
-    def renumber_later(self, partition: TopicPartition) -> None:
-        """Arrange for a new epoch, because some of a partition's numbered records will never be sent."""
-        self._to_renumber[partition] = None
+    def renumber_all(self) -> None:
+        """Arrange for a new epoch in every partition. Call it while nothing is in flight."""
+        self._to_renumber = dict.fromkeys(self._partitions)
 
     def mark_unresolved(self, batch: ProducerBatch) -> None:
         """Hold back new batches until it is known whether one that expired during its retries was written."""

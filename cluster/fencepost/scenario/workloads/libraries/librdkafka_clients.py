@@ -25,6 +25,7 @@ from fencepost.lab.targets.interface import HasCertificates
 from fencepost.lab.targets.producers import own_transactional_id
 from fencepost.runtime.python_process import python_environment
 from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.language.keys.library_configs import model_refusal
 from fencepost.scenario.language.keys.librdkafka_configs import PROPERTIES, Role, names_for
 from fencepost.scenario.workloads.libraries import RETRY_S, java_clients
 from fencepost.scenario.workloads.libraries.librdkafka_model import ModelConsumer, ModelProducer
@@ -53,7 +54,9 @@ class _RemoteRecord(NamedTuple):
 
 def check_support(target: Target, name: str, client: Client) -> None:
     """Raise LabError if librdkafka cannot run on the backend or rejects the client's configs."""
-    if target.kind == "sim":  # planning has checked the client against the model
+    if target.kind == "sim":
+        if refusal := model_refusal(client):  # not every simulation begins with `require_backend`
+            raise LabError(f"{name}: {refusal[0]}.", refusal[1], USAGE)
         return
     # the safeguards for its topics and transactions cannot intercept librdkafka
     if isinstance(target, ExternalCluster):
