@@ -19,6 +19,7 @@ _STARTER = """\
 # Variants:    fencepost run {file} --all-variants
 # Other seeds: fencepost run {file} --seeds 20
 # On real processes instead of the simulator: --on local
+# To state only limits, and get the standard failures: fencepost new FILE --from game-day
 # Available faults: fencepost faults --catalogue
 lab: v2
 name: {name}
@@ -61,7 +62,7 @@ def register(app: typer.Typer) -> None:
 def new(
     file: Annotated[Path, typer.Argument(metavar="FILE", help="File to create, such as my-outage.yaml.")],
     source: Annotated[
-        str | None, typer.Option("--from", metavar="NAME", help="Copy a scenario that `fencepost scenarios` lists.")
+        str | None, typer.Option("--from", metavar="NAME", help="Copy a bundled scenario, such as game-day.")
     ] = None,
     *,
     from_cluster: Annotated[

@@ -12,7 +12,7 @@ from pathlib import Path
 import typer
 
 from fencepost.analysis.cluster.wording import count
-from fencepost.analysis.report import RunResult
+from fencepost.analysis.report import CheckResult, RunResult
 from fencepost.analysis.report.layout import WIDTH, shortened
 from fencepost.analysis.verdicts import FAIL
 from fencepost.cli.runs.run_request import RunRequest
@@ -94,7 +94,7 @@ class FailuresRequest:
         new = [check for name, check in broken.items() if not any(name in names for names in self._announced)]
         if new and (self.verbose or len(self._announced) < _EARLY_LINES_MAX):
             self._announced.append(set(broken))
-            found = "; ".join(f"{check.id}: {check.observed or check.detail}".removesuffix(": ") for check in new)
+            found = "; ".join(map(_finding, new))
             print(shortened(shown(f"✖ {result.variant} breaks {found}"), WIDTH), flush=True)
 
     def _run_of(self, result: RunResult) -> tuple[Plan, int]:
@@ -120,6 +120,11 @@ class FailuresRequest:
             from fencepost.cli.runs.run_summary import summary_of_failures
 
             request.write_summary(summary_of_failures(results, f"{request.command()} --seeds {self.seeds}"))
+
+
+def _finding(check: CheckResult) -> str:
+    found = check.observed or next(iter(check.violations), check.detail)
+    return f"{check.id}: {found}" if found else check.id
 
 
 def _tune_command(file: Path, overrides: tuple[str, ...]) -> str:

@@ -31,7 +31,8 @@ class ChosenFailures:
 
     def lags(self, variant: str | None) -> bool:
         """Whether a variant is a case that judges no waits."""
-        return variant in self.cases and self.cases[variant].lags
+        case = self.cases.get(variant or "")
+        return case is not None and case.lags
 
 
 def choose_failures(

@@ -136,7 +136,8 @@ class FailureResults:
         for kind, reason in self.chosen.left_out.items():
             reasons.setdefault(reason, []).append(kind)
         left_out = "; ".join(f"{', '.join(kinds)} ({reason})" for reason, kinds in reasons.items())
-        ran = [self.chosen.cases[name] for result in self.results if (name := result.variant) in self.chosen.cases]
+        variants = {result.variant for result in self.results}
+        ran = [case for name, case in self.chosen.cases.items() if name in variants]
         assumed = list(dict.fromkeys(note for case in ran for note in case.notes))
         lags = "In the cases named -lagging, followers lag before the crash, and waits are not judged."
         limits_waits = any(check.may_limit_outage for result in self.results for check in result.checks)

@@ -150,7 +150,8 @@ def with_failures(document: Document, overrides: tuple[str, ...] = ()) -> Docume
 
 def _variants_with(cases: Sequence[FailureCase], document: Document) -> Document:
     """Return the cases, and then the scenario's own variants."""
-    generated, own = {case.name: case.variant for case in cases}, document.get("variants", {})
+    generated = {case.name: case.variant for case in cases}
+    own: Document = document.get("variants", {})
     if taken := [name for name in own if name in generated and own[name] != generated[name]]:
         raise ScenarioError([f"variants/{name}: a standard failure has this name: choose another" for name in taken])
     return generated | own
