@@ -62,3 +62,64 @@ def test_producer_without_idempotence_keeps_more_than_five_requests_in_flight(im
     document, _ = imported(TOPICS, "acks=1\nmax.in.flight.requests.per.connection=9")
     expected = {"max.in.flight.requests.per.connection": "9", "enable.idempotence": "false"}
     assert document["clients"]["write-orders"]["config"] == expected
+
+
+@pytest.mark.parametrize(
+    ("text", "client"),
+    [
+        ("queue.buffering.max.ms=20\nmessage.max.bytes=2000000\nsocket.timeout.ms=9000", "write-orders"),
+        ("linger.ms=9\npartitioner=murmur2\nenable.idempotence=true", "write-orders"),
+        ("fetch.wait.max.ms=100\nauto.offset.reset=smallest", "read-orders"),
+    ],
+)
+def test_librdkafka_properties_keep_their_names_and_need_the_option(imported, text, client):
+    document, notes = imported(TOPICS, text, library="librdkafka")
+    assert document["clients"][client]["config"] == dict(line.split("=") for line in text.split())
+    assert {each["library"] for each in document["clients"].values()} == {"librdkafka"}
+    assert "Java" not in notes and "--library" not in notes
+    document, notes = imported(TOPICS, text)
+    assert "library" not in document["clients"][client]
+    assert "add --library librdkafka" in document["imported"]["not-understood"][-1] and "--library" in notes
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "acks=all\nlinger.ms=5\nclient.dns.lookup=use_all_dns_ips\nenable.metrics.push=false\nmessage.max.bytes=9",
+        "min.insync.replicas=2\nsocket.timeout.ms=5\nsocket.send.buffer.bytes=9",
+    ],
+)
+def test_java_client_or_broker_is_not_pointed_to_librdkafka(imported, text):
+    assert "--library" not in imported(TOPICS, text)[1]
+
+
+def test_librdkafka_client_leaves_out_javas_names_and_earlier_aliases(imported):
+    text = "linger.ms=1\nqueue.buffering.max.ms=2\nbuffer.memory=9\ndebug=hunter2\nsasl.password=hunter2"
+    document, notes = imported(TOPICS, text, library="librdkafka")
+    assert document["clients"]["write-orders"]["config"] == {"queue.buffering.max.ms": "2"}
+    assert "buffer.memory (librdkafka has queue.buffering.max.kbytes)" in notes
+
+
+@pytest.mark.parametrize(
+    ("refused", "cause", "timeout_ms", "is_idempotent"),
+    [
+        ("transactional.id=x", "has no transactions", "59900", True),
+        ("socket.keepalive.enable=true", "lacks socket.keepalive.enable", "60000", False),
+    ],
+)
+def test_client_that_the_model_refuses_stays_java_with_its_own_timeout(
+    imported, refused, cause, timeout_ms, is_idempotent
+):
+    document, notes = imported(TOPICS, f"acks=all\nrequest.timeout.ms=1000\n{refused}", library="librdkafka")
+    client = make_plan(document).clients["write-orders"]
+    assert (client.library, client.is_idempotent) == ("java", is_idempotent)
+    assert client.config["request.timeout.ms"] == timeout_ms
+    assert "Kept library: java" in notes and cause in notes
+
+
+@pytest.mark.parametrize("library", ["java", "librdkafka"])
+def test_compacted_topic_gets_a_key_for_each_partition(imported, library):
+    topic = "Topic: t PartitionCount: 7 ReplicationFactor: 1 Configs: cleanup.policy=compact\n"
+    topic += "".join(f"Topic: t Partition: {index} Leader: 1 Replicas: 1 Isr: 1\n" for index in range(7))
+    client = make_plan(imported(topic, library=library)[0]).clients["write-t"]
+    assert {client.key_hash(key.encode()) % 7 for key in client.keys} == set(range(7))

@@ -280,3 +280,33 @@ def test_upgraded_cluster_is_saved_with_its_release_and_its_older_feature_levels
     layout = replace(LAYOUT, configs={"fencepost.broker.version": "4.4"}, features={"transaction.version": 0})
     cluster = save(KILL, layout=layout)[1].scenario.cluster
     assert (cluster.version, cluster.features) == ("4.4", {"metadata.version": 29, "transaction.version": 0})
+
+
+@pytest.mark.parametrize(
+    ("software", "library", "is_noted"),
+    [
+        ("librdkafka 2.17.0", "librdkafka", False),
+        ("confluent-kafka-go 2.3.0", "librdkafka", False),
+        ("karafka v2.4.0-rdkafka-ruby-v0.17.0", "librdkafka", False),
+        ("apache-kafka-java 4.2.0", "java", False),
+        ("", "java", False),
+        ("sarama 1.43.0", "java", True),
+    ],
+)
+def test_clients_get_the_library_that_they_announced(software, library, is_noted):
+    reader = ObservedReader("billing", "orders", "g", "classic", 50, 120, software=software)
+    for counts in ([5] * 20, []):
+        experiment, plan = save(KILL, writers=[writer(counts, software=software)], readers=[reader])
+        assert [client.library for client in plan.clients.values()] == [library, library]
+        assert plan.clients["billing"].isolation == "read_uncommitted"
+        assert any("announced" in assumption for assumption in experiment.assumptions) == is_noted
+
+
+def test_clients_that_the_model_of_librdkafka_refuses_stay_java():
+    software = "librdkafka 2.17.0"
+    writers = [writer([5] * 20, acks=-1, is_transactional=True, software=software)]
+    readers = [ObservedReader("jobs", "orders", "g", "share", 50, 120, software=software)]
+    experiment, plan = save(KILL, writers=writers, readers=readers)
+    assert [client.library for client in plan.clients.values()] == ["java", "java"]
+    notes = " ".join(experiment.assumptions)
+    assert "has no transactions" in notes and "has no share groups" in notes
