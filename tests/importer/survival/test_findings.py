@@ -102,7 +102,7 @@ def test_all_clear_comes_with_its_assumptions_and_the_settings_that_allow_a_loss
     }
     text = text_of(results)
     assert "That assumes 3 replicas and a minimum of 1 in sync for __consumer_offsets." in text
-    assert text.startswith("2 of 2 topics survive the loss of b1. Some of the input was not understood")
+    assert text.startswith("2 of 2 topics survive the loss of b1, with assumed values. Some of the input was not")
     assert "--max-write-wait" in text
     for expected in ("unclean.leader.election.enable=true lets", "Assumed 3 dedicated controllers", "vendor.placement"):
         assert expected in text

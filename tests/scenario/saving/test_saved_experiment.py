@@ -310,3 +310,10 @@ def test_clients_that_the_model_of_librdkafka_refuses_stay_java():
     assert [client.library for client in plan.clients.values()] == ["java", "java"]
     notes = " ".join(experiment.assumptions)
     assert "has no transactions" in notes and "has no share groups" in notes
+
+
+@pytest.mark.extended
+def test_saved_librdkafka_producer_changes_its_rate_in_the_simulation():
+    experiment, plan = save(KILL, writers=[writer([2] * 10 + [8] * 10, software="librdkafka 2.17.0")])
+    assert "reconfigure" in [step.verb for step in plan.steps]
+    assert simulated(experiment).comparison
