@@ -89,6 +89,8 @@ def test_answer_with_limits_leads_to_the_findings(imported, tmp_path):
     document, _ = imported(TOPICS, topic="audit.log", max_write_wait="15s")
     document |= {"failures": ["controller-crash"], "variants": {"lose-b103": document["variants"]["lose-b103"]}}
     (tmp_path / "mine.yaml").write_text(yaml.safe_dump(document))
-    command = "run", "mine.yaml", "--seeds", 1, "--jobs", 1, "--no-report"
-    assert "--verbose adds which topics survive" in run_in_process(*command, directory=tmp_path).stdout
-    assert "Fix: reassign 1 partition" in run_in_process(*command, "--all-variants", directory=tmp_path).stdout
+    command = "run", "mine.yaml", "--seeds", 1, "--jobs", 1
+    assert "--verbose adds which topics survive" in run_in_process(*command, "--no-report", directory=tmp_path).stdout
+    done = run_in_process(*command, "--all-variants", "--report", "out", directory=tmp_path)
+    assert "1 topic becomes unreadable" in done.stdout and done.returncode == 1
+    assert (tmp_path / "out" / "findings.json").exists() and (tmp_path / "out" / "report.html").exists()

@@ -132,6 +132,8 @@ def report_import(
         runs=len(runs), plan=plan, survival=survival, as_json=as_json, verbose=True, compares_variants=True
     )
     output.results.extend(run.result for run in runs)
+    if imported.accepted_outages and imported.limits and not as_json:
+        print("The table includes the waits of accepted outages, to which no limit applies.")
     is_printed = verbose and bool(survival.columns)
     output.report_findings(saved, is_printed=is_printed and not as_json)
     if as_json or is_printed:
