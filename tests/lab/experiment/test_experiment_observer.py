@@ -121,7 +121,10 @@ def test_tracing_ends_even_if_a_fault_is_never_healed(ended_ms, until_s):
 
 @pytest.mark.thorough
 def test_clients_are_recorded_with_the_software_that_they_announced():
-    consumers = {"r1": {"consume": "t", "group": "g", "committed": "end"}, "r2": {"consume": "t", "library": "aiokafka"}}
+    consumers = {
+        "r1": {"consume": "t", "group": "g", "committed": "end"},
+        "r2": {"consume": "t", "library": "aiokafka"},
+    }
     recording, _ = observed({"at": "1s", "pause": "b2", "for": "100ms"}, "2s", consumers=consumers)
     software = {client.client: client.software for client in (*recording.writers, *recording.readers)}
     assert software == {"p1": "fencepost 4.2", "r1": "fencepost 4.2", "r2": ""}
