@@ -15,7 +15,6 @@ from fencepost.analysis.logs.batch import LedgerBatch
 from fencepost.analysis.outages.write_waits import AttemptWait, WriteWaits
 from fencepost.base.ids import TopicPartition
 from fencepost.base.own_clients import OWN_CLIENTS
-from fencepost.base.trace.clients import RecordsFetched
 from fencepost.base.trace.events import TopicDeleted, Traced
 from fencepost.base.trace.groups import OffsetCommitted
 from fencepost.base.units import US_PER_SECOND
@@ -54,7 +53,7 @@ class TrafficObserver:
         """The group of each client ID and topic."""
         self._read_committed: set[tuple[str, str]] = set()
         self._fetching_software: dict[tuple[str, str], str] = {}
-        """By client ID and topic: the library of the connection that fetched last."""
+        """By client ID and topic: the library of the connections that fetch."""
         self._share_groups: set[str] = set()
         self._recent_waits: deque[tuple[ObservedWriter, AttemptWait]] = deque()
         """The attempts of which it is not known yet whether their producers had abandoned them."""
@@ -208,9 +207,8 @@ class TrafficObserver:
             if not delivery.is_redelivery:
                 self._note_read_wait(group, key, offsets.start, now_s)
             return
-        if (traced := delivery.traced) is not None and isinstance(traced.event, RecordsFetched):
-            connection = self._connections.get(traced.node, traced.event.connection, client)
-            self._fetching_software[client, key.topic] = connection.software
+        if (client, key.topic) not in self._fetching_software:
+            self._fetching_software[client, key.topic] = self._common_software(client, only_fetching=True)
         self._note_fetch(client, key, offsets, now_s, committed_only=delivery.committed_only)
 
     def _note_fetch(
@@ -271,17 +269,18 @@ class TrafficObserver:
             self._recording.restarts.append(self._restarts[group])
         reader = self._readers[key]
         reader.last_s, reader.is_read_committed = now_s, (client, topic) in self._read_committed
-        if (client, topic) in self._fetching_software:
-            reader.software = self._fetching_software[client, topic]
+        if software := self._fetching_software.get((client, topic)):
+            reader.software = software
         elif not reader.software:
             reader.software = self._common_software(client)
         return reader
 
-    def _common_software(self, client: str) -> str:
+    def _common_software(self, client: str, *, only_fetching: bool = False) -> str:
         """Return the library that all open connections of a client ID announced. Several programs can share an ID."""
         observed = self._cluster.observed.get(client)
-        connections = () if observed is None else observed.connections
-        names = {self._connections.get(node, number, client).software for node, number in connections}
+        keys = () if observed is None else observed.connections
+        connections = (self._connections.get(node, number, client) for node, number in keys)
+        names = {each.software for each in connections if each.has_fetched or not only_fetching}
         return names.pop() if len(names) == 1 else ""
 
     def _seconds(self, time_us: int) -> float:

@@ -19,7 +19,8 @@ def without_accepted_waits(document: Document, scenario: Scenario) -> Document:
         return document
     accepted = {*imported.accepted_outages}
     accepted |= {part for part, topic in imported.parts.items() if topic in accepted}
-    exempt, subscriptions = [], {}
+    exempt: list[str] = []
+    subscriptions: Document = {}
     for check, subject in imported.limits.items():
         clients = {name: each for name, each in scenario.clients.items() if subject in (name, f"group:{each.group}")}
         limited = {name: topics for name, each in clients.items() if (topics := _limited_topics(each, accepted))}
