@@ -14,8 +14,8 @@ from tests.doubles.manual import FIGURES, LANES, assert_shows, blocks, section, 
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
 ROOT = Path(__file__).resolve().parents[2]
-SETUP, TRACE, CLUSTER, SCENARIO, SERVICE, TUNE = blocks("../README.md", "console")
-PROJECT, CRASH = blocks("../README.md", "yaml")
+SETUP, SCENARIO, CLUSTER, TUNE, SERVICE = blocks("../README.md", "console")
+(CRASH,) = blocks("../README.md", "yaml")
 DEMO_LOSS = """4 of 300 acknowledged records were lost. Sends of p1 waited up to 1.6 s.
 ...
 1.926s  p1 receives the acknowledgement (acks=1).
@@ -72,22 +72,12 @@ def test_imported_example_prints_the_documented_findings(run, import_example):
     assert_shows(shown, run(f"{run_command} --no-report; test $? = 1"))
 
 
-def test_trace_example_is_the_generated_one_of_the_manual():
-    assert TRACE in (ROOT / "docs/replication.md").read_text()
-
-
 @pytest.mark.extended
 def test_tune_example_prints_the_documented_output(run):
     ((command, shown),) = session(TUNE)
     assert_shows(shown, run(command))
 
 
-def test_project_file_example_is_valid(run, tmp_path):
-    (tmp_path / "dev.yaml").write_text(PROJECT)
-    assert "dev.yaml" in run("fencepost validate dev.yaml")
-
-
-@pytest.mark.extended
 def test_scenario_example_prints_its_loss_and_the_cure(run, tmp_path):
     (tmp_path / "crash.yaml").write_text(CRASH)
     ((command, shown),) = session(SCENARIO)

@@ -22,6 +22,7 @@ HttpOption = Annotated[
 ]
 
 DEFAULT = DEFAULT_NAME
+WHICH_COMMAND = "Which command answers which question: docs/scenarios.md#choose-a-command"
 
 _IN_FILE = re.compile(r"\$\{file:(?P<path>[^:]+):(?P<name>[^}]+)\}")
 

@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from fencepost.analysis.verdicts import FAIL, INCONCLUSIVE, PASS, RUN_VERDICTS, VerdictWords
+from fencepost.cli.options import WHICH_COMMAND
 from fencepost.cli.runs.consent import AllowExec, Port, consent_options, with_consent
 from fencepost.cli.runs.process_setup import prepare
 from fencepost.cli.runs.progress_bar import clear_progress, show_status
@@ -31,7 +32,7 @@ if TYPE_CHECKING:
 
 
 def register(app: typer.Typer) -> None:
-    app.command("explore")(explore)
+    app.command("explore", epilog=WHICH_COMMAND)(explore)
 
 
 def explore(

@@ -22,6 +22,7 @@ from fencepost.cli.experiments.kafka_release import (
     kafka_directory,
     version_overrides,
 )
+from fencepost.cli.options import WHICH_COMMAND
 from fencepost.cli.runs.consent import AllowExec, Port, with_consent
 from fencepost.cli.runs.input_files import note_inputs
 from fencepost.cli.runs.process_setup import prepare
@@ -37,7 +38,7 @@ if TYPE_CHECKING:
     from fencepost.scenario.sweep.failure_cases import ChosenFailures
 
 _EXAMPLE = "fencepost run demo --variant acks-1 --why"
-_EPILOG = "Exit codes: 0 as expected, 1 failed, 2 usage, 3 inconclusive, 4 could not start."
+_EPILOG = f"{WHICH_COMMAND}\n\nExit codes: 0 as expected, 1 failed, 2 usage, 3 inconclusive, 4 could not start."
 _SECTIONS = {
     "Arguments": ("file",),
     "Options": ("why", "override", "vary", "seed", "seeds", "variant", "all_variants", "on", "verbose", "ui"),

@@ -19,7 +19,7 @@ import typer
 from fencepost.cli.command_list import with_option_sections
 from fencepost.cli.experiments.kafka_release import FetchKafka, KafkaDirectory, kafka_directory
 from fencepost.cli.experiments.setting_flags import flag_sections, given_flags, repeatable_flags, with_setting_flags
-from fencepost.cli.options import JsonOption, properties
+from fencepost.cli.options import WHICH_COMMAND, JsonOption, properties
 from fencepost.cli.runs.progress_bar import clear_progress, show_status
 from fencepost.cli.show import fitted, say, show_json, show_lines, show_table
 from fencepost.cli.summary_file import SummaryCommand, SummaryOption, prepare_summary, write_summary
@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from fencepost.service.suite.settings_file import SuiteSettings
 
 _EXAMPLE = "fencepost test --input orders --output invoices -- python billing.py"
-_EPILOG = "Exit codes: 0 passed, 1 failed, 2 usage, 3 inconclusive, 4 could not start."
+_EPILOG = f"{WHICH_COMMAND}\n\nExit codes: 0 passed, 1 failed, 2 usage, 3 inconclusive, 4 could not start."
 _COMMAND_HELP = (
     "The command that starts the service. It gets the brokers' addresses in the variable BOOTSTRAP_SERVERS, "
     "and wherever its arguments say {bootstrap}."

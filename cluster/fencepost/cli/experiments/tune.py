@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from fencepost.base.units import US_PER_SECOND
-from fencepost.cli.options import JsonOption
+from fencepost.cli.options import WHICH_COMMAND, JsonOption
 from fencepost.cli.runs.process_setup import prepare
 from fencepost.cli.runs.progress_bar import clear_progress, show_status
 from fencepost.cli.runs.scenario_files import exit_with_problems, load
@@ -37,7 +37,7 @@ class _TimeLimitError(Exception):
 
 
 def register(app: typer.Typer) -> None:
-    app.command("tune", cls=SummaryCommand)(tune)
+    app.command("tune", cls=SummaryCommand, epilog=WHICH_COMMAND)(tune)
 
 
 def tune(
