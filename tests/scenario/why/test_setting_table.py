@@ -99,3 +99,34 @@ def test_every_probe_of_librdkafka_is_valid():
     changes = [*tuned_settings(plan, harms), *timers]
     assert "with reconnect.backoff.max.ms=1000 for worker" in [change.label for change in changes]
     assert not [each for each in changes if added_conflicts(plan, make_plan(each.applied_to(plan.document)))]
+
+
+@pytest.mark.parametrize(
+    ("overrides", "link", "label"),
+    [
+        (("clients/shop/timestamp=-8d",), "old-timestamps", "with message.timestamp.type=LogAppendTime"),
+        (("offsets.topic.replication.factor=5",), "too-few-brokers", "with offsets.topic.replication.factor=3"),
+        (
+            ("cluster/storage/capacity=8000000B",),
+            "disk-filled",
+            "with retention.bytes=4000000 and segment.bytes=2000000",
+        ),
+    ],
+)
+def test_link_of_an_account_brings_its_remedy(overrides, link, label):
+    plan = make_plan(DOCUMENT, None, overrides)
+    changes = {change.label: change for _, change in remedies(plan, ["wait"], [link])}
+    make_plan(changes[label].applied_to(plan.document))
+    assert label not in labels("wait", *overrides)
+
+
+def test_idle_connection_is_closed_before_the_network_drops_it():
+    assert "with connections.max.idle.ms=10000" in labels(
+        "wait", "steps=[{at: 1s, blackhole: clients -> brokers, idle: 20s}]"
+    )
+
+
+def test_slow_copier_gets_smaller_batches_or_a_longer_transaction():
+    copier = "clients/copier={transact: orders, to: copies, work: 1s}"
+    of_failures = labels("failed", "cluster/topics/copies={}", copier)
+    assert {"with max.poll.records=1", "with transaction.timeout.ms=600000"} <= set(of_failures)

@@ -223,7 +223,7 @@ EACH_AND_BOTH = [RECORDS, OFFSETS, f"{RECORDS} and {OFFSETS}"]
         ("steps=[{id: first, at: 1s, skip-time: 5d}, {id: second, at: 5s, skip-time: 5d}]", EACH_AND_BOTH),
         ("steps=[{id: later, every: 5s, skip-time: 5d}]", EACH_AND_BOTH),
         ("steps=[{id: later, at: 1s, clock: brokers, bump: 10d}]", EACH_AND_BOTH),
-        ("clients/auditor/timestamp=-8d", [RECORDS]),
+        ("clients/auditor/timestamp=-8d", []),
         ("cluster/config/log.retention.ms=2000", [RECORDS]),
     ],
 )

@@ -128,7 +128,7 @@ def _worst_checks(result: TuneResult) -> SummaryTable:
     for (name, limit), checks in alike.items():
         before = max((check.before for check in checks), key=_badness)
         worst = max(checks, key=lambda check: _badness(check.after))
-        differs = len({_badness(check.after) for check in checks}) > 1 or len(checks) == 1
+        differs = len({_badness(check.after) for check in checks if check.after}) > 1 or len(checks) == 1
         figures = (_cell(before), _cell(worst.after)) if result.settings else (_cell(before),)
         cells = name, limit, *figures, (worst.variant or "as written") if differs else ""
         rows.append(SummaryRow(cells, needs_attention=worst.after is not None and not worst.after.passes))
@@ -137,10 +137,10 @@ def _worst_checks(result: TuneResult) -> SummaryTable:
 
 
 def _badness(measured: Measured | None) -> tuple[int, float]:
-    """A failure is the worst, and then a variant that has not run."""
+    """A variant that has not run says nothing, so any result is worse."""
     if measured is None:
-        return 1, 0
-    return 0 if measured.passes else 2, measured.margin.excess if measured.margin else -inf
+        return 0, 0
+    return 1 if measured.passes else 2, measured.margin.excess if measured.margin else -inf
 
 
 def progress_line(stage: str, settings: Sequence[str]) -> str:

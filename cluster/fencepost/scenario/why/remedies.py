@@ -143,9 +143,10 @@ def _more_replicas(plan: Plan) -> Edits:
 
 
 def _fitting_replication_factors(plan: Plan) -> Edits:
-    """Lower them together, because a client may need several topics. The minimum ISR is capped by the replicas."""
+    """Lower them together, because a client may need several topics. Their minimum ISRs follow."""
     brokers, configs = sum(not broker.joins_later for broker in plan.cluster.brokers), broker_configs(plan)
-    names = [*(REPLICATION_FACTORS[topic] for topic in needed_internal_topics(plan)), "default.replication.factor"]
+    needed = needed_internal_topics(plan)
+    names = [*(REPLICATION_FACTORS[topic] for topic in needed), "default.replication.factor", *needed.values()]
     return {("cluster", "config", name): brokers for name in names if configs.integer(name) > brokers}
 
 
@@ -528,8 +529,7 @@ def _for_expiry(plan: Plan) -> Iterator[Remedy]:
     """Keep offsets and records for longer, if they can expire in the run. A group that was away may need both."""
     harms = (*_LAG, "skipped", "missed", "unread", "repeated", "check")
     clients, elapsed_ms = plan.clients.values(), _elapsed_ms(plan)
-    backdated_ms = max((-client.timestamp // 1000 for client in clients if client.timestamp < 0), default=0)
-    of_records = _topics("retention.ms", -1, lambda now, _: 0 <= int(now) <= elapsed_ms + backdated_ms)
+    of_records = _topics("retention.ms", -1, lambda now, _: 0 <= int(now) <= elapsed_ms)
     records = Remedy("retention.ms=-1", harms, of_records, trade_off=_GROWING_LOG)
     yield records
 
