@@ -180,6 +180,7 @@ def test_own_steps_happen_in_every_case_and_own_variants_follow_the_cases():
         ("weak", ["late"]),
     ]
     assert duration_s(document, "controller-crash") > 40
+    assert [plan.warnings for plan in plans[1:]] == [(), ("a run without the step failure leaves out then",)]
 
 
 @pytest.mark.parametrize("variant", [None, "deploy-worker"])

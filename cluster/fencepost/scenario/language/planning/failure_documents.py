@@ -63,6 +63,16 @@ def without_failure(document: Document) -> Document:
     return _without_key(document) | {key: items for key, items in kept.items() if key in document}
 
 
+def omission_warnings(stated: Document, kept: Document) -> tuple[str, ...]:
+    """Return what a run without a standard failure does not show. `kept` is the result of `without_failure`."""
+    omitted = [item["id"] for key in ("steps", "expect") for item in stated.get(key, ()) if item not in kept[key]]
+    if omitted:
+        return (f"a run without the step {FAILURE_STEP} leaves out {', '.join(omitted)}",)
+    if not kept.get("steps"):
+        return ("a run without steps has no failure. To try the standard ones with other settings, use --set",)
+    return ()
+
+
 def _refers_to(item: Document, step_ids: set[str]) -> bool:
     moments = (item.get("after"), item.get("heal"), item.get("of"), *(item.get("between") or ()))
     names = (re.match(IDENTIFIER, moment.strip()) for moment in moments if moment)

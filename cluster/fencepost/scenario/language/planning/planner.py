@@ -35,6 +35,7 @@ from fencepost.scenario.language.keys.scenario import KEY_PLACES, Scenario, chec
 from fencepost.scenario.language.planning.accepted_outages import without_accepted_waits
 from fencepost.scenario.language.planning.check_planner import plan_check
 from fencepost.scenario.language.planning.failure_documents import (
+    omission_warnings,
     sets_failures,
     with_early_overrides,
     with_long_form,
@@ -93,8 +94,10 @@ def _made_plan(document: Document, base: Scenario, variant: str | None, override
         document = with_setting(document, override)
     scenario = check_schema(document)
     stated, failures = document, scenario.failures
+    warnings: tuple[str, ...] = ()
     if failures is not None:
         document = without_failure(document)
+        warnings = omission_warnings(stated, document)
         scenario = check_schema(document)
     if (exempted := without_accepted_waits(document, scenario)) is not document:
         document, scenario = exempted, check_schema(exempted)
@@ -102,7 +105,8 @@ def _made_plan(document: Document, base: Scenario, variant: str | None, override
     if removed.intersection(scenario.observations):  # a change that removes a check need not edit the list too
         document = {**document, OBSERVATIONS: [name for name in scenario.observations if name not in removed]}
         scenario = check_schema(document)
-    plan = replace(_Planner(document, scenario, variant, verdicts).plan(), is_overridden=bool(overrides))
+    plan = _Planner(document, scenario, variant, verdicts).plan()
+    plan = replace(plan, is_overridden=bool(overrides), warnings=warnings)
     if failures is not None and variant is None:  # the cases can be planned again from the baseline's document
         return replace(plan, document=stated, scenario=scenario.model_copy(update={FAILURES: failures}))
     return plan
