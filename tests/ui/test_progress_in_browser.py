@@ -102,6 +102,36 @@ def test_outdated_tab_cannot_overwrite_a_draft_and_loses_nothing(page, url):
     assert load_progress().drafts == {"election": "# last"}
 
 
+@pytest.mark.parametrize("is_edited", [True, pytest.param(False, marks=pytest.mark.extended)])
+def test_run_in_an_outdated_tab_is_handed_in_only_if_the_student_keeps_its_code(page, url, is_edited):
+    def run(tab):
+        tab.click("#run")
+        expect(tab.locator("#tally")).not_to_have_text("not run")
+        expect(tab.locator("#run")).to_contain_text("Run")
+        wait_until_saved(tab)
+
+    def handed_in():
+        newer.goto(url)
+        return export(newer)["assignments"]
+
+    save_answer("drafts", "election", "# first" if is_edited else "# outdated")
+    newer = page.context.new_page()
+    for tab in (page, newer):
+        tab.goto(f"{url}&assignment=election")
+        tab.locator(".cm-content").wait_for()
+    type_code(newer, "# newer")
+    run(newer)
+    if is_edited:
+        type_code(page, "# outdated")
+    run(page)
+    expect(page.locator("#conflict")).to_contain_text("Not saved")
+    assert handed_in() == {"election": "# newer"}
+
+    with page.expect_response(lambda response: '"assignments"' in (response.request.post_data or "")):
+        page.get_by_role("button", name="Replace it with this one").click()
+    assert handed_in() == {"election": "# outdated"}
+
+
 def test_draft_is_saved_after_a_response_was_lost(page, url):
     def lose_response(route):
         route.fetch()

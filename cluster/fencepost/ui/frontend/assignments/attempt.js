@@ -35,12 +35,14 @@ export class Attempt {
   /** The code until there is a draft. */
   #initialSource = "";
   /** @type {(() => void) | null} */ #cancel = null;
+  /** Whether the graded code may be handed in. That of an outdated tab may not. */
+  #mayHandIn = Promise.resolve(true);
 
   /** @param {AssignmentEntry} entry @param {() => void} update */
   constructor(entry, update) {
     this.entry = entry;
     this.update = update;
-    this.draft = assignmentDraft(entry.name, update);
+    this.draft = assignmentDraft(entry.name, () => this.#onReplaced());
     this.#initialSource = savedAssignment(entry.name) ?? starterOf(entry);
     if (this.source === solutionOf(entry.name)) {
       this.gradedSource = this.source;
@@ -89,10 +91,27 @@ export class Attempt {
     this.stop();
     Object.assign(this, { outcomes: [], shown: undefined, problem: "", isPlaying: false, gradedSource: this.source });
     const { name } = this.entry;
-    saveAnswer("assignments", name, this.source);
+    this.#mayHandIn = this.draft.mayHandIn(this.source);
+    this.#handIn();
     const options = { timeoutMs: TIMEOUT_MS };
     this.#cancel = startJob("assignment", { name, source: this.source }, (message) => this.#receive(message), options);
     this.update();
+  }
+
+  /** Saves the graded code as the answer. */
+  async #handIn() {
+    const { entry, gradedSource } = this;
+    const isSolved = this.passed === entry.tests.length;
+    if (await this.#mayHandIn) saveAnswer("assignments", entry.name, gradedSource, isSolved);
+    this.update();
+  }
+
+  /** A run of rejected code counts once the student chooses to keep that code. */
+  async #onReplaced() {
+    this.update();
+    if ((await this.#mayHandIn) || this.source !== this.gradedSource) return;
+    this.#mayHandIn = this.draft.mayHandIn(this.source);
+    this.#handIn();
   }
 
   stop() {
@@ -108,7 +127,7 @@ export class Attempt {
     if (error) this.problem = `${error.cause} ${error.remedy}`;
     if (error || end) this.#cancel = null;
     if (end && this.passed === this.entry.tests.length) {
-      saveAnswer("assignments", this.entry.name, this.gradedSource, true);
+      this.#handIn();
       this.show(this.outcomes.findLast((one) => one.replay));
     }
     this.update();

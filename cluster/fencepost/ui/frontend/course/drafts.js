@@ -84,6 +84,23 @@ export class Draft {
     this.onReplaced();
   }
 
+  /**
+   * Whether the editor's text may become the answer to hand in. If another tab has saved newer work, it is rejected.
+   * @param {string} shown The editor has a text even before there is a draft.
+   */
+  async mayHandIn(shown) {
+    let checked;
+    do {
+      checked = this.text;
+      await this.drafts.refresh(); // by then, the store has accepted or rejected that text
+    } while (checked !== this.text);
+    const { text: saved } = this.drafts.read(this.name);
+    if (saved === undefined || saved === (this.text ?? shown)) return true;
+    this.text ??= shown;
+    setAside(this.name, this.text);
+    return false;
+  }
+
   /** Ends a conflict by saving one text and discarding the other. @param {"saved" | "rejected"} kept */
   async resolve(kept) {
     await this.drafts.refresh();
