@@ -52,6 +52,12 @@ LASTING = {
         "",
         "too-few-brokers offsets.topic.replication.factor=2",
     ),
+    "share topic": (
+        f"{ALONE}, config: {{share.coordinator.state.topic.replication.factor: 3, {SHARES_EARLIEST}}}",
+        f"{SHOP}, w: {{consume: orders, share-group: g}}",
+        "",
+        "too-few-brokers share.coordinator.state.topic.replication.factor=3",
+    ),
     "share sessions": (
         f"{ALONE}, config: {{group.share.max.share.sessions: 1, group.share.max.size: 1, {SHARES_EARLIEST}}}",
         f"{SHOP}, w: {{consume: orders, share-group: g}}, v: {{consume: orders, share-group: h}}",
@@ -84,7 +90,7 @@ LASTING = {
 @pytest.mark.extended_except("injected into writes|on demand|too many")
 @pytest.mark.parametrize(("cluster", "clients", "steps", "expected"), LASTING.values(), ids=LASTING)
 def test_wait_behind_a_repeated_error_goes_to_its_reason(cluster, clients, steps, expected):
-    accounts = result_of(cluster, clients, steps, "14s" if "share" in clients else "6s").accounts
+    accounts = result_of(cluster, clients, steps, "15s" if "share" in clients else "6s").accounts
     longest = max(accounts[0].parts, key=lambda part: part.wait_s)
     assert " ".join((longest.kind, *map(str, longest.configs))) == expected
     assert all(seconds_of(one, "retry") < one.wait_s / 2 for one in accounts if one.wait_s)
@@ -149,3 +155,14 @@ def test_minimum_isr_of_a_single_replica_is_noted(replicas, is_noted):
     topic = f"orders: {{replicas: [[{replicas}]], config: {{min.insync.replicas: 2}}}}"
     result = result_of(f"brokers: 2, controllers: 1, topics: {{{topic}}}", SHOP, "", "1s")
     assert any("protects nothing in orders" in remark.text for remark in result.run_remarks) == is_noted
+
+
+def test_unstable_offsets_name_the_transaction_that_holds_them():
+    cluster = "brokers: 1, controllers: 1, topics: {orders: {partitions: 1}, out: {partitions: 1}}"
+    copier = "a: {transact: orders, to: out, rate: 2/s, config: {transaction.timeout.ms: 20000}}"
+    reader = "w: {consume: orders, group: a, joins-later: true, config: {isolation.level: read_committed}}"
+    steps = "{at: 5s, drop: a -> b1, apis: [EndTxn], for: 3s}, {at: 7500ms, kill: a}, {at: 8s, start: w}"
+    check = "{id: quick, finally: delay(group:a) < 10s}"
+    account = result_of(cluster, f"{SHOP}, {copier}, {reader}", steps, "35s", check).accounts[0]
+    assert named(account, "pending-offsets") == {"transaction.timeout.ms=20000"}
+    assert seconds_of(account, "retry") < 1.3
