@@ -9,7 +9,9 @@ from fencepost.base.trace.events import RecordAcknowledged, RecordConsumed, Reco
 from fencepost.base.trace.groups import LeaveDecided
 from fencepost.base.trace.waits import ConnectionFailed
 from fencepost.client.producer.partitioner import key_hash
+from fencepost.lab.errors import LabError
 from fencepost.scenario import make_plan, read_document, run_in
+from fencepost.scenario.run.backends.launch import run_in_simulation
 
 pytestmark = pytest.mark.thorough
 
@@ -105,6 +107,19 @@ def test_member_works_through_its_queue_without_a_broker():
     end_s = traced(run, RecordSent, "p")[0][0] + 4.8
     deep, shallow = (sum(at_s < end_s for at_s, _ in traced(run, RecordConsumed, name)) for name in ("deep", "shallow"))
     assert deep == 40 and shallow < 12
+
+
+@pytest.mark.parametrize("protocol", ["classic", "consumer"])
+def test_member_of_a_running_group_works_from_time_zero(protocol):
+    member = f"consume: one, group: g, committed: end, config: {{group.protocol: {protocol}}}"
+    run = simulate(1, {"p": "produce: one, count: 1", "w": member})
+    assert traced(run, RecordConsumed, "w")[0][0] - traced(run, RecordSent, "p")[0][0] < 0.1
+
+
+def test_simulation_that_is_started_directly_refuses_transactions():
+    text = f"{CLUSTER}duration: 1s\nclients: {{t: {{library: librdkafka, transact: one, to: many}}}}"
+    with pytest.raises(LabError, match="has no transactions"):
+        run_in_simulation(make_plan(read_document(text)), 1, "")
 
 
 def test_poll_interval_limits_one_record_and_not_a_batch():

@@ -506,7 +506,8 @@ def test_other_seeds_and_a_stated_sweep_keep_the_expected_failure(options: str, 
 
 
 def test_real_clients_and_clusters_are_out_of_reach() -> None:
-    assert "cannot run in the simulator" in job("run", "scenario=demo&set=library=librdkafka")[-1]["error"]["cause"]
+    unmodeled = "scenario=demo&set=library=librdkafka&set=socket.max.fails=3"
+    assert "lacks socket.max.fails" in job("run", unmodeled)[-1]["error"]["cause"]
     assert "not for sim" in job("sweep", "scenario=demo&vary=only=[local],[kafka]")[-1]["error"]["cause"]
     assert "needs a scenario" in job("sweep", "cluster=none&seeds=2")[-1]["error"]["cause"]
 

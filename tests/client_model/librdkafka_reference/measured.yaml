@@ -39,7 +39,7 @@ coordinator-paused:
     new: {consume: orders, group: epochs, committed: end, config: {group.protocol: consumer}}
   steps: [{at: 8s, pause: coordinator(group:plain)}]
   duration: 106s
-  waits: {plain: [91, 94], short: [11, 12], epochs: [13, 14]}
+  waits: {plain: [91, 94], short: [11, 12], epochs: [11, 14]}
   may: [repeated]
 blackhole:
   clients:

@@ -178,7 +178,11 @@ class ProducerCauses:
 
     @cached_property
     def _given_up(self) -> list[Traced[RecordFailed | RecordUnknown]]:
-        return [traced for traced in select(self._evidence.trace, RecordFailed, RecordUnknown) if traced.event.limits]
+        ended: list[Traced[RecordFailed | RecordUnknown]] = [
+            *select(self._evidence.trace, RecordFailed),
+            *select(self._evidence.trace, RecordUnknown),
+        ]
+        return sorted((traced for traced in ended if traced.event.limits), key=lambda traced: traced.time_us)
 
     def _gave_up(self, client: str, from_us: int, until_us: int) -> facts.Fact | None:
         """Find a record that reached a limit of its producer. librdkafka begins a new epoch after that."""
