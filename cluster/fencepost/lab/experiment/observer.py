@@ -133,7 +133,8 @@ class ExperimentObserver:
         for node in sorted(cluster.nodes.values(), key=lambda node: "broker" in node.roles):
             configs |= {**(node.static_configs or {}), **node.dynamic_configs.get(NO_NODE, {})}
         levels = {name: event.level for name, event in self._features.items()}
-        return ClusterLayout(now_s, topics, configs, cluster.active_controller(), levels)
+        last_change_s = max((change.at_s for change in self._recording.changes), default=0)
+        return ClusterLayout(now_s, topics, configs, cluster.active_controller(), levels, last_change_s)
 
     def _forget(self, gone: DeletedNames) -> None:
         for topic in gone.topics:

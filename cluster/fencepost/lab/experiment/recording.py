@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from math import inf
+from operator import attrgetter
 from typing import Any, TypeVar
 
 from fencepost.analysis.outages.observed_waits import ObservedWaits
@@ -46,6 +48,8 @@ class ClusterLayout:
     active_controller: str | None
     features: dict[str, int] = field(default_factory=dict)
     """The feature levels that the metadata has records of."""
+    last_change_s: float = inf
+    """The time of the latest recorded change that it includes. The trace lags, so one before `at_s` may be missing."""
 
 
 @dataclass(slots=True)
@@ -139,6 +143,15 @@ class ExperimentRecording:
     """The last time at which harm could have gone unseen, because events were missing or an election was due."""
     leader_silenced_s: float = 0.0
     """When a leader last died or was paused. The trace may lack its last acknowledgements."""
+
+    @property
+    def changes(self) -> list[ObservedOperation]:
+        """The operations and the config changes, in order of time."""
+        configs = [
+            ObservedOperation(at_s, topic, "config", {"topic": topic, "set": changed})
+            for at_s, topic, changed in self.config_changes
+        ]
+        return sorted((*self.operations, *configs), key=attrgetter("at_s"))
 
     def release(self, changed_s: float) -> None:
         """Release old observations. `changed_s` is the time of the latest fault or heal."""

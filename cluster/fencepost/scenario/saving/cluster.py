@@ -20,6 +20,7 @@ from fencepost.lab.experiment.recording import ClusterLayout, ExperimentRecordin
 from fencepost.lab.selectors import COORDINATOR_TOPICS
 from fencepost.lab.spec import CONTROLLER_ID_FIRST
 from fencepost.scenario.saving.draft import ScenarioDraft
+from fencepost.scenario.saving.operations import as_created, changes_after
 from fencepost.scenario.saving.period import SavedPeriod
 from fencepost.server.controller.placement import PLACEMENT
 
@@ -41,10 +42,12 @@ def first_layout(recording: ExperimentRecording, period: SavedPeriod) -> Cluster
     """Return the layout at the beginning of a period, with the topics that were created later."""
     earlier = [layout for layout in recording.layouts if layout.at_s <= period.begin_s + 0.001]
     layouts = recording.layouts[max(0, len(earlier) - 1) :] if period.faults else recording.layouts[-1:]
+    first, changes = layouts[0], changes_after(layouts[0], recording, period)
     topics: dict[str, TopicLayout] = {}
     for layout in reversed(layouts):
         topics |= layout.topics
-    return replace(layouts[0], topics=topics)
+    later = {name: as_created(name, topic, changes) for name, topic in topics.items() if name not in first.topics}
+    return replace(first, topics=topics | later)
 
 
 def users_topics(layout: ClusterLayout) -> dict[str, TopicLayout]:

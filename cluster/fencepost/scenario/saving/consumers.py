@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from itertools import pairwise
 from math import inf
+from operator import attrgetter
 from typing import Any
 
 from fencepost.lab.experiment.recording import ExperimentRecording, ObservedReader
@@ -27,13 +28,23 @@ def add_consumers(draft: ScenarioDraft, recording: ExperimentRecording, topics: 
     samples = _sample_readers(recording)
     sample_names = {(reader.client, reader.group) for reader in samples}
     observed = [reader for reader in recording.readers if (reader.client, reader.group) not in sample_names]
+    stopped = _stopped_for_reset(draft, [*samples, *observed])
     for reader in (*samples, *observed):
         is_sample = (reader.client, reader.group) in sample_names
         was_present = reader.first_s < period.end_s and reader.last_s >= period.begin_s - (0 if is_sample else 1)
-        if was_present and reader.topic in topics:
+        if (was_present or reader in stopped) and reader.topic in topics:
             _add_consumer(draft, reader, is_sample=is_sample)
         elif was_present:
             draft.omissions.append(f"{reader.client} reading {reader.topic}, which the scenario does not have.")
+
+
+def _stopped_for_reset(draft: ScenarioDraft, readers: list[ObservedReader]) -> list[ObservedReader]:
+    """Return the members that each reset group last had before the period. A reset repeats only what was read."""
+    earlier = [reader for reader in readers if reader.first_s <= draft.period.begin_s and draft.resets_s(reader.group)]
+    left_s = {reader.group: reader.last_s for reader in sorted(earlier, key=attrgetter("last_s"))}
+    # A member that left before the newest one joined was replaced by it.
+    joined_s = {reader.group: reader.first_s for reader in sorted(earlier, key=attrgetter("first_s"))}
+    return [r for r in earlier if r.last_s > max(joined_s[r.group], left_s[r.group] - _ABSENCE_S)]
 
 
 def _sample_readers(recording: ExperimentRecording) -> list[ObservedReader]:

@@ -28,7 +28,7 @@ from fencepost.scenario.saving.draft import ScenarioDraft, seconds_text
 from fencepost.scenario.saving.operations import OBSERVED_VERBS, add_operations
 from fencepost.scenario.saving.outcome import SavedExperiment
 from fencepost.scenario.saving.period import FaultRow, SavedPeriod, began_s, ended_s, is_active, saved_period
-from fencepost.scenario.saving.producers import ASSUMED_RATE, add_earlier_producer, add_producers
+from fencepost.scenario.saving.producers import add_earlier_producer, add_producers, add_unseen_producer
 from fencepost.scenario.saving.waits import longest_wait
 
 _CLIENT_DEFAULTS = (
@@ -60,8 +60,8 @@ def saved_experiment(
         layout = replace(layout, topics={"orders": TopicLayout({}, [brokers], [None], 0)})
         draft.assumptions.append("The topic orders. The cluster has none.")
     topics = users_topics(layout)
+    add_operations(draft, recording, layout)
     add_producers(draft, recording, topics)
-    add_operations(draft, recording, topics)
     add_consumers(draft, recording, topics)
     _add_stand_ins(draft, nodes, topics, recording.writers)
     for fault in period.faults:
@@ -119,7 +119,7 @@ def _add_stand_ins(
             add_earlier_producer(draft, writer, topics[writer.topic])
         else:
             topic = next(iter(topics))
-            name = draft.add_client(client, {"produce": topic, "rate": f"{ASSUMED_RATE:g}/s", "acks": "all"})
+            name = add_unseen_producer(draft, client, topic)
             reason = "A fault names it, but it was not seen" if unseen else "No producer was seen"
             draft.assumptions.append(f"{name} writes to {topic} with acks=all. {reason}, so its settings are unknown.")
 

@@ -14,6 +14,9 @@ from fencepost.scenario.saving.period import SavedPeriod
 
 _NAME_LENGTH_MAX = 40
 
+_LAST_WRITE_MARGIN_S = 0.5
+"""A record that is under way when its topic is deleted would wait until its delivery timeout."""
+
 
 def seconds_text(seconds: float) -> str:
     """Format a duration for a scenario file."""
@@ -48,6 +51,19 @@ class ScenarioDraft:
     def resets_s(self, group: str) -> list[float]:
         """Return the times at which a step resets a group's offsets, in order."""
         return sorted(at_s for at_s, step in self._steps if step.get("reset-offsets", {}).get("group") == group)
+
+    def last_write_s(self, topic: str, *, is_observed: bool) -> float | None:
+        """Return when a producer must end because a step deletes its topic.
+
+        An observed producer continues if the topic is created again. An assumed one must not be what creates it.
+        """
+        last_s = None
+        for at_s, step in sorted(self._steps, key=lambda timed: timed[0]):
+            if last_s is None and step.get("delete-topic", {}).get("topic") == topic:
+                last_s = at_s - _LAST_WRITE_MARGIN_S
+            elif is_observed and step.get("create-topic", {}).get("topic") == topic:
+                last_s = None
+        return last_s
 
     def workloads_of(self, client_id: str, from_s: float, until_s: float) -> list[str]:
         """Return the workloads that stand for a client ID in a period, or all of them if none runs then."""

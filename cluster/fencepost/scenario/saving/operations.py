@@ -3,12 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from operator import attrgetter
+from dataclasses import replace
 from typing import Any
 
 from fencepost.analysis.cluster.wording import count, listed
-from fencepost.lab.experiment.recording import AFTERMATH_S, ExperimentRecording, ObservedOperation, TopicLayout
+from fencepost.lab.experiment.recording import (
+    AFTERMATH_S,
+    ClusterLayout,
+    ExperimentRecording,
+    ObservedOperation,
+    TopicLayout,
+)
 from fencepost.scenario.saving.draft import ScenarioDraft
+from fencepost.scenario.saving.period import SavedPeriod
 
 OBSERVED_VERBS = ("add-partitions", "delete-records", "delete-topic", "reset-offsets")
 """These steps are saved as they were observed, and not as they were written."""
@@ -24,23 +31,42 @@ _CLOCK_ERROR_S = 0.1
 _SAME_REQUEST_S = 0.01
 
 
-def add_operations(draft: ScenarioDraft, recording: ExperimentRecording, topics: Mapping[str, TopicLayout]) -> None:
-    """Add the operations and config changes of the draft's period. `topics` are there from the start."""
-    period = draft.period
-    configs = [
-        ObservedOperation(at_s, topic, "config", {"topic": topic, "set": changed})
-        for at_s, topic, changed in recording.config_changes
-    ]
-    # Without a step, the scenario starts with the cluster's present state.
-    begin_s = period.begin_s - _CLOCK_ERROR_S if period.faults else recording.now_s
-    observed = [operation for operation in (*recording.operations, *configs) if operation.at_s >= begin_s]
+def changes_after(
+    layout: ClusterLayout, recording: ExperimentRecording, period: SavedPeriod
+) -> list[ObservedOperation]:
+    """Return the changes since a period's first step, and the earlier ones that its first layout lacks."""
+    if not period.faults:
+        return []  # the scenario starts with the cluster's present state
+    begin_s = min(period.begin_s - _CLOCK_ERROR_S, layout.last_change_s)
+    return [change for change in recording.changes if change.at_s > begin_s]
+
+
+def as_created(name: str, topic: TopicLayout, changes: list[ObservedOperation]) -> TopicLayout:
+    """Return a topic without the partitions and configs that it got after its first creation among `changes`."""
+    of_topic = [change for change in changes if change.topic == name]
+    creation = next((change for change in of_topic if change.verb == "create-topic"), None)
+    if creation is None:
+        return topic
+    size = creation.arguments["partitions"]
+    # The layout may be that of a later and smaller topic of the same name.
+    numbers = [number % len(topic.replicas) for number in range(size)]
+    replicas, leaders = [topic.replicas[n] for n in numbers], [topic.leaders[n] for n in numbers]
+    return replace(topic, configs=_initial_configs(creation, of_topic), replicas=replicas, leaders=leaders)
+
+
+def add_operations(draft: ScenarioDraft, recording: ExperimentRecording, layout: ClusterLayout) -> None:
+    """Add the operations and config changes of the draft's period. The scenario starts with `layout`."""
+    period, topics = draft.period, layout.topics
+    observed = changes_after(layout, recording, period)
+    begin_s = period.begin_s if period.faults else recording.now_s
     during = [operation for operation in observed if operation.at_s <= period.end_s]
     repeatable = [operation for operation in during if operation.verb not in _WITHOUT_STEP]
     _add_steps(draft, [operation for operation in repeatable if operation.topic in topics], topics)
     for verb, words in _WITHOUT_STEP.items():
         if groups := sorted({operation.arguments["group"] for operation in during if operation.verb == verb}):
             draft.omissions.append(f"{words} {listed(groups)}. No step does that.")
-    recent = {operation.verb for operation in recording.operations if 0 < begin_s - operation.at_s < AFTERMATH_S}
+    before = recording.changes[: len(recording.changes) - len(observed)]
+    recent = {operation.verb for operation in before if begin_s - operation.at_s < AFTERMATH_S}
     if earlier := sorted(recent.intersection(_NOT_IN_LAYOUT)):
         draft.omissions.append(f"What was done just before the scenario begins: {listed(earlier)}.")
     if absent := sorted({operation.topic for operation in during} - topics.keys()):
@@ -56,8 +82,7 @@ def add_operations(draft: ScenarioDraft, recording: ExperimentRecording, topics:
 def _add_steps(draft: ScenarioDraft, operations: list[ObservedOperation], topics: Mapping[str, TopicLayout]) -> None:
     sizes = {name: len(topic.replicas) for name, topic in topics.items()}
     creations = [operation for operation in operations if operation.verb == "create-topic"]
-    changes = [operation for operation in operations if operation.verb == "config"]
-    for operation in sorted(operations, key=attrgetter("at_s")):
+    for operation in operations:
         verb, topic, arguments = operation.verb, operation.topic, dict(operation.arguments)
         step: dict[str, Any] = {verb: arguments}
         match verb:
@@ -67,8 +92,8 @@ def _add_steps(draft: ScenarioDraft, operations: list[ObservedOperation], topics
                 continue  # it is there from the start
             case "create-topic":
                 sizes[topic] = arguments["partitions"]
-                for change in _simultaneous(operation, changes):
-                    arguments["config"] = change.arguments["set"]
+                if configs := _initial_configs(operation, operations):
+                    arguments["config"] = configs
                 step["optional"] = True  # a client may create it first
             case "add-partitions" if arguments["total"] <= sizes[topic]:
                 continue
@@ -77,6 +102,14 @@ def _add_steps(draft: ScenarioDraft, operations: list[ObservedOperation], topics
             case "delete-topic":
                 sizes[topic] = 0
         draft.add_step("configure" if verb == "config" else verb, draft.period.scenario_s(operation.at_s), step)
+
+
+def _initial_configs(creation: ObservedOperation, changes: list[ObservedOperation]) -> dict[str, str]:
+    configs: dict[str, str | None] = {}
+    for change in _simultaneous(creation, changes):
+        if change.verb == "config":
+            configs |= change.arguments["set"]
+    return {name: value for name, value in configs.items() if value is not None}
 
 
 def _simultaneous(operation: ObservedOperation, others: list[ObservedOperation]) -> list[ObservedOperation]:

@@ -61,7 +61,7 @@ class _Burst:
 
 
 def add_producers(draft: ScenarioDraft, recording: ExperimentRecording, topics: Mapping[str, TopicLayout]) -> None:
-    """Add the producers that were active in the draft's period."""
+    """Add the producers that were active in the draft's period. The draft must have its operations."""
     period = draft.period
     bursts = _sample_bursts(recording, period)
     with_bursts = {(burst.client, burst.keys["produce"]) for burst in bursts}
@@ -77,6 +77,7 @@ def add_producers(draft: ScenarioDraft, recording: ExperimentRecording, topics: 
         )
     for burst in bursts:
         burst.settings = [setting._replace(rate=setting.rate * scale) for setting in burst.settings]
+        _end_with_topic(draft, burst, is_observed=True)
         _add_workload(draft, burst, duration_s)
 
 
@@ -84,7 +85,23 @@ def add_earlier_producer(draft: ScenarioDraft, writer: ObservedWriter, topic: To
     """Add a producer whose settings are known, although none of its records arrived in the draft's period."""
     setting = _Setting(PRODUCERS_START_S, ASSUMED_RATE, _acks(writer))
     burst = _Burst(writer.client, _keys(writer, topic), [setting], is_rate_assumed=True, software=writer.software)
+    _end_with_topic(draft, burst, is_observed=False)
     _add_workload(draft, burst, draft.period.scenario_s(draft.period.end_s))
+
+
+def add_unseen_producer(draft: ScenarioDraft, client: str, topic: str) -> str:
+    """Add a producer of which nothing is known, and return its name."""
+    keys: dict[str, Any] = {"produce": topic, "rate": _rate_text(ASSUMED_RATE), "acks": "all"}
+    if (last_s := draft.last_write_s(topic, is_observed=False)) is not None:
+        keys["count"] = int(ASSUMED_RATE * last_s)
+    return draft.add_client(client, keys)
+
+
+def _end_with_topic(draft: ScenarioDraft, burst: _Burst, *, is_observed: bool) -> None:
+    last_s = draft.last_write_s(burst.keys["produce"], is_observed=is_observed)
+    if last_s is not None and (burst.end_s is None or burst.end_s > last_s):
+        first, *later = burst.settings
+        burst.settings, burst.end_s = [first, *(setting for setting in later if setting.at_s < last_s)], last_s
 
 
 def _add_workload(draft: ScenarioDraft, burst: _Burst, duration_s: float) -> None:
