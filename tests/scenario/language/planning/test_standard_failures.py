@@ -211,3 +211,55 @@ def test_only_a_producer_that_sends_rarely_gets_records_at_the_failure():
 def test_restart_leaves_out_a_broker_that_has_not_joined():
     brokers = [*EXAMPLE["cluster"]["brokers"], {"id": "b4", "joins-later": True}]
     assert step_of(example(cluster={"brokers": brokers}), "broker-restart")["rolling-restart"] == ["b1", "b2", "b3"]
+
+
+STATED = {"orders": {"partitions": None, "replication-factor": None, "replicas": [["b1", "b2"], ["b3", "b4"]]}}
+
+
+def four_brokers(*steps, topics=STATED, **cluster):
+    document = patched(example(**WITHOUT_RACKS), {"cluster": {"brokers": 4, "topics": topics, **cluster}})
+    return document | {"steps": list(steps), "failures": ["broker-crash"]}
+
+
+def targets_of(document):
+    return [step_of(document, name)["kill"] for name in names(document)]
+
+
+def test_sticky_producer_makes_every_leader_and_member_a_target():
+    document = example(clients={"shop": {"partitioner": "sticky"}})
+    assert names(document, "broker-silent") == ["broker-silent-b1", "broker-silent-b2", "broker-silent-b3"]
+    assert len(names(document, "consumer-crash")) == 3
+
+
+@pytest.mark.parametrize(
+    ("step", "expected"),
+    [
+        ({"restart": "worker-1"}, ["b1", "b2", "coordinator(group:billing)"]),
+        ({"pause": "b4", "for": "20s"}, ["leader(orders-0)", "leader(orders-1)", "coordinator(group:billing)"]),
+        ({"stop": "b2"}, ["b1", "b3", "b4"]),
+        ({"remove-broker": "b2"}, ["b1", "b3", "b4"]),
+        ({"kill": ["b2", "worker-1"]}, ["b1", "b3", "b4"]),
+        ({"stop": "one(brokers)"}, ["leader(orders-0)", "leader(orders-1)", "coordinator(group:billing)"]),
+    ],
+)
+def test_own_step_on_a_broker_makes_each_running_leader_a_target(step, expected):
+    assert targets_of(four_brokers({"at": "1s", **step})) == expected
+
+
+def test_broker_that_an_own_step_takes_down_later_or_for_a_while_is_still_a_target():
+    assert targets_of(four_brokers({"at": "40s", "stop": "b2"}, topics={})) == ["b1", "b2", "b3", "b4"]
+    assert len(targets_of(four_brokers({"at": "1s", "stop": "b2", "for": "1s"}, topics={}))) == 7
+
+
+def test_broker_that_is_also_a_controller_differs_from_one_that_is_not():
+    assert "b4" in targets_of(four_brokers(brokers=6, combined=True))
+
+
+def test_client_that_may_start_after_the_failures_is_rejected_unless_it_follows_them():
+    late = example(clients={"shop": {"starts": "40s"}}, failures={"at": "5s"})
+    assert "failures/at: shop has not started by 5s" in problem_of(late)
+    waiting = example(clients={"worker": {"joins-later": True, "committed": None}}, failures=["controller-crash"])
+    unknown = waiting | {"steps": [{"when": "acked(shop) > 99", "start": "worker"}]}
+    assert "clients/worker: it may start after the failures" in problem_of(unknown)
+    assert names(unknown | {"failures": {"at": "30s"}})
+    assert names(waiting | {"steps": [{"after": "failure + 1s", "start": "worker"}]})

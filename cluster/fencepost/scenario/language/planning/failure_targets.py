@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.language.planning.failure_own_steps import changes_brokers, downed_nodes
 from fencepost.scenario.language.planning.plan import Plan
 
 
@@ -55,21 +56,40 @@ def written_partitions(plan: Plan, client: Client) -> list[int]:
 def _used_partitions(plan: Plan, topic: str) -> list[set[int]]:
     """Return the partitions of a topic that each client uses. A failure must hit one of every set."""
     clients = running_clients(plan).values()
-    used = [set(written_partitions(plan, client)) for client in clients if client.writes == topic]
+    used: list[set[int]] = []
+    for writer in (client for client in clients if client.writes == topic):
+        written = written_partitions(plan, writer)
+        # A sticky producer stays on one partition, which may be any of them.
+        used += [{index} for index in written] if writer.partitioner == "sticky" else [set(written)]
     used += [{client.partition} for client in clients if topic in client.read_topics and client.partition is not None]
     return used or [set(range(plan.scenario.cluster.topics[topic].partitions))]
 
 
-def broker_targets(plan: Plan) -> list[Target]:
+def broker_targets(plan: Plan, failure_us: int) -> list[Target]:
     """Return a broker for each set of roles. With no more brokers than roles, return every broker."""
-    by_role = [*_stated_brokers(plan), *_partition_roles(plan), *_coordinators(plan)]
+    of_topics = _all_leaders(plan) if changes_brokers(plan) else [*_stated_brokers(plan), *_partition_roles(plan)]
+    by_role = [*of_topics, *_coordinators(plan)]
     if plan.cluster.combined:
         by_role.append(Target("active-controller", "active-controller"))
-    brokers = first_brokers(plan)
-    if len(by_role) < len(brokers):
+    downed = downed_nodes(plan, failure_us)
+    brokers = [name for name in first_brokers(plan) if name not in (downed or ())] or first_brokers(plan)
+    if downed is None or len(by_role) < len(brokers):  # a role is held by a broker that runs
         return by_role or [Target(brokers[0], brokers[0])]
     has_groups = any(target.is_coordinator for target in by_role)
     return [Target(name, name, is_coordinator=has_groups) for name in brokers]
+
+
+def _all_leaders(plan: Plan) -> list[Target]:
+    """Return the leader of each partition in use, for when the scenario's steps may have weakened any of them."""
+    return [
+        _leader(name, index)
+        for name in plan.scenario.cluster.topics
+        for index in sorted(set().union(*_used_partitions(plan, name)))
+    ]
+
+
+def _leader(topic: str, index: int) -> Target:
+    return Target(f"leader-{topic}-{index}", f"leader({topic}-{index})")
 
 
 def _stated_brokers(plan: Plan) -> list[Target]:
@@ -80,7 +100,9 @@ def _stated_brokers(plan: Plan) -> list[Target]:
         for index, replicas in enumerate(topic.replicas):
             users = tuple(index in partitions for partitions in used)
             for broker in roles.keys() & replicas:
-                roles[broker].add((name, users, broker == replicas[0], len(replicas)))
+                roles[broker].add(
+                    (name, users, broker == replicas[0], len(replicas), broker in plan.cluster.controllers)
+                )
     classes: dict[frozenset[object], str] = {}
     for broker, own in roles.items():
         if own:
@@ -96,8 +118,7 @@ def _partition_roles(plan: Plan) -> Iterator[Target]:
         for partitions in sorted(_used_partitions(plan, name), key=len):
             if partitions.isdisjoint(chosen):
                 chosen.append(min(partitions))
-        for index in chosen:
-            yield Target(f"leader-{name}-{index}", f"leader({name}-{index})")
+        yield from (_leader(name, index) for index in chosen)
         if topic.partitions < topic.replication_factor:  # some replicas then lead nothing
             yield Target(f"follower-{name}-{chosen[0]}", f"one(followers({name}-{chosen[0]}))")
 
@@ -161,10 +182,12 @@ def member_targets(plan: Plan) -> list[Target]:
 def _may_be_idle(plan: Plan, member: Client) -> bool:
     if member.group is None:
         return False
-    size = sum(client.group == member.group for client in running_clients(plan).values())
+    clients = running_clients(plan).values()
+    size = sum(client.group == member.group for client in clients)
     topics = plan.scenario.cluster.topics
     for name in topics.keys() & member.read_topics:
         has_idle_partition = len(set().union(*_used_partitions(plan, name))) < topics[name].partitions
-        if has_idle_partition or topics[name].partitions < size:
+        has_sticky_writer = any(client.writes == name and client.partitioner == "sticky" for client in clients)
+        if has_idle_partition or has_sticky_writer or topics[name].partitions < size:
             return True
     return False

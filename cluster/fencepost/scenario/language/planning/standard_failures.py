@@ -21,6 +21,7 @@ from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.language.keys.failures import FAILURE_STEP, KINDS, Failures, StandardKind
 from fencepost.scenario.language.planning import failure_targets as targets
 from fencepost.scenario.language.planning.failure_loads import REACTION_US, Loads
+from fencepost.scenario.language.planning.failure_own_steps import started_clients
 from fencepost.scenario.language.planning.failure_targets import Target, Zone
 from fencepost.scenario.language.planning.plan import Plan, PlannedCheck, PlannedStep, StepTime
 from fencepost.scenario.language.planning.startup import startup_end_us
@@ -116,6 +117,7 @@ def generate(plan: Plan, wanted: Failures, document: Document) -> StandardFailur
             ["failures: it needs built-in clients. To break things around a program, use fencepost test"]
         )
     generator = _Generator(plan, wanted, document)
+    generator.require_started_clients()
     generator.require_load()
     cases: list[FailureCase] = []
     left_out: dict[StandardKind, str] = {}
@@ -140,12 +142,25 @@ class _Generator:
         self._jitter_us = plan.scenario.step_jitter if "step-jitter" in document else _JITTER_US
         self._lag_us = min(LAG_US, self._loads.replica_lag_us // 2)
         self._at_us = wanted.at or self._settled_us()
+        self._brokers = targets.broker_targets(plan, self._at_us)
 
     def _settled_us(self) -> int:
         """Return when every client has started, and every new group has joined and committed once."""
         started_us = max((client.starts for client in self._clients.values()), default=0)
         joined_us = startup_end_us(self._plan)
         return started_us + (joined_us + _FIRST_COMMIT_US if joined_us else _AT_US)
+
+    def require_started_clients(self) -> None:
+        """Raise ScenarioError if a limit might hold only because a client starts after the failure."""
+        started, at = started_clients(self._plan), time_text(self._at_us)
+        problems = []
+        for name, client in self._plan.stated_clients.items():
+            if client.starts >= self._at_us:
+                problems.append(f"failures/at: {name} has not started by {at}: write a later time, or leave it out")
+            elif client.joins_later and name in started and self._wanted.at is None:
+                problems.append(f"clients/{name}: it may start after the failures: write starts, or set failures/at")
+        if problems:
+            raise ScenarioError(problems)
 
     def require_load(self) -> None:
         """Raise ScenarioError if a limit would hold only because the records have all been sent before the failure."""
@@ -200,7 +215,7 @@ class _Generator:
         verb = "isolate" if is_silent else "kill"
         match kind:
             case "broker-crash" | "broker-silent":
-                for target in targets.broker_targets(plan):
+                for target in self._brokers:
                     load_us = loads.of_nodes(is_silent=is_silent, has_controller=plan.cluster.combined)
                     if is_silent and target.is_coordinator:
                         load_us = max(load_us, loads.of_silent_coordinator())
@@ -212,11 +227,11 @@ class _Generator:
             case "zone-crash" | "zone-silent":
                 yield from (self._zone_loss(zone, is_silent=is_silent) for zone in targets.zones(plan))
             case "broker-pause":
-                for target in targets.broker_targets(plan):
+                for target in self._brokers:
                     yield _temporary(target, {"pause": target.selector}, wanted.broker_pause.for_)
             case "slow-disk":
                 options = {"operations": ["write"], "latency": time_text(wanted.slow_disk.latency)}
-                for target in targets.broker_targets(plan):
+                for target in self._brokers:
                     yield _temporary(target, {"disk-slow": target.selector, **options}, wanted.slow_disk.for_)
             case "broker-restart":  # the run waits for the end of this step, which takes at least this long
                 brokers = targets.first_brokers(plan)

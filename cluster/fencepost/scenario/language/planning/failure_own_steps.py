@@ -1,0 +1,61 @@
+"""What a scenario's own steps do to the brokers and clients that its standard failures meet."""
+
+from __future__ import annotations
+
+from fencepost.base.fault_catalogue import BY_VERB
+from fencepost.lab.faults.actions import FaultAction
+from fencepost.lab.selectors import Name, Selector
+from fencepost.scenario.language.keys.failures import FAILURE_STEP
+from fencepost.scenario.language.planning.plan import Plan, PlannedStep
+
+_PLACEMENT_VERBS = ("add-partitions", "elect", "reassign")
+_RETURN_VERBS = ("add-broker", "heal", "restart", "start")
+
+
+def own_steps(plan: Plan) -> list[PlannedStep]:
+    """Return the steps that do not follow the failure."""
+    followers = {FAILURE_STEP}
+    while further := {step.id for step in plan.steps if step.after and step.after.step in followers} - followers:
+        followers |= further
+    return [step for step in plan.steps if step.id not in followers]
+
+
+def changes_brokers(plan: Plan) -> bool:
+    """Whether a step may make brokers differ that are alike at the start."""
+    steps = [step for step in plan.steps if step.id != FAILURE_STEP]
+    return any(step.verb in _PLACEMENT_VERBS or _node_selectors(plan, step) for step in steps)
+
+
+def downed_nodes(plan: Plan, failure_us: int) -> set[str] | None:
+    """Return the nodes that steps have taken down by the time of the failure, or None if only a run can tell."""
+    steps = own_steps(plan)
+    may_return = any(step.verb in _RETURN_VERBS for step in steps)
+    names = (*(broker.name for broker in plan.cluster.brokers), *plan.cluster.controllers)
+    nodes: dict[Selector, str] = {Name(name): name for name in names}
+    downed: set[str] = set()
+    for step in steps:
+        selectors = _node_selectors(plan, step)
+        comes_later = step.at_us is not None and step.at_us > failure_us
+        if not selectors or not BY_VERB[step.verb].takes_down or comes_later:
+            continue
+        is_lasting = step.lasts_us is None and not may_return
+        has_fixed_time = step.at_us is not None and step.when is None
+        if not (is_lasting and has_fixed_time and nodes.keys() >= set(selectors)):
+            return None
+        downed.update(nodes[selector] for selector in selectors)
+    return downed
+
+
+def started_clients(plan: Plan) -> set[str]:
+    """Return the stated clients that a step starts, whatever becomes of the failure."""
+    starts = (step.action for step in own_steps(plan) if step.verb == "start" and isinstance(step.action, FaultAction))
+    names = {selector.text for action in starts for selector in action.selectors() if isinstance(selector, Name)}
+    return {plan.stated_name(name) for name in names if name in plan.clients or name in plan.stated_clients}
+
+
+def _node_selectors(plan: Plan, step: PlannedStep) -> list[Selector]:
+    """Return the selectors of a fault that can match a node."""
+    if not isinstance(step.action, FaultAction):
+        return []
+    clients = {Name(name) for name in (*plan.stated_clients, *plan.clients, "clients")}
+    return [selector for selector in step.action.selectors() if selector not in clients]
