@@ -304,3 +304,13 @@ def test_standard_failures_have_one_row_for_each_check(command, monkeypatch):
         "under broker-pause and broker-restart: on 3 seeds for 1 kind far from every limit, and on 20 for the" in output
     )
     assert output.count("quick") == 1 and "quick 0.3 s 0.2 s broker-restart" in output
+
+
+def test_remedy_that_removes_the_cause_comes_before_a_shorter_timeout():
+    idle = "steps=[{at: 1s, blackhole: clients -> brokers, idle: 20s}]"
+    timeout = Config("request.timeout.ms", "30000", "shop")
+    failed = (Checked("quick", passes=False, harms=("wait",)),)
+    trial = Trial(Run((), Case(None, 1)), failed, (timeout,), (timeout,), needed_shares=((timeout, 0.5),))
+    moves = sorted(Problem(read_document(LINGER), overrides=(idle,)).moves(trial), key=lambda move: move.rank)
+    first = [next(move.setting.assignments(move.value)) for move in moves[:2]]
+    assert first == ["shop/connections.max.idle.ms=10000", "request.timeout.ms=15000"]

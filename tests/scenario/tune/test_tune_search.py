@@ -267,7 +267,7 @@ def test_variant_without_faults_or_checks_gets_three_seeds():
     model = Model([SESSION], quiet=lambda **_: [], pause=pause(60000))
     model.empty_variants = ["quiet"]
     model.solve()
-    assert sum(run.case.variant == "quiet" for run in model.trials) == 1 + 3
+    assert sum(run.case.variant == "quiet" for run in model.trials) == 2 + 3  # as written, and the first candidate
 
 
 def test_window_ends_where_a_check_of_the_variant_without_faults_breaks():
@@ -280,7 +280,7 @@ def test_variant_that_passes_is_tried_only_with_a_candidate_that_passes_the_othe
     model = Model(zone=zone, pause=pause(3000))
     model.solve()
     searching = [step for step in model.steps if step.stage in ("trying settings", "choosing values")]
-    assert {run.case.variant for step in searching for run in step.runs} == {"zone"}
+    assert sum(run.case.variant == "pause" for step in searching for run in step.runs) == 1
 
 
 def test_least_change_that_suffices_for_every_variant_is_the_first_candidate():

@@ -21,7 +21,7 @@ from fencepost.scenario.language.setting_names import full_paths, with_setting
 from fencepost.scenario.language.setting_values import stated_value
 from fencepost.scenario.sweep.ranges import ValueRange, parse_range
 from fencepost.scenario.sweep.variations import Variation, value_text
-from fencepost.scenario.tune.settings import FURTHER, LEAST, MAIN, STRUCTURAL, Assignments, Choice, Move, Number
+from fencepost.scenario.tune.settings import CURE, FURTHER, LEAST, MAIN, STRUCTURAL, Assignments, Choice, Move, Number
 from fencepost.scenario.tune.trials import Trial
 from fencepost.scenario.why.changes import Path
 from fencepost.scenario.why.guarantees import delays_discovery, weakened
@@ -95,7 +95,8 @@ class Candidates:
         standard = [remedy for remedy, _ in remedies(plan, harms, trial.links) if remedy.origin == "standard"]
         for remedy in standard:
             is_main = not of_records.isdisjoint(remedy.harms) and "wait" not in remedy.harms
-            yield from self._of_remedy(plan, remedy, MAIN if is_main else STRUCTURAL)
+            rank = MAIN if is_main else STRUCTURAL
+            yield from self._of_remedy(plan, remedy, CURE if remedy.removes_cause else rank)
         only_waits_fail = all(check.margin and check.margin.unit == "s" for check in trial.failures)
         for config in (*trial.main_configs, *trial.configs):
             if not (paths := _paths_of(plan, config)):
@@ -120,7 +121,7 @@ class Candidates:
         first, value = next(iter(edits.items()))
         is_amount = first[-1].endswith(".ms") or first[-1] in ("instances", "max.poll.records")
         if not (is_amount and isinstance(value, int) and value > 0 and _has_positive_value(plan, first)):
-            may_reduce_margin = remedy.is_default or remedy.is_worth_a_margin
+            may_reduce_margin = remedy.is_default or remedy.removes_cause
             yield from self._of_edits(
                 plan, edits, rank, may_reduce_margin=may_reduce_margin, trade_off=remedy.trade_off
             )
@@ -130,6 +131,8 @@ class Candidates:
             if _has_positive_value(plan, paths[0]):
                 own = Decimal(_own_text(plan, paths[0]))
                 yield from self._of_number(plan, paths, own, is_main=False, usual=Decimal(value))
+                if rank == CURE and (number := self._numbers[paths]):
+                    yield Move(number, number.nearest(Decimal(value)), CURE)
 
     def _of_retries(self, plan: Plan, paths: tuple[Path, ...]) -> Iterator[Move]:
         """Restore the default, because a count that is just enough for these faults is poor advice.

@@ -4,10 +4,10 @@ The search has a few *cases*, at first each variant that fails on one seed, and 
 
 1. Descend. Try the moves that the failing runs suggest, and make the best one as far as it breaks no other check.
 2. If no move helps, let one break a check, and repair that with other settings. If that fails too, the checks conflict.
-   If no single move even makes a check pass, try two at once.
+   If no single move even makes a check pass, try two at once. Then try the result on the other variants. One
+   that it breaks becomes a case, and the search starts over, because no move has respected its checks.
 3. Drop the changes that are not needed. Move the others inside their windows, because an edge fails on other seeds.
 4. Confirm on all variants and seeds at the full load. A run that fails becomes a case, and stage 1 follows.
-   If its variant is new, the search starts over, because no move has respected that variant's checks.
 5. Measure each setting's window again, now that the others have their final values.
 
 `next_step` goes through the stages from the start each time, and stops where it needs a trial that it lacks. So its
@@ -178,21 +178,20 @@ class _Search:
         for _ in range(_CONFIRMATIONS_MAX):
             variants = self._variants
             configuration, trades = self._repaired(configuration)
-            if self._penalties(configuration):
-                if not self._add_failing(configuration, [case for case in first_cases if case.variant not in variants]):
-                    self.finding = self._without_solution(configuration, trades)
-                    return
-            else:
-                self.stage, self.finding = "choosing values", Finding("unconfirmed", configuration, self._cases)
-                configuration, known = self._centered(self._pruned(configuration))
-                self.stage, self.finding = "confirming", Finding("unconfirmed", configuration, self._cases)
-                if self._is_confirmed(configuration):
-                    self.stage = "measuring the windows"
-                    self.finding = replace(self.finding, kind="confirmed", brief_kinds=self._brief_kinds(configuration))
-                    self.finding = replace(self.finding, windows=self._final_windows(configuration, known))
-                    return
-            if self._variants != variants:
+            if self._add_failing(configuration, [case for case in first_cases if case.variant not in variants]):
                 configuration = {}
+                continue
+            if self._penalties(configuration):
+                self.finding = self._without_solution(configuration, trades)
+                return
+            self.stage, self.finding = "choosing values", Finding("unconfirmed", configuration, self._cases)
+            configuration, known = self._centered(self._pruned(configuration))
+            self.stage, self.finding = "confirming", Finding("unconfirmed", configuration, self._cases)
+            if self._is_confirmed(configuration):
+                self.stage = "measuring the windows"
+                self.finding = replace(self.finding, kind="confirmed", brief_kinds=self._brief_kinds(configuration))
+                self.finding = replace(self.finding, windows=self._final_windows(configuration, known))
+                return
 
     def _results(self, runs: Iterable[Run]) -> list[Trial]:
         runs = list(runs)

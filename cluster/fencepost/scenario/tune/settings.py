@@ -12,9 +12,9 @@ from fencepost.scenario.sweep.ranges import ValueRange
 Assignments: TypeAlias = tuple[str, ...]
 """Each is `NAME=VALUE`, as `--set` takes it."""
 
-LEAST, MAIN, FURTHER, STRUCTURAL = range(-1, 3)
-"""The ranks of moves: the least change that an account predicts to suffice, the ends of what the accounts blame, other
-values and timers, and then other remedies."""
+CURE, LEAST, MAIN, FURTHER, STRUCTURAL = range(-2, 3)
+"""The ranks of moves: what removes a cause, the least change that an account predicts to suffice, the ends of what
+the accounts blame, other values and timers, and then other remedies."""
 
 
 def _no_companions(_value: Decimal) -> Assignments:

@@ -60,7 +60,7 @@ class Remedy:
     `is_default`: it restores the behavior of Kafka's defaults, so omitting the same setting would repeat the trial.
     `links`: it is tried only if an account has a link of one of these kinds.
     `is_named_by_edits`: its label has the names and values that it sets, which depend on the scenario.
-    `is_worth_a_margin`: `tune` offers it although it reduces a safety margin, because nothing works without it.
+    `removes_cause`: others could only relieve a symptom, so `tune` tries it first, even if it reduces a margin.
     A remedy without a `trade_off` has one in `setting_table`, or weakens one of the `guarantees`.
     """
 
@@ -72,7 +72,7 @@ class Remedy:
     origin: Origin = "standard"
     links: tuple[str, ...] = ()
     is_named_by_edits: bool = False
-    is_worth_a_margin: bool = False
+    removes_cause: bool = False
 
 
 def _clients(applies: Callable[[Client], object], keys: Mapping[str, Any]) -> Callable[[Plan], Edits]:
@@ -359,6 +359,7 @@ REMEDIES = (
         _topics("message.timestamp.type", "LogAppendTime", lambda now, _: now == "CreateTime"),
         trade_off="records get the broker's time instead of the producer's",
         links=("old-timestamps",),
+        removes_cause=True,
     ),
     Remedy(
         "replication factors that fit the brokers",
@@ -367,7 +368,7 @@ REMEDIES = (
         trade_off="fewer copies of the state; more brokers would help too",
         links=("too-few-brokers",),
         is_named_by_edits=True,
-        is_worth_a_margin=True,
+        removes_cause=True,
     ),
     Remedy(
         "retention that fits the disks",
@@ -376,7 +377,7 @@ REMEDIES = (
         trade_off="records are deleted sooner",
         links=("disk-filled",),
         is_named_by_edits=True,
-        is_worth_a_margin=True,
+        removes_cause=True,
     ),
     Remedy(
         "compression.type=lz4",
@@ -547,7 +548,8 @@ def _for_idle_connections(plan: Plan) -> Iterator[Remedy]:
     """Close an idle connection before the network silently drops it."""
     faults = [step.action.settings for step in plan.steps if isinstance(step.action, FaultAction)]
     if idle_us := min((int(settings["idle"]) for settings in faults if settings.get("idle")), default=0):
-        yield _lower_on_clients("connections.max.idle.ms", idle_us // 2000, (*_WAIT, "check"), lambda _: True)
+        remedy = _lower_on_clients("connections.max.idle.ms", idle_us // 2000, (*_WAIT, "check"), lambda _: True)
+        yield replace(remedy, removes_cause=True)
 
 
 def _for_slow_copiers(plan: Plan) -> Iterator[Remedy]:

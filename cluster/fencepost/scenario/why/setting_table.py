@@ -20,7 +20,6 @@ from fencepost.client.producer.config import IDEMPOTENT_IN_FLIGHT_MAX
 from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.language.keys.library_configs import counterpart, definition
 from fencepost.scenario.language.planning.plan import Plan
-from fencepost.scenario.sweep.variations import value_text
 from fencepost.scenario.why.changes import Change, Path, paths_of
 from fencepost.scenario.why.values import client_number, number_at, own_name, own_number, value_at
 
@@ -266,9 +265,9 @@ def added_conflicts(before: Plan, after: Plan) -> list[str]:
     return [conflict for conflict in broken if conflict not in accepted]
 
 
-def edits_text(edits: Mapping[Path, Any]) -> list[str]:
-    """Return each different `name=value` of some edits."""
-    return list(dict.fromkeys(f"{path[-1]}={value_text(value)}" for path, value in edits.items()))
+def edits_text(edits: Mapping[Path, int]) -> list[str]:
+    """Return each different `name=value` of some numeric edits."""
+    return list(dict.fromkeys(f"{path[-1]}={number}" for path, number in edits.items()))
 
 
 def _required_by(plan: Plan, path: Path, value: object) -> Iterator[tuple[Path, int]]:
