@@ -1,7 +1,8 @@
 """The state keys of consumer groups.
 
     groups                   all group IDs
-    group/g1/...             protocol, state, generation, coordinator, leader, members, roster, owned, partitions
+    group/g1/...             protocol, state, generation, coordinator, leader, members, roster, owned, partitions,
+                             deleted
     member/g1/ID             the client ID of a share group's member
     client/w1/...            group, session-timeout
     owner/orders-0/g1        a member of the roster: {id, client, label}, and whether it `is_revoking`
@@ -83,6 +84,7 @@ class GroupFold:
             "generation": group.generation,
             "coordinator": traced.node,
             "leader": group.leader,
+            "deleted": group.is_deleted or None,
             "members": list(group.members),
             "roster": _roster(group, has_epochs=bool(out.state.get(prefix + "protocol"))),
         }
@@ -110,6 +112,8 @@ class GroupFold:
         group = out.cluster.groups.get(event.group)
         offset = None if group is None else group.committed.get(key)
         out.put(f"committed/{key}/{event.group}", offset)
+        if group is not None:
+            out.put(f"group/{event.group}/deleted", group.is_deleted or None)
         if offset is not None:
             out.include("groups", event.group)
             out.include(f"group/{event.group}/partitions", str(key))

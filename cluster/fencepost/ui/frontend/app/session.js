@@ -5,7 +5,7 @@ import { messagesView, offsetsView } from "../console/screen.js";
 import { SECOND } from "../format.js";
 import { clamp } from "../model/arrays.js";
 import { Player } from "../model/player.js";
-import { busySubject, isInternal, partitionNames, topicOf } from "../model/state.js";
+import { busySubject, deletionTime, isInternal, partitionNames, topicOf } from "../model/state.js";
 import { stepTime } from "../model/steps.js";
 import { overtimeOf, timeAxis } from "../model/time-axis.js";
 import { watchTime, worstMoment } from "../result/moment.js";
@@ -31,6 +31,7 @@ export class Session {
   /** The changed run of a comparison. @type {Player | null} */ other = null;
   /** @type {Source | null} */ changed = null;
   /** The selected record: its name, or the key of its place. */ selected = "";
+  /** When it was selected on a live cluster, in milliseconds since 1970. */ #selectedMs = 0;
   /** The step of the lesson guide. */ guideStep = 0;
   /** The learner has asked for the controls that a lesson hides. */ showsAllControls = false;
   /** The number of the lesson's question that is answered beside the run, or 0. */ question = 0;
@@ -92,12 +93,27 @@ export class Session {
     if (message.head?.exercise) this.#openExercise(message.head);
     const isFirst = this.player.frames.length === 0;
     this.player.receive(message);
+    if (this.player.isLive && this.#isSelectionDeleted) {
+      this.selected = "";
+      this.save();
+    }
     if (this.player.isLive && this.following && this.#framesLength > LIVE_LENGTH_MAX) {
       this.#stop();
       this.connect();
     }
     this.#catchUp();
     this.update(this.player.isComplete || isFirst || Boolean(message.moments));
+  }
+
+  /** A new topic of the same name has other records in the same places. */
+  get #isSelectionDeleted() {
+    const { places } = this.player.records.find(this.selected);
+    return places.some(({ partition }) => this.#epochMs(deletionTime(this.player, partition)) > this.#selectedMs);
+  }
+
+  /** @param {number} time On a live cluster's timeline. */
+  #epochMs(time) {
+    return this.player.head.opened_ms + time / 1000;
   }
 
   // The Result page
@@ -249,6 +265,7 @@ export class Session {
     this.viewName = fragment.get("view") ?? (fragment.has("partition") ? "partition" : "");
     for (const { subject } of VIEWS) this.#focus[subject] = fragment.get(subject) ?? "";
     this.selected = fragment.get("record") ?? "";
+    this.#selectedMs = Date.now();
     this.guideStep = Number(fragment.get("guide")) || 0;
     this.showsAllControls = fragment.has("controls");
     this.question = Number(fragment.get("question")) || 0;
@@ -341,6 +358,7 @@ export class Session {
   /** @param {string} record */
   select(record) {
     this.selected = record;
+    this.#selectedMs = this.#epochMs(this.player.length);
     if (this.playing) this.pause();
     this.save();
   }

@@ -3,7 +3,7 @@
 import { button, h, onSubmit } from "../draw/dom.js";
 import { count, number } from "../format.js";
 import { sum } from "../model/arrays.js";
-import { partitionOf, partitionsOf } from "../model/state.js";
+import { deletionTime, numberOf, partitionOf, partitionsOf } from "../model/state.js";
 import {
   anHourAgo,
   FORMATS,
@@ -57,12 +57,14 @@ export class TopicPage {
     const states = partitions.map((name) => partitionOf(session.player.latest, name));
     // Following keeps earlier matches, so it starts again when records are removed.
     const removals = this.#follows && states.map(({ log }) => [log.start, log.compacted?.end]);
-    if (schemas) pager.show(query, this.#follows, `${brokers.recordsRevision} ${schemas.registry} ${removals}`);
+    const version = [brokers.recordsRevision, schemas?.registry, removals, deletionTime(session.player, partitions[0])];
+    if (schemas) pager.show(query, this.#follows, version.join(" "));
     const end = sum(states.map(({ hw }) => hw));
     const isEmpty = pager.page?.is_done && !pager.page.rows.length && !pager.trail.length && !text;
     if (isEmpty && end > this.#end) pager.turnTo([]); // nothing is being read, so new records disturb nobody
     if (!pager.page && !pager.trail.length) this.#end = end;
-    const rows = pager.page?.rows ?? [];
+    const starts = new Map(states.map(({ name, log }) => [numberOf(name), log.start]));
+    const rows = (pager.page?.rows ?? []).filter((row) => row.offset >= (starts.get(row.partition) ?? 0));
     return [
       this.#title(schemas, rows),
       this.#filters(partitions.length),

@@ -36,6 +36,15 @@ export function partitionNames(get, internal = false) {
 /** @param {Get} get @param {string} topic */
 export const partitionsOf = (get, topic) => partitionNames(get, true).filter((name) => topicOf(name) === topic);
 
+/** When a partition's topic was last deleted, or -Infinity. It may exist again. @param {Player} player @param {string} partition */
+export function deletionTime(player, partition) {
+  const lists = player.history("partitions");
+  const removal = lists.findLast(
+    ({ value }, i) => !value?.includes(partition) && lists[i - 1]?.value?.includes(partition),
+  );
+  return removal?.t ?? -Infinity;
+}
+
 /** @param {Get} get @param {"broker" | "controller"} role */
 export const nodesWith = (get, role) => names(get, "nodes").filter((node) => get(`node/${node}/roles`)?.includes(role));
 

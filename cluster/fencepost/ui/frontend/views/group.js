@@ -407,7 +407,8 @@ export const groupView = {
   subject: "group",
   subjects: (player) => [
     ...new Set([
-      ...names(player.latest, "groups"),
+      // A finished run can still be played back to the time before a deletion.
+      ...names(player.latest, "groups").filter((group) => !(player.isLive && player.latest(`group/${group}/deleted`))),
       ...Object.values(player.head.clients ?? {}).flatMap(
         (workload) => workload.group ?? workload["share-group"] ?? [],
       ),
