@@ -1,6 +1,7 @@
 """An account names a config as the client's library does, in the user's spelling."""
 
 import pytest
+from tests.analysis.account.test_limits_and_rebalances import PROMPT_READS, WORKER, simulated, story
 
 from fencepost.analysis.account.run import Run
 from fencepost.base.trace.events import Traced
@@ -25,3 +26,14 @@ def test_config_has_its_name_in_the_library(library, role, config, java_name, na
     client = Client.model_validate({**role, "library": library, "config": config})
     run = Run([Traced(time_us=0, node="shop", event=started("shop", client))], 0)
     assert list(map(str, run.client_configs("shop", java_name))) == named
+
+
+@pytest.mark.thorough
+def test_member_that_drops_its_id_waits_for_its_old_session():
+    member = f"w: {{{WORKER}, library: librdkafka, config: {{session.timeout.ms: 12000}}}}"
+    clients = f"shop: {{produce: orders, rate: 3/s, count: 24, config: {{request.timeout.ms: 2000}}}}, {member}"
+    pause = "{at: 2s, pause: coordinator(group:g)}"
+    topic = "{partitions: 3, replication-factor: 3}"
+    run = simulated(clients, PROMPT_READS, steps=pause, cluster="brokers: 3", topic=topic, duration="30s")
+    assert {"dropped-id", "member-session session.timeout.ms=12000"} <= {*story(run)}
+    assert "unexplained" not in story(run)

@@ -331,10 +331,27 @@ class GroupWait:
         if absence and absence[-1].kind != "resumed":
             return absence
         coordinator = self._coordinator
-        if coordinator is None or not (cuts := faults.cuts(run, now, client, coordinator.leader(now))):
+        if coordinator is None:
             return []
-        is_coordinator_away = cuts[0] in coordinator.away(now, coordinator.leader(now))
-        return [] if is_coordinator_away else cuts
+        cuts = faults.cuts(run, now, client, coordinator.leader(now))
+        is_cut_off = bool(cuts) and cuts[0] not in coordinator.away(now, coordinator.leader(now))
+        return cuts if is_cut_off else self._dropped_id(now, client, since_us)
+
+    def _dropped_id(self, now: Now, client: str, since_us: int) -> list[Reason]:
+        """Return that a client has given up its member ID since a time, although the group still has that member."""
+        decisions = now.past(self._run.of(groups.JoinDecided, node=client), since_us)
+        decision = next((one for one in decisions if one.event.reason == "removed"), None)
+        if decision is None:
+            return []
+        then = Now(decision.time_us, 0)
+        addition = then.next(self._additions, lambda one: one.event.client == client)
+        removal = then.next(self._removals, lambda one: one.event.client == client)
+        if addition is None or removal is None:
+            return []
+        has_two_ids = addition.time_us < removal.time_us and addition.event.member != removal.event.member
+        if not has_two_ids or removal.time_us < now.time_us:
+            return []
+        return [Reason("dropped-id", client, (self._group,), evidence=(decision,))]
 
     def _replaced(self, now: Now, owner: Ownership) -> list[Reason]:
         """Return the assignment that shows that the owner's client has come back as another member."""

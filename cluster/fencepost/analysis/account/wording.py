@@ -60,6 +60,7 @@ _EVENTS = {
     "joined": "{subject} joins group {parties}, which starts a rebalance",
     "rejoined": "{subject} joins group {parties} again after {detail}, which starts a rebalance",
     "new-member": "{subject} is back in group {parties} as a new member, but the old one has not left",
+    "dropped-id": "{subject} assumes that its session has ended, and joins group {parties} under a new ID",
     "static": "{subject} is a static member, so it stays in group {parties} when it stops",
     "left": "{subject} leaves group {parties}",
     "shut-down": "{subject} shuts down, and leaves group {parties}",
