@@ -7,7 +7,7 @@ import pytest
 
 from fencepost.base.trace.events import RecordAcknowledged, RecordConsumed, RecordFailed, RecordSent, RecordUnknown
 from fencepost.base.trace.groups import LeaveDecided
-from fencepost.base.trace.waits import ConnectionFailed
+from fencepost.base.trace.waits import ConnectionFailed, WorkloadFailed
 from fencepost.client.producer.partitioner import key_hash
 from fencepost.lab.errors import LabError
 from fencepost.scenario import make_plan, read_document, run_in
@@ -142,3 +142,14 @@ def test_idempotent_producer_stores_records_again_only_after_one_has_expired(tim
     step = "{at: 1s, lose-reply: b1, apis: [Produce], for: 3s}"
     result = simulate(5, {"p": f"produce: many, rate: 10/s, config: {{{config}}}"}, step).result
     assert {anomaly.cause for anomaly in result.anomalies} == causes and result.verdict == "as-expected"
+
+
+def test_errors_have_the_names_that_the_real_library_gets():
+    clients = {
+        "large": "produce: one, count: 1, size: 2KB, config: {message.max.bytes: 1000}",
+        "strict": "consume: many, group: g, config: {auto.offset.reset: error}",
+    }
+    run = simulate(5, clients)
+    assert errors(run, RecordFailed, "large") == {("MESSAGE_TOO_LARGE", "message.max.bytes=1000")}
+    problems = {event.problem for _, event in traced(run, WorkloadFailed, "strict")}
+    assert problems == {"cannot read many: AUTO_OFFSET_RESET"}

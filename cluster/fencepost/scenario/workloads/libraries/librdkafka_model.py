@@ -2,12 +2,18 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from fencepost.base.errors import ErrorCode
+from fencepost.base.ids import TopicPartition
 from fencepost.client.consumer.config import ConsumerConfig
+from fencepost.client.consumer.errors import NoOffsetForPartition
 from fencepost.client.consumer.prefetching import PrefetchingConsumer
 from fencepost.client.consumer.records import ConsumerRecord
+from fencepost.client.errors import ClientError, NamedError
+from fencepost.client.producer.batch import RecordMetadata
 from fencepost.client.producer.config import ProducerConfig
 from fencepost.client.producer.producer import Producer
 from fencepost.client.rules import LIBRDKAFKA
@@ -119,6 +125,16 @@ def consumer_config(name: str, client: Client) -> ConsumerConfig:
     )
 
 
+def _renamed(error: ClientError) -> ClientError:
+    """Return an error of the shared client under the name that the real library's gets. Its code stays."""
+    cause = error.root_cause
+    if isinstance(cause, NoOffsetForPartition) or cause.code is ErrorCode.OFFSET_OUT_OF_RANGE:
+        return NamedError("AUTO_OFFSET_RESET", cause.code)
+    if isinstance(cause, NamedError) or cause.code is ErrorCode.NONE:
+        return error
+    return NamedError.of(cause.code).due_to(*cause.limits)
+
+
 class ModelProducer:
     """Wraps a `Producer`. As with the real library, the application does not replace one that has failed."""
 
@@ -126,7 +142,14 @@ class ModelProducer:
         security = client_security(target, name, "SCRAM-SHA-256")
         self._producer = producer = Producer(producer_config(name, client), bootstrap_of(target), security)
         self._topic = client.topic
-        self.send, self.flush, self.stop = producer.send, producer.flush, producer.close
+        self.flush, self.stop = producer.flush, producer.close
+
+    async def send(self, topic: str, **record: Any) -> asyncio.Future[RecordMetadata]:
+        """Queue a record, and return the future of its outcome."""
+        try:
+            return await self._producer.send(topic, **record)
+        except ClientError as error:
+            raise _renamed(error) from None
 
     async def start(self) -> None:
         """Request the topic's metadata, without waiting for it."""
@@ -149,6 +172,13 @@ class ModelConsumer(JavaConsumer):
     @staticmethod
     def _config_of(target: Target, name: str, client: Client) -> ConsumerConfig:
         return consumer_config(name, client)
+
+    async def getmany(self, timeout_ms: int, max_records: int | None = None) -> dict[TopicPartition, list[Any]]:
+        """Poll for records."""
+        try:
+            return await super().getmany(timeout_ms, max_records)
+        except ClientError as error:
+            raise _renamed(error) from None
 
     def store_offset(self) -> None:
         """Let the next automatic commit include the record that was polled last."""
