@@ -143,6 +143,11 @@ def test_idle_of_zero_is_rejected() -> None:
         make_plan(read_document(BALANCER), None, ("steps/balancer/idle=0s",))
 
 
+def test_idle_between_nodes_is_rejected_before_the_run() -> None:
+    with pytest.raises(ScenarioError, match="idle applies to client connections only"):
+        make_plan(read_document(BALANCER), None, ("steps/balancer/blackhole=brokers -> controllers",))
+
+
 def test_idle_between_nodes_is_rejected() -> None:
     fault = ResolvedFault("blackhole", ("b1",), ("b2",), settings={"idle": 1_000_000})
     with pytest.raises(LabError, match="idle applies to the connections of clients"):

@@ -191,6 +191,8 @@ def _check_link(action: FaultAction, clients: Sequence[str]) -> None:
         raise ValueError("the bandwidth of a client connection cannot be limited by API: leave out apis")
     if not has_client_links and "count" in action.settings:
         raise ValueError("count applies to client connections only, such as clients -> brokers")
+    if not has_client_links and "idle" in action.settings:
+        raise ValueError("idle applies to client connections only: name a link such as clients -> brokers")
     if has_client_links and apis and "nth" in action.settings:
         raise ValueError("nth counts all messages of a client connection: leave out apis, or name two nodes")
     for api in apis:
