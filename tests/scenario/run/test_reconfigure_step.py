@@ -98,7 +98,7 @@ def test_group_member_changes_its_speed_and_commits_each_batch():
         ("client: p2, acks: 1", "", "no built-in client 'p2'"),
         ("client: r1, acks: 1", "", "is for producers"),
         ("client: p1", "", "needs acks, rate, partition or keys"),
-        ("client: r1, work: 1s", "", "for consumers in a group"),
+        ("client: r1, work: 1s", "", "for copiers and for consumers in a group"),
         ("client: p1, commit: auto", "", "for consumers in a group"),
         ("client: p1, keys: 0", "", "must be 1 or more"),
         ("client: p1, keys: [a]", "partitioner: sticky", "chooses the partition"),

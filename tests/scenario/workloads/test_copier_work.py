@@ -59,3 +59,10 @@ def test_long_work_after_the_duration_is_finished(keys: tuple[str, ...]) -> None
     run = run_with("cluster/topics/orders/records=4", *(f"clients/copier/{key}" for key in slow), *keys)
     assert run.result.verdict == "as-expected", run.result.checks
     assert run.result.acked == 4
+
+
+def test_step_changes_the_work_of_a_copier() -> None:
+    step = "steps=[{id: slow, at: 1s, reconfigure: {client: copier, work: 3s}}]"
+    quick = "clients/copier/work=1ms", "clients/copier/starts=2s"
+    assert not violated(run_with(*quick))
+    assert "once" in violated(run_with(*quick, step))

@@ -113,7 +113,7 @@ def test_records_wait_for_the_group_only_until_the_takeover() -> None:
         ("clients/t1/config/heartbeat.interval.ms=2000", "must be less than session.timeout.ms"),
         ("clients/t3={transact: orders, to: copies, config: {group.protocol: consumer}}", "add group: NAME"),
         ("clients/p1/group=billing", "group is for a consumer in a group, or a copier"),
-        ("steps=[{id: slow, at: 1s, reconfigure: {client: t1, work: 5ms}}]", "are for consumers in a group"),
+        ("steps=[{id: slow, at: 1s, reconfigure: {client: t1, commit: auto}}]", "is for consumers in a group"),
     ],
 )
 def test_setting_that_a_copier_cannot_honor_is_rejected(override: str, error: str) -> None:

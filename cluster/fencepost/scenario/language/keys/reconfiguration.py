@@ -1,4 +1,4 @@
-"""The `reconfigure` step, which changes a built-in producer or group member while it runs."""
+"""The `reconfigure` step, which changes a built-in producer, copier or group member while it runs."""
 
 from __future__ import annotations
 
@@ -51,8 +51,11 @@ class ClientSettings(Strict):
         """Raise ValueError unless a client can have these settings."""
         if self._is_for_producer and (client.produce is None or client.is_transactional):
             raise ValueError(f"this change is for producers without transactions, and {name} is not one")
-        if self._is_for_consumer and (client.consume is None or client.group is None):
-            raise ValueError(f"work and commit are for consumers in a group, and {name} is not one")
+        is_group_consumer = client.consume is not None and client.group is not None
+        if self.work is not None and not is_group_consumer and client.transact is None:
+            raise ValueError(f"work is for copiers and for consumers in a group, and {name} is neither")
+        if self.commit is not None and not is_group_consumer:
+            raise ValueError(f"commit is for consumers in a group, and {name} is not one")
         if (self.acks is not None or self.commit is not None) and client.library != "java":
             raise ValueError("changing acks or commit needs library: java, the default of lab: v2")
         if client.partitioner == "sticky" and (self.partition not in (None, "all") or self.keys not in (None, "none")):
