@@ -25,6 +25,7 @@ Kind = Literal[
     "unrecovered",  # the run does not show that a client or a node recovers
     "unobserved",  # a part of the run was not observed, or not exactly
     "throughput",  # a producer's own settings limit its throughput
+    "unprotected",  # a config cannot give the protection that it suggests
     "preset",  # Fencepost changed a default of Kafka's
     "difference",  # Kafka may have behaved differently
 ]
@@ -40,7 +41,7 @@ NOT_IN_EXPLORE: frozenset[Kind] = NOT_IN_TEXT.union(
 NOT_IN_WHY: frozenset[Kind] = NOT_IN_TEXT | {"throughput"}
 """The row of a change compares only harm."""
 
-NOT_IN_TESTS: frozenset[Kind] = NOT_IN_TEXT | {"unfired", "missed", "overlap", "preset", "difference"}
+NOT_IN_TESTS: frozenset[Kind] = NOT_IN_TEXT | {"unfired", "missed", "overlap", "unprotected", "preset", "difference"}
 """A suite can make warnings errors, so a pass warns only if it shows less than the test stated.
 
 A required step without effect does not pass, and an overlap only makes a fault worse.

@@ -103,7 +103,7 @@ def kafka_notes(
     notes = remarks_of("ignored", dict.fromkeys(_config_notes(trace)))
     if ("flush.ms" in topic or "log.flush.interval.ms" in broker) and _FLUSH_SCHEDULER not in broker:
         notes.append(Remark("ignored", f"flush.ms has no effect without {_FLUSH_SCHEDULER}, as in Kafka"))
-    notes += remarks_of("ignored", _min_isr_notes(trace, broker))
+    notes += remarks_of("unprotected", _min_isr_notes(trace, broker))
     topics = {event.topic for event in events if isinstance(event, TopicConfigApplied)}
     unused = {name for internal, name in REPLICATION_FACTORS.items() if internal not in topics}
     if _FLUSH_SCHEDULER not in broker and not list(select(trace, LogStartMoved)):
