@@ -138,6 +138,15 @@ def test_share_group_without_its_topic_is_named_although_no_record_waited():
     cluster = f"{ALONE}, config: {{share.coordinator.state.topic.replication.factor: 3}}"
     result = result_of(cluster, f"{SHOP}, w: {{consume: orders, share-group: g}}")
     assert "share.coordinator.state.topic.replication.factor=3, with 1 broker" in result.obstacles[0]
+    assert [check.id for check in result.checks if check.outcome == "violated"] == ["clients-recover"]
+
+
+@pytest.mark.parametrize("steps", ["", "{at: 3s, delete-topic: {topic: idle}}"], ids=["kept", "deleted"])
+@pytest.mark.extended_except("deleted")
+def test_share_member_with_nothing_to_read_recovers(steps):
+    cluster = "brokers: 1, controllers: 1, topics: {orders: {partitions: 1}, idle: {partitions: 1}}"
+    result = result_of(cluster, f"{SHOP}, w: {{consume: idle, share-group: g, instances: 2}}", steps)
+    assert result.verdict == "as-expected", result.checks
 
 
 @pytest.mark.parametrize(("strategy", "is_named"), [("range", True), ("roundrobin", False)])
@@ -155,6 +164,7 @@ def test_minimum_isr_of_a_single_replica_is_noted(replicas, is_noted):
     topic = f"orders: {{replicas: [[{replicas}]], config: {{min.insync.replicas: 2}}}}"
     result = result_of(f"brokers: 2, controllers: 1, topics: {{{topic}}}", SHOP, "", "1s")
     assert any("protects nothing in orders" in remark.text for remark in result.run_remarks) == is_noted
+    assert not any(remark.limits_the_pass for remark in result.run_remarks)
 
 
 def test_unstable_offsets_name_the_transaction_that_holds_them():

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import math
+from contextlib import suppress
 from random import Random
 
 from fencepost.base.ids import TopicPartition
@@ -129,6 +130,11 @@ class ShareGroupConsumer(Workload):
             self._advanced.add(TopicPartition(record.topic, record.partition))
 
     async def _check_recovery(self, consumer: ShareConsumer) -> None:
+        if not consumer.assignment():
+            # Members share partitions, so each gets one as soon as the group has initialized its state.
+            topic = await self._existing_topic()
+            self.problem = f"its group has assigned it no partition of {topic}" if topic else ""
+            return
         waiting = [partition for partition in consumer.assignment() if partition not in self._advanced]
         try:
             async with asyncio.timeout(OFFSET_TIMEOUT_S):
@@ -149,6 +155,20 @@ class ShareGroupConsumer(Workload):
             )
         else:
             self.problem = f"makes no progress on {behind[0]}" if behind else ""
+
+    async def _existing_topic(self) -> str | None:
+        """Return a topic of the subscription, unless all have been deleted."""
+        properties = {"allow.auto.create.topics": "false"}
+        probe = Consumer(*connection_of(ConsumerConfig, self.target, PROBE, properties))
+        try:
+            for topic in self.client.read_topics:
+                with suppress(TimeoutError):  # the call waits for a missing topic
+                    async with asyncio.timeout(OFFSET_TIMEOUT_S):
+                        await probe.partitions_for(topic)
+                        return topic
+            return None
+        finally:
+            await probe.close(0)
 
     async def _with_records(self, starts: dict[TopicPartition, int]) -> list[TopicPartition]:
         """Return a partition with records from its start offset on. Transaction markers alone are not lag."""
