@@ -42,7 +42,7 @@ clients: {shop: {produce: orders, rate: 4/s}}
 steps: [{at: 500ms, pause: b1, for: 2s}]
 expect: [{id: served, finally: "latency(shop, max) < 1m"}]
 """)
-NOT_IN_TESTS = {"untried", "unfired", "missed", "overlap", "preset", "difference"}
+NOT_IN_TESTS = {"untried", "unfired", "missed", "overlap", "unprotected", "preset", "difference"}
 
 
 def add_every_kind(patch):
