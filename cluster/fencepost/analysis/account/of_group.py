@@ -276,7 +276,18 @@ class GroupWait:
             configs = run.client_configs(client, name)
         else:
             configs = run.broker_configs(error.node, error.time_us, _SIZE_LIMITS[error.event.api])
+        if error.event.error == "INVALID_SESSION_TIMEOUT" and configs:
+            configs += self._passed_session_limit(error, int(configs[0].value))
         return Reason("join-rejected", client, configs=configs, detail=error.event.error, evidence=(error,))
+
+    def _passed_session_limit(self, error: Traced[RequestFailed], timeout_ms: int) -> tuple[Config, ...]:
+        """Return the coordinator's limit that a session timeout is below or above."""
+        lowest = self._run.broker_configs(error.node, error.time_us, "group.min.session.timeout.ms")
+        highest = self._run.broker_configs(error.node, error.time_us, "group.max.session.timeout.ms")
+        return (
+            *(limit for limit in lowest if timeout_ms < int(limit.value)),
+            *(limit for limit in highest if timeout_ms > int(limit.value)),
+        )
 
     def _blocked_join(self, now: Now, wait: Reason) -> Reason | None:
         """Return the wait for an owner's session as a rejected join, if that client is the partition's next owner."""
