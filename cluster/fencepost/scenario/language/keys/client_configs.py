@@ -68,6 +68,9 @@ DELIVERY_TIMEOUT = "delivery.timeout.ms"
 
 LIBRDKAFKA_PRODUCER = names_for("producer")
 LIBRDKAFKA_CONSUMER = names_for("consumer")
+_UNUSED_BY_MODEL_PRODUCER = ("client.rack",)
+_UNUSED_BY_MODEL_CONSUMER = ("max.in.flight.requests.per.connection", "topic.metadata.propagation.max.ms")
+"""librdkafka has these for both roles, and its model reads them only in the other one."""
 
 JAVA_PRODUCER = frozenset(ProducerConfig.names()) - {"acks", "client.id", "transactional.id", "partitioner.ignore.keys"}
 JAVA_CONSUMER = frozenset(ConsumerConfig.names()) - {"client.id", "group.id"}
@@ -154,8 +157,18 @@ def _ignored_by_librdkafka(name: str, client: Client, *, is_simulated: bool) -> 
                 yield f"max.poll.records of {name} is ignored: a poll of librdkafka returns one record"
         elif support == "ignored":
             yield f"{config} of {name} is ignored: it cannot affect a run"
-        elif support == "ignored-by-model" and is_simulated:
+        elif config == "partitioner" and not isinstance(client.keys, list):
+            yield f"partitioner of {name} is ignored: the workload applies it only to a list of keys"
+        elif config == "sticky.partitioning.linger.ms" and client.partitioner != "sticky":
+            yield f"{config} of {name} is ignored: it needs partitioner: sticky, next to config"
+        elif is_simulated and _is_ignored_by_model(client, config):
             yield f"{config} of {name} is ignored: it cannot affect the simulator's model of librdkafka"
+
+
+def _is_ignored_by_model(client: Client, config: str) -> bool:
+    definition = PROPERTIES[config]
+    unused = _UNUSED_BY_MODEL_PRODUCER if client.writes else _UNUSED_BY_MODEL_CONSUMER
+    return definition.support == "ignored-by-model" or definition.names[0] in unused
 
 
 def check_client(client: Client, topics: Mapping[str, int]) -> None:
