@@ -246,6 +246,7 @@ def test_own_step_on_a_broker_makes_each_running_leader_a_target(step, expected)
     assert targets_of(four_brokers({"at": "1s", **step})) == expected
 
 
+@pytest.mark.thorough
 def test_broker_that_an_own_step_takes_down_later_or_for_a_while_is_still_a_target():
     assert targets_of(four_brokers({"at": "40s", "stop": "b2"}, topics={})) == ["b1", "b2", "b3", "b4"]
     assert len(targets_of(four_brokers({"at": "1s", "stop": "b2", "for": "1s"}, topics={}))) == 7
@@ -263,3 +264,10 @@ def test_client_that_may_start_after_the_failures_is_rejected_unless_it_follows_
     assert "clients/worker: it may start after the failures" in problem_of(unknown)
     assert names(unknown | {"failures": {"at": "30s"}})
     assert names(waiting | {"steps": [{"after": "failure + 1s", "start": "worker"}]})
+
+
+def test_failures_follow_and_include_a_client_that_a_timed_step_starts():
+    document = example(clients={"shop": {"joins-later": True, "acks": 1}}, steps=[{"at": "20s", "start": "shop"}])
+    assert step_of(document, "zone-crash-a")["at"] == "25s"
+    assert "shop-1" in step_of(document, "zone-crash-a")["kill"]
+    assert "zone-crash-a-lagging" in names(document)

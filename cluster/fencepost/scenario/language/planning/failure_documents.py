@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Mapping
 
 from fencepost.scenario.errors import ScenarioError
-from fencepost.scenario.language.document import Document
+from fencepost.scenario.language.document import Document, patched
+from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.language.keys.failures import FAILURE_STEP, FAILURES, as_mapping
 from fencepost.scenario.language.keys.field_types import IDENTIFIER
+from fencepost.scenario.language.keys.scenario import check_schema
 from fencepost.scenario.language.setting_names import with_setting
 
 _RESERVED_STEPS = (FAILURE_STEP, "followers-lag", "lost-clients")
@@ -45,7 +48,20 @@ def with_placeholder(document: Document) -> Document:
     if taken := [step["id"] for step in steps if step["id"] in _RESERVED_STEPS]:
         raise ScenarioError([f"steps/{name}: `failures` uses this ID itself: choose another" for name in taken])
     placeholder = {"id": FAILURE_STEP, "at": "0s", "pause": "brokers", "for": "1ms"}
-    return _without_key(document) | {"steps": [*steps, placeholder], "duration": "365d"}
+    started = _with_start_times(document, check_schema(document).clients)
+    return _without_key(started) | {"steps": [*steps, placeholder], "duration": "365d"}
+
+
+def _with_start_times(document: Document, clients: Mapping[str, Client]) -> Document:
+    """Give `starts` to each client that waits for a timed step, so that the failures come after it and include it."""
+    waiting = [name for name, client in clients.items() if client.joins_later]
+    times: dict[str, str] = {}
+    for step in document.get("steps", []):
+        if "start" in step and "at" in step:
+            names = step["start"] if isinstance(step["start"], list) else [step["start"]]
+            times |= {name: step["at"] for name in names if name in waiting and name not in times}
+    changes = {name: {"joins-later": None, "starts": at} for name, at in times.items()}
+    return patched(document, {"clients": changes}) if changes else document
 
 
 def without_failure(document: Document) -> Document:

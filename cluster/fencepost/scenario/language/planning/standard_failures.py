@@ -147,6 +147,8 @@ class _Generator:
     def _settled_us(self) -> int:
         """Return when every client has started, and every new group has joined and committed once."""
         started_us = max((client.starts for client in self._clients.values()), default=0)
+        if started_clients(self._plan):  # a seed may delay that step more than the failure
+            started_us += self._jitter_us
         joined_us = startup_end_us(self._plan)
         return started_us + (joined_us + _FIRST_COMMIT_US if joined_us else _AT_US)
 
