@@ -11,6 +11,7 @@ from tests.cli.in_process import run_in_process
 import fencepost
 from fencepost.analysis.report import CheckResult
 from fencepost.scenario import make_plan, read_document, run_in_simulation
+from fencepost.scenario.language.document import patched
 from fencepost.scenario.library import known_scenario
 from fencepost.scenario.sweep.failure_cases import choose_failures
 from fencepost.scenario.sweep.failure_results import LINES_MAX, FailureResults
@@ -103,3 +104,15 @@ def test_answer_without_all_its_runs_is_no_pass(passed):
 def test_web_form_opens_a_case():
     draft = ExperimentDraft(Source(text=SCENARIO, variant="consumer-crash-worker"), SCENARIO)
     assert make_plan(draft.document).steps == draft.plan.steps
+
+
+@pytest.mark.parametrize("copies", [1, pytest.param(2, marks=pytest.mark.extended)])
+def test_answer_names_a_lost_coordinator_that_breaks_no_check(copies):
+    cluster = {"brokers": 3, "config": {"offsets.topic.replication.factor": copies}}
+    cluster["topics"] = {"orders": {"replication-factor": 3}}
+    changes = {"cluster": cluster, "failures": {"kinds": ["broker-crash"]}}
+    document = patched(read_document(SCENARIO), changes) | {"expect": [{"finally": "no-lost-acks"}]}
+    results = FailureResults(choose_failures(document, None, (), ["sim"]), 1)
+    results.results = [run_in_simulation(plan, 1, "").result for plan in results.chosen.plans]
+    assert results.verdict.word == "PASS"
+    assert ("its groups cannot commit or rebalance" in " ".join(results.notes())) == (copies == 1)

@@ -19,6 +19,7 @@ from fencepost.analysis.report.remarks import merged_sentences
 from fencepost.analysis.report.terminal import REPLAY_PREFIX, unchecked_loss
 from fencepost.analysis.report.variants import brief_table
 from fencepost.analysis.verdicts import BY_NAME, FAIL, INCONCLUSIVE, PASS, VERDICTS, VerdictWords, worst
+from fencepost.lab.selectors import COORDINATOR_TOPICS
 from fencepost.scenario.sweep.failure_cases import ChosenFailures
 
 LINES_MAX = 37
@@ -26,6 +27,10 @@ LINES_MAX = 37
 
 _ROWS_MAX = 16
 _NAMED_CHECKS_MAX = 3
+_WITHOUT_COORDINATOR = {
+    COORDINATOR_TOPICS["group"]: "its groups cannot commit or rebalance",
+    COORDINATOR_TOPICS["txn"]: "its transactions cannot begin or end",
+}
 
 
 class BrokenCheck(NamedTuple):
@@ -142,6 +147,7 @@ class FailureResults:
         lags = "In the cases named -lagging, followers lag before the crash, and waits are not judged."
         limits_waits = any(check.may_limit_outage for result in self.results for check in result.checks)
         notes = [
+            next(_lost_coordinators(self.results), ""),
             left_out and f"Left out: {left_out}.",
             " ".join(assumed),
             lags if any(case.lags for case in ran) else "",
@@ -180,6 +186,16 @@ class FailureResults:
 
 def _verdict(results: Sequence[RunResult]) -> VerdictWords:
     return worst(BY_NAME[result.verdict] for result in results)
+
+
+def _lost_coordinators(results: Sequence[RunResult]) -> Iterator[str]:
+    """Describe each passed run that ended without a coordinator. Members read on without one, so no wait shows it."""
+    for result in results:
+        for outage in result.outages:
+            effect = _WITHOUT_COORDINATOR.get(outage.name.rpartition("-")[0])
+            is_lasting = outage.kind == "partition" and outage.is_lower_bound
+            if effect and is_lasting and BY_NAME[result.verdict] is PASS:
+                yield f"{result.variant} breaks no check, but {outage.name} {outage.harm}. Meanwhile, {effect}."
 
 
 def _has_lost(result: RunResult) -> bool:
