@@ -167,6 +167,14 @@ def test_minimum_isr_of_a_single_replica_is_noted(replicas, is_noted):
     assert not any(remark.limits_the_pass for remark in result.run_remarks)
 
 
+@pytest.mark.extended
+def test_rejected_transaction_timeout_names_the_brokers_limit():
+    account = result_of(f"{ALONE}, config: {{transaction.max.timeout.ms: 5000}}", CLERK, "", "2s").accounts[0]
+    timeout, limit = sorted(named(account, "rejected"), reverse=True)
+    assert timeout.startswith("transaction.timeout.ms=")
+    assert limit == "transaction.max.timeout.ms=5000"
+
+
 def test_unstable_offsets_name_the_transaction_that_holds_them():
     cluster = "brokers: 1, controllers: 1, topics: {orders: {partitions: 1}, out: {partitions: 1}}"
     copier = "a: {transact: orders, to: out, rate: 2/s, config: {transaction.timeout.ms: 20000}}"

@@ -13,6 +13,7 @@ from fencepost.analysis.account.link import Config
 from fencepost.analysis.account.of_partition import Partition, coordinator_wait, quorum_wait
 from fencepost.analysis.account.of_topic import creation_wait
 from fencepost.analysis.account.reason import Now, Reason, between
+from fencepost.analysis.account.run import Run
 from fencepost.analysis.outages.outage import OFFSETS_TOPIC
 from fencepost.base.ids import TRANSACTION_TOPIC, TopicPartition
 from fencepost.base.trace.clients import ProduceAppended, RequestFailed
@@ -37,6 +38,14 @@ def repetition(partition: Partition, error: _Error) -> Reason:
     configs = run.broker_configs(broker, error.time_us, *names)
     reason = Reason("rejected-again", event.client, configs=configs, detail=detail, evidence=(error,))
     return reason if event.injected else reason.because(partition.controller_faults(Now(error.time_us, 0), broker))
+
+
+def conflicting_configs(run: Run, error: _Error) -> tuple[Config, ...]:
+    """Return the client's config that a broker has rejected, and the broker's limit for it."""
+    if error.event.injected or error.event.error != "INVALID_TRANSACTION_TIMEOUT":
+        return ()
+    limit = run.broker_configs(error.node, error.time_us, "transaction.max.timeout.ms")
+    return (*run.client_configs(error.event.client, "transaction.timeout.ms"), *limit)
 
 
 def _of_coordinator(partition: Partition, now: Now, error: _Error) -> Reason | None:

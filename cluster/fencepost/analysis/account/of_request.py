@@ -8,7 +8,7 @@ from typing import Any
 from fencepost.analysis.account import faults
 from fencepost.analysis.account.link import Config
 from fencepost.analysis.account.of_partition import Partition, capacity_wait
-from fencepost.analysis.account.of_rejection import obstacle_behind, repetition
+from fencepost.analysis.account.of_rejection import conflicting_configs, obstacle_behind, repetition
 from fencepost.analysis.account.reason import Now, Reason, between, where
 from fencepost.analysis.account.run import Run, reported_configs
 from fencepost.analysis.cluster.stored_cuts import with_cuts
@@ -287,7 +287,9 @@ class Requests:
             return None
         causes, detail = error_causes(self._run, error), f"{error.event.api} with {error.event.error}"
         if not is_retriable:
-            return Reason("rejected", self._client, (error.node,), detail=detail, evidence=(error,)).because(causes)
+            configs = conflicting_configs(self._run, error)
+            reason = Reason("rejected", self._client, (error.node,), configs=configs, detail=detail, evidence=(error,))
+            return reason.because(causes)
         if obstacle := obstacle_behind(self._partition, now, error):
             return obstacle
         if will_recur or self._is_still_injected(now, error):
