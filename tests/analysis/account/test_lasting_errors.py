@@ -175,6 +175,14 @@ def test_rejected_transaction_timeout_names_the_brokers_limit():
     assert limit == "transaction.max.timeout.ms=5000"
 
 
+@pytest.mark.parametrize("limit", ["group.min.session.timeout.ms: 50000", "group.max.session.timeout.ms: 30000"])
+@pytest.mark.extended
+def test_rejected_session_timeout_names_the_limit_that_it_passes(limit):
+    clients = f"{SHOP}, w: {{consume: orders, group: g, {EARLIEST}}}"
+    account = result_of(f"{ALONE}, config: {{{limit}}}", clients, "", "2s").accounts[0]
+    assert named(account, "join-rejected") == {"session.timeout.ms=45000", limit.replace(": ", "=")}
+
+
 def test_unstable_offsets_name_the_transaction_that_holds_them():
     cluster = "brokers: 1, controllers: 1, topics: {orders: {partitions: 1}, out: {partitions: 1}}"
     copier = "a: {transact: orders, to: out, rate: 2/s, config: {transaction.timeout.ms: 20000}}"
