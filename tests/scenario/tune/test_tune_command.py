@@ -313,4 +313,4 @@ def test_remedy_that_removes_the_cause_comes_before_a_shorter_timeout():
     trial = Trial(Run((), Case(None, 1)), failed, (timeout,), (timeout,), needed_shares=((timeout, 0.5),))
     moves = sorted(Problem(read_document(LINGER), overrides=(idle,)).moves(trial), key=lambda move: move.rank)
     first = [next(move.setting.assignments(move.value)) for move in moves[:2]]
-    assert first == ["shop/connections.max.idle.ms=10000", "request.timeout.ms=15000"]
+    assert first == ["shop/connections.max.idle.ms=10000", "shop/request.timeout.ms=15000"]
