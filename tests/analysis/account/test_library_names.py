@@ -30,10 +30,10 @@ def test_config_has_its_name_in_the_library(library, role, config, java_name, na
 
 @pytest.mark.thorough
 def test_member_that_drops_its_id_waits_for_its_old_session():
-    member = f"w: {{{WORKER}, library: librdkafka, config: {{session.timeout.ms: 12000}}}}"
+    member = f"w: {{{WORKER}, instances: 2, library: librdkafka, config: {{session.timeout.ms: 12000}}}}"
     clients = f"shop: {{produce: orders, rate: 3/s, count: 24, config: {{request.timeout.ms: 2000}}}}, {member}"
     pause = "{at: 2s, pause: coordinator(group:g)}"
     topic = "{partitions: 3, replication-factor: 3}"
     run = simulated(clients, PROMPT_READS, steps=pause, cluster="brokers: 3", topic=topic, duration="30s")
     assert {"dropped-id", "member-session session.timeout.ms=12000"} <= {*story(run)}
-    assert "unexplained" not in story(run)
+    assert not {"unexplained", "rejoined"} & {*story(run)}, "it was not removed before it joined"

@@ -703,7 +703,8 @@ class GroupWait:
     def _join_event(self, client: str, began: Traced[Any], steps: tuple[str, ...] = ()) -> Reason:
         """Return the join that began a rebalance, with the reason that its client gave."""
         decision = last_by(self._run.of(groups.JoinDecided, node=client), began.time_us)
-        detail = _REJOINS.get(decision.event.reason, "") if decision else ""
+        is_still_member = decision and self._dropped_id(Now(began.time_us, 0), client, decision.time_us)
+        detail = _REJOINS.get(decision.event.reason, "") if decision and not is_still_member else ""
         kind = "rejoined" if detail else "joined"
         return Reason(kind, client, (self._group,), detail=detail, steps=steps, evidence=(began,))
 
