@@ -123,3 +123,14 @@ def test_compacted_topic_gets_a_key_for_each_partition(imported, library):
     topic += "".join(f"Topic: t Partition: {index} Leader: 1 Replicas: 1 Isr: 1\n" for index in range(7))
     client = make_plan(imported(topic, library=library)[0]).clients["write-t"]
     assert {client.key_hash(key.encode()) % 7 for key in client.keys} == set(range(7))
+
+
+@pytest.mark.parametrize(
+    ("stated", "delivery_ms", "request_ms"),
+    [(20_000, 20_000, 19_995), (90_000, 90_000, 60_000), (0, 2**31 - 1, 60_000)],
+)
+def test_producer_that_stays_java_keeps_its_message_timeout(imported, stated, delivery_ms, request_ms):
+    text = f"acks=all\nsocket.keepalive.enable=true\nmessage.timeout.ms={stated}"
+    document, _ = imported(TOPICS, text, library="librdkafka")
+    config = next(each for each in document["clients"].values() if "produce" in each)["config"]
+    assert (int(config["delivery.timeout.ms"]), int(config["request.timeout.ms"])) == (delivery_ms, request_ms)

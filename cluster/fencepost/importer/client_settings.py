@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from fencepost.base.config.configs import DEFINITIONS
+from fencepost.client.producer.config import ProducerConfig
 from fencepost.importer.configs import invalid_value, without_secrets
 from fencepost.importer.inventory import Library
 from fencepost.importer.notes import Notes
@@ -25,6 +26,7 @@ _DURABILITY = re.compile(r"acks|idempoten|retries|replication|transaction|proces
 _DECISIVE_DEFAULTS = ("enable.idempotence", "request.timeout.ms", "delivery.timeout.ms", "isolation.level")
 """Java's names of the configs whose defaults in librdkafka change a wait or what becomes of a record."""
 
+_UNLIMITED_MS = 2**31 - 1
 _WITH_EQUAL_VALUES = ("fetch.max.wait.ms", "max.request.size")
 """The configs that librdkafka has under another name, with the same unit and meaning."""
 
@@ -112,7 +114,16 @@ def _in_java_terms(client: Client, notes: Notes) -> dict[str, str]:
     for name in client.config:
         if name not in translated:
             notes.omit("the Java client has no such setting", name)
-    return config
+    return config | (_java_timeouts(client) if client.writes else {})
+
+
+def _java_timeouts(producer: Client) -> dict[str, str]:
+    """librdkafka ends a request when its record expires. Java rejects a request timeout that could outlast a record."""
+    settings = producer.librdkafka
+    delivery_ms = settings.number("message.timeout.ms") or _UNLIMITED_MS
+    linger_ms = max(settings.number("linger.ms"), ProducerConfig.linger_ms)
+    request_ms = min(settings.number("socket.timeout.ms"), max(delivery_ms - linger_ms, 1))
+    return {"delivery.timeout.ms": str(delivery_ms), "request.timeout.ms": str(request_ms)}
 
 
 def _usable(given: Mapping[str, str], keys: Mapping[str, Any], notes: Notes) -> dict[str, str]:
