@@ -8,7 +8,7 @@ import pytest
 
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import patch_in_words, patched, read_document, told_patch, with_override
-from fencepost.scenario.language.planning.planner import make_all_plans, make_plan
+from fencepost.scenario.language.planning.planner import make_all_plans, make_plan, with_failures
 
 SCENARIOS = sorted((Path(__file__).resolve().parents[4] / "scenarios").glob("*.yaml"))
 
@@ -54,7 +54,7 @@ def test_valid_scenario_is_accepted() -> None:
 @pytest.mark.parametrize("path", SCENARIOS, ids=lambda path: path.stem)
 def test_bundled_scenarios_and_their_variants_are_valid(path: Path) -> None:
     document = read_document(path.read_text())
-    assert len(make_all_plans(document)) == 1 + len(document.get("variants", {}))
+    assert len(make_all_plans(document)) == 1 + len(with_failures(document).get("variants", {}))
 
 
 @pytest.mark.parametrize(
