@@ -132,6 +132,24 @@ def test_run_in_an_outdated_tab_is_handed_in_only_if_the_student_keeps_its_code(
     assert handed_in() == {"election": "# outdated"}
 
 
+@pytest.mark.extended
+def test_check_in_an_outdated_tab_keeps_the_newer_answer_to_an_exercise(page, url):
+    newer = page.context.new_page()
+    answers = {page: "min.insync.replicas=1", newer: "min.insync.replicas=3"}
+    for tab in (page, newer):
+        tab.goto(f"{url}&scenario=keep-writing&predict=1")
+        tab.locator("#answer textarea").wait_for()
+    for tab in (newer, page):
+        tab.locator("#answer textarea").fill(answers[tab])
+        tab.get_by_role("button", name="Check answer").click()
+        expect(tab.locator("#grade")).to_contain_text("Not solved yet")
+        wait_until_saved(tab)
+    expect(page.locator("#conflict")).to_be_visible()
+    newer.goto(url)
+    (handed_in,) = export(newer)["exercises"].values()
+    assert answers[newer] in handed_in.values()
+
+
 def test_draft_is_saved_after_a_response_was_lost(page, url):
     def lose_response(route):
         route.fetch()

@@ -60,17 +60,19 @@ function gradeAnswer(session, answer, isReopened = false) {
   const { scenario = "" } = session.source;
   const draft = draftOf(session);
   const textBefore = draft.text;
+  const mayHandIn = !isReopened && draft.mayHandIn(answer);
   attempt.stop();
   Object.assign(attempt, { session, scenario, answer, isReopened });
   Object.assign(attempt, { status: "Grading your answer…", problem: "", grade: null });
   session.update();
-  attempt.stop = watch({ scenario, answer, grade: "1" }, ({ progress, end, error }) => {
+  attempt.stop = watch({ scenario, answer, grade: "1" }, async ({ progress, end, error }) => {
     if (progress) attempt.status = `Grading your answer: ${progress.done} of ${count(progress.runs, "run")}…`;
     if (error) Object.assign(attempt, { status: "", problem: `${error.cause} ${error.remedy}` });
     if (end) {
-      if (!isReopened) saveAttempt(scenario, JSON.parse(answer), end.solved);
+      if (await mayHandIn) saveAttempt(scenario, JSON.parse(answer), end.solved);
       Object.assign(attempt, { status: "", grade: end });
-      if (draft.text === textBefore) openRun(session, end); // it would take the keyboard from a learner who is typing
+      // Opening the run would take the keyboard from a learner who is typing, and replace a rejected text.
+      if (draft.text === textBefore && !draft.isRejected) openRun(session, end);
     }
     session.update();
   });
@@ -112,8 +114,8 @@ function feedback(session, shown) {
 }
 
 /** Without a simulator, an answer is only saved. @param {Session} session @param {Record<string, string>} parts */
-function saveUnchecked(session, parts) {
-  saveAttempt(session.source.scenario ?? "", parts);
+async function saveUnchecked(session, parts) {
+  if (await draftOf(session).mayHandIn(JSON.stringify(parts))) saveAttempt(session.source.scenario ?? "", parts);
   session.update();
 }
 
