@@ -10,11 +10,15 @@ from itertools import pairwise
 import pytest
 import yaml
 from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka.admin import AdminClient
 from playwright.sync_api import expect
 from tests.doubles.reserved_ports import reserved_port
+from tests.doubles.waiting import eventually
 from tests.ui.exported_site import CHROMIUM
 from tests.ui.live_cluster import FENCEPOST, fencepost, running_cluster
 from tests.ui.test_page_in_browser import AXE, click, download, show
+
+from fencepost.lab.supervisor.samples import list_samples
 
 pytestmark = [
     pytest.mark.live,
@@ -69,6 +73,20 @@ def open_removal(page, topic, verb):
     expect(page.locator("#headline")).to_have_text(topic)
     click(page, "Configs")
     click(page, f"{verb} the topic…")
+
+
+@pytest.mark.extended
+def test_config_that_is_applied_with_the_first_step_is_saved(page, cluster, tmp_path):
+    page.goto(f"{cluster[1]}#view=messages")
+    create_topic(page, "invoices", min_isr="2")
+    click(page, "Configs")
+    page.get_by_label("min.insync.replicas", exact=True).fill("3")
+    page.locator("dialog").get_by_label("Partitions", exact=True).fill("2")
+    click(page, "Apply")
+    expect(page.locator("dialog")).to_be_hidden()
+    saved = yaml.safe_load(download(page, "Save as scenario", tmp_path / "saved.yaml").read_text())
+    changes = [step["config"]["set"] for step in saved["steps"] if step.get("config", {}).get("topic") == "invoices"]
+    assert [saved["cluster"]["topics"]["invoices"]["config"], *changes][-1] == {"min.insync.replicas": "3"}
 
 
 @pytest.mark.extended
@@ -187,6 +205,64 @@ def test_address_keeps_the_tab_and_a_search_that_follows_deletions(page, cluster
         expect(reloaded.get_by_role("searchbox")).to_have_value("paid")
         reloaded.wait_for_function("() => clocks.length > 0")
         assert reloaded.evaluate("clocks[0]") >= present
+
+
+@pytest.mark.extended
+def test_sample_consumer_stops_alone_and_a_rejected_config_is_explained(page, cluster):
+    fencepost("sample", "start", "--topic", "tips")
+    page.goto(f"{cluster[1]}#topic=tips")
+    expect(page.get_by_role("button", name="Stop sample clients")).to_be_visible()
+    page.get_by_label("Break or repair billing").first.click()
+    page.get_by_role("menuitem", name="Stop").click()
+    eventually(lambda: [row["state"] for row in list_samples("default")] == ["running", "stopped"])
+    fencepost("sample", "stop")
+
+    show(page, "Messages")
+    click(page, "Configs")
+    page.get_by_label("min.insync.replicas", exact=True).fill("abc")
+    click(page, "Apply")
+    expect(page.locator("dialog")).to_contain_text("not 'abc'. `fencepost configs")
+
+
+def test_deleted_group_and_record_leave_the_views(page, cluster):
+    config, url = cluster
+    rows, selected = page.locator(".messages tbody tr"), page.get_by_label("Selected record")
+    groups = page.get_by_label("List of groups")
+
+    def write(*values):
+        producer = Producer(config)
+        for value in values:
+            producer.produce("drafts", value)
+        assert producer.flush(60) == 0
+
+    page.goto(f"{url}#view=messages")
+    create_topic(page, "drafts")
+    write("emptied", "old")
+    expect(rows).to_have_count(2)
+    fencepost("break", "delete-records", "partition=drafts-0", "keep=1")
+    expect(rows).to_have_count(1)
+    rows.first.click()
+    expect(selected).to_contain_text("old")
+    fencepost("break", "delete-topic", "topic=drafts")
+    fencepost("break", "create-topic", "topic=drafts", "partitions=1")
+    write("new", "newer")
+    expect(rows).to_contain_text(["newer", "new"])
+    expect(selected).to_have_count(0)
+    rows.first.click()
+    expect(selected).to_contain_text("newer")
+    page.reload()
+    expect(selected).to_contain_text("newer")
+
+    with closing(Consumer({**config, "group.id": "reviewers"})) as consumer:
+        consumer.commit(offsets=[TopicPartition("drafts", 0, 1)], asynchronous=False)
+    page.goto(f"{url}#view=offsets&group=reviewers")
+    expect(page.locator("#headline")).to_have_text("reviewers")
+    admin = AdminClient(config)
+    admin.delete_consumer_groups(["reviewers"])["reviewers"].result(60)
+    expect(page.locator("#headline")).not_to_have_text("reviewers")
+    page.reload()
+    expect(groups).to_be_visible()
+    expect(page.locator("body")).not_to_contain_text("reviewers")
 
 
 @pytest.mark.skipif(not AXE.exists(), reason="tests/frontend/install installs axe-core")

@@ -69,7 +69,8 @@ async function checkedFetch(path, body, signal) {
   if (response.ok) return response;
   if (!response.headers.get("content-type")?.includes("json")) throw new Error(await response.text());
   const problem = await response.json();
-  throw new Error(`${problem.cause} ${problem.remedy}`, { cause: problem });
+  const fullStop = /[.?!]\W*$/.test(problem.cause) ? "" : "."; // a broker's message may have none
+  throw new Error(`${problem.cause}${fullStop} ${problem.remedy}`, { cause: problem });
 }
 
 /** @param {string} path @param {"json" | "text"} format @returns {Promise<Json>} */

@@ -118,7 +118,7 @@ export function catalogueChoices(player, target, catalogue) {
 }
 
 /** The most instructive faults. The menu offers the rest of the catalogue on request. @param {Player} player @param {string} target @param {string} api @returns {FaultChoice[]} */
-export function faultChoices(player, target, api) {
+export function faultChoices(player, target, api, isSample = false) {
   const { get } = player;
   if (target.includes(" -> ")) return linkFaults(player, target, api);
   if (!target || names(get, "partitions").includes(target)) return [];
@@ -132,7 +132,7 @@ export function faultChoices(player, target, api) {
   const client = clientOf(player, target);
   if (!client.up) return revive(target, client.state);
   return [
-    ...common(target, ...(player.isLive ? [] : lifecycle)),
+    ...common(target, ...(player.isLive && !isSample ? [] : lifecycle)),
     { ...describeFault("slow"), verb: "slow", target: `${target} -> brokers`, options: { latency: "1s" } },
     ...common(target, "isolate"),
     {

@@ -1,6 +1,7 @@
 // The fault menu of live clusters, simulated runs, the playground and missions.
 // It opens on the common faults. "More faults" adds other targets, options, the whole catalogue and each command.
 
+import { samplesOf } from "../console/samples.js";
 import { button, h } from "../draw/dom.js";
 import { capitalize, SECOND, seconds } from "../format.js";
 import { listedClients } from "../model/parties.js";
@@ -83,7 +84,7 @@ function inject(session, { verb, target, options = {} }) {
   if (player.isLive) {
     const { for: duration, ...rest } = options;
     const known = [...names(player.get, "clients"), ...listedClients(player)];
-    const clients = target.split(/ -> |, */).filter((name) => known.includes(name));
+    const clients = target.split(/ -> |, */).filter((name) => known.includes(name) && !isSample(session, name));
     session.command("break", { verb, targets, options: rest, for: duration, clients });
     return;
   }
@@ -103,6 +104,8 @@ function faultTime(player) {
 
 /** @param {Session} session */
 const newestRun = ({ other, player }) => (other?.frames.length ? other : player);
+/** Whether a live cluster runs a client itself, and so can stop it. @param {Session} session @param {string} client */
+const isSample = (session, client) => session.player.isLive && samplesOf(session)?.some(({ name }) => name === client);
 /** One partition for each topic. @param {Player} player */
 const topicTargets = (player) => [...Map.groupBy(partitionNames(player.get), topicOf).values()].map(([first]) => first);
 
@@ -152,7 +155,7 @@ function showAllFaults(session, target, api, catalogue) {
     ...listedClients(player),
     ...(player.isLive ? [] : topicTargets(player)),
   ];
-  const common = faultChoices(player, target, api);
+  const common = faultChoices(player, target, api, isSample(session, target));
   const hasMore = !api && (target.includes(" -> ") || (nodes.includes(target) && isUp(player.get, target)));
   const others = hasMore ? catalogue.filter((kind) => !common.some((known) => known.verb === kind.verb)) : [];
   const faults = [...common, ...catalogueChoices(player, target, others)];
@@ -200,7 +203,9 @@ export function openFaultMenu(session, target, event, api = "") {
     /** @type {{faults?: Json[]}} */ const library = embedded?.library ?? (await request("api/library?only=faults"));
     showAllFaults(session, target, api, library.faults ?? []);
   };
-  const faults = faultChoices(player, target, api).map((choice) => faultItem(session, choice));
+  const faults = faultChoices(player, target, api, isSample(session, target)).map((choice) =>
+    faultItem(session, choice),
+  );
   showMenu(
     event,
     titleOf(session, target),
