@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import re
+from fnmatch import fnmatch
+from functools import partial
 
 import pytest
 from tests.doubles.manual import DOCS, blocks
@@ -10,7 +12,7 @@ from tests.doubles.manual import DOCS, blocks
 from fencepost.analysis.report import terminal_text
 from fencepost.course.moments import locate_moments
 from fencepost.scenario import make_all_plans, make_plan, read_document, run_in_simulation
-from fencepost.scenario.language.keys.client_configs import CONSUMER_CONFIGS, LIBRDKAFKA_CONSUMER, LIBRDKAFKA_PRODUCER
+from fencepost.scenario.language.keys.client_configs import JAVA_CONSUMER, JAVA_PRODUCER
 
 
 def without_numbers(text: str) -> str:
@@ -44,8 +46,8 @@ def test_example_of_planned_work_goes_as_expected(text: str) -> None:
     assert run_in_simulation(make_plan(read_document(text)), 1, "").result.verdict == "as-expected"
 
 
-def test_the_reference_lists_every_client_config() -> None:
+def test_the_reference_lists_every_config_of_the_java_client() -> None:
+    """For librdkafka's, the manual refers to that library."""
     page = (DOCS / "reference/scenarios.md").read_text()
-    assert {
-        name for name in (*CONSUMER_CONFIGS, *LIBRDKAFKA_CONSUMER, *LIBRDKAFKA_PRODUCER) if f"`{name}`" not in page
-    } == set()
+    patterns = re.findall(r"`([a-z][a-z.*]+)`", page)
+    assert {name for name in JAVA_CONSUMER | JAVA_PRODUCER if not any(map(partial(fnmatch, name), patterns))} == set()

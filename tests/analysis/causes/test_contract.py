@@ -71,6 +71,7 @@ PERMITTED: list[tuple[str, Circumstances, str]] = [
     ("int-send-skip", STRICT, "interleave"),
     ("group-repeat", STRICT, "resumes at its committed offset"),
     ("group-skip", client(group="g", commit="before"), "commits before processing"),
+    ("group-skip", client(group="g", commit="before", stores_offsets_early=True), "enable.auto.offset.store"),
     ("group-skip", client(group="g", offset_reset="latest"), "auto.offset.reset=latest"),
     ("unseen", topic(forced_election=True), "an operator requested"),
     ("group-skip", topic(retention_ms=3000), "cleanup.policy=delete"),

@@ -1,5 +1,5 @@
 # Faults that were measured with librdkafka 2.17.0. `waits` has the range of each client's longest wait in seconds, and
-# `harms` all that happened to records. See comparison.py for what the scenarios have in common.
+# `harms` all that happened to records. See library_comparison.py for what the scenarios have in common.
 leader-killed:
   clients: {p: {produce: orders}, r: {consume: orders}}
   steps: [{at: 4s, kill: b1}]

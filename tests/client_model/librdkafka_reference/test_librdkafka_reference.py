@@ -2,7 +2,13 @@
 
 import confluent_kafka
 import pytest
-from tests.client_model.librdkafka_reference.comparison import Outcome, cases, disagreements, outcome_of, overlap
+from tests.client_model.librdkafka_reference.library_comparison import (
+    Outcome,
+    cases,
+    disagreements,
+    outcome_of,
+    overlap,
+)
 
 from fencepost.scenario.language.keys.librdkafka_configs import RELEASE
 

@@ -50,7 +50,7 @@ def test_failed_job_is_repeated_in_its_turn_and_an_interrupt_keeps_those_ahead(m
 
     pool, seen = MagicMock(), []
     pool().__enter__().map_unordered = arrivals
-    monkeypatch.setattr(variant_pool, "ProcessPool", pool)
+    monkeypatch.setattr(variant_pool, "open_pool", pool)
     with pytest.raises(KeyboardInterrupt):
         variant_pool.run_on_pool([MagicMock(duration_us=1)] * 4, 2, None, seen.append, seen.append)
     assert seen == ["first", 1, "fourth"]

@@ -117,9 +117,9 @@ def test_unfired_fault_makes_unexpected_outcomes_unknown_except_safety_violation
     check = CheckResult("it", kind, "lost == 0", outcome, expected, "seen")
     longer = LongerWaits((), Scope(ClusterState(), {}))
     evaluated = settle(Found(check, None, None, None, RunFacts(longer, missed_steps="without crash")))
-    (steps,) = checks_of_steps(["crash"], [])
+    (steps,) = checks_of_steps(["crash"], [], [])
     assert evaluated.outcome == reported
     assert evaluated == check or evaluated.detail == f"{outcome}, but without crash"
     assert (steps.id, steps.outcome, steps.is_as_expected) == ("steps", "unknown", False)
     assert steps.detail == "without crash. Correct the step, or mark it `optional`"
-    assert (settle(Found(check, None, None, None, RunFacts(longer))), checks_of_steps([], [])) == (check, [])
+    assert (settle(Found(check, None, None, None, RunFacts(longer))), checks_of_steps([], [], [])) == (check, [])

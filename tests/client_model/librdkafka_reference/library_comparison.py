@@ -1,6 +1,6 @@
 """Runs the scenarios of this folder on the model of librdkafka or on the real library, and compares what happened.
 
-    python -m tests.client_model.librdkafka_reference.comparison further.yaml local 3 [NAME...]
+    python -m tests.client_model.librdkafka_reference.library_comparison further.yaml local 3 [NAME...]
 
 prints the outcome of each run as a line of JSON.
 """
