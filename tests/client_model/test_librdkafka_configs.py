@@ -31,6 +31,14 @@ def test_defaults_are_those_of_librdkafka():
     assert consumer.assignors == ["range", "roundrobin"]
 
 
+@pytest.mark.parametrize(("value", "is_on"), [("1", True), ("t", True), ("T", True), ("0", False), ("F", False)])
+def test_short_boolean_means_true_or_false(value, is_on):
+    producer = client(f"{PRODUCER}, config: {{enable.idempotence: {value}}}")
+    assert producer.is_idempotent == producer_config("c", producer).enable_idempotence == is_on
+    member = client(f"{MEMBER}, config: {{enable.auto.commit: {value}, enable.auto.offset.store: {value}}}")
+    assert (member.commits_automatically, member.stores_after_work) == (is_on, not is_on)
+
+
 @pytest.mark.parametrize("name", ["message.timeout.ms", "delivery.timeout.ms"])
 def test_limit_has_the_spelling_of_the_user(name):
     config = producer_config("c", client(f"{PRODUCER}, config: {{{name}: 900}}"))
@@ -64,6 +72,8 @@ def test_commit_key_and_own_offset_store_decide_what_is_committed(keys, is_autom
         (PRODUCER, "sasl.password: x", "the run sets", "client.rack: x"),
         (PRODUCER, "request.required.acks: 1", "use the key acks", "message.send.max.retries: 1"),
         (PRODUCER, "socket.timeout.ms: 9", "from 10 to 300000", "socket.timeout.ms: 10"),
+        (PRODUCER, "enable.idempotence: 2", "write true or false", "enable.idempotence: 1"),
+        (PRODUCER, "enable.idempotence: 'yes'", "write true or false", "enable.idempotence: T"),
         (PRODUCER, "retries: 0.5", "write a number", "linger.ms: 0.5"),
         (PRODUCER, "partitioner: fnv1a", "write consistent or", "partitioner: murmur2_random"),
         (PRODUCER, "linger.ms: 1, queue.buffering.max.ms: 2", "another name", "queue.buffering.max.ms: 2"),

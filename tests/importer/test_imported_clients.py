@@ -93,6 +93,12 @@ def test_java_client_or_broker_is_not_pointed_to_librdkafka(imported, text):
     assert "--library" not in imported(TOPICS, text)[1]
 
 
+def test_librdkafka_client_keeps_a_short_boolean(imported):
+    document, _ = imported(TOPICS, "enable.idempotence=1\nsocket.keepalive.enable=0", library="librdkafka")
+    producer = document["clients"]["write-orders"]
+    assert (producer["library"], producer["config"]) == ("librdkafka", {"enable.idempotence": "1"})
+
+
 def test_librdkafka_client_leaves_out_javas_names_and_earlier_aliases(imported):
     text = "linger.ms=1\nqueue.buffering.max.ms=2\nbuffer.memory=9\ndebug=hunter2\nsasl.password=hunter2"
     document, notes = imported(TOPICS, text, library="librdkafka")

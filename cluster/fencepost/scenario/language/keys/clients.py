@@ -373,7 +373,7 @@ class Client(Strict):
     @property
     def stores_after_work(self) -> bool:
         """Whether the application marks each record for librdkafka's automatic commit when it has processed it."""
-        return self.config.get("enable.auto.offset.store", "").lower() == "false"
+        return "enable.auto.offset.store" in self.config and not self.is_enabled("enable.auto.offset.store")
 
     @property
     def commits_before_work(self) -> bool:
@@ -416,6 +416,8 @@ class Client(Strict):
 
     def is_enabled(self, config: str) -> bool:
         """Return whether a boolean config is set to true."""
+        if self.library == "librdkafka":
+            return config in self.config and self.librdkafka.flag(config)
         return self.config.get(config, "").lower() == "true"
 
 

@@ -160,6 +160,7 @@ _SET_BY_THE_RUN = re.compile(
     r"(ssl|sasl|https|security|enable\.ssl|enable\.sasl)\..*|bootstrap\.servers|metadata\.broker\.list|client\.id"
 )
 _INT_MAX = 2**31 - 1
+_SHORT_BOOLEANS = {"1": "true", "t": "true", "0": "false", "f": "false"}
 _RESETS = {"smallest": "earliest", "beginning": "earliest", "largest": "latest", "end": "latest", "error": "none"}
 
 
@@ -176,6 +177,11 @@ class Property:
     support: Support
     allows_fraction: bool = False
 
+    def normalized(self, value: str) -> str:
+        """Return a value with the words of an enumeration in lower case, and a Boolean as `true` or `false`."""
+        word = value.lower() if self.choices else value
+        return _SHORT_BOOLEANS.get(word, word) if self.choices == ("true", "false") else word
+
     def problem(self, value: str) -> str:
         """Return why librdkafka or the built-in clients reject a value, or an empty string."""
         if self.bounds is not None:
@@ -183,7 +189,8 @@ class Property:
             pattern = r"-?[0-9]{1,10}(\.[0-9]{1,6})?" if self.allows_fraction else r"-?[0-9]{1,10}"
             is_valid = re.fullmatch(pattern, value) and low <= float(value) <= high
             return "" if is_valid else f"write a number from {low} to {high}"
-        return f"write {' or '.join(self.choices)}" if self.choices and value.lower() not in self.choices else ""
+        is_valid_choice = not self.choices or self.normalized(value) in self.choices
+        return "" if is_valid_choice else f"write {' or '.join(self.choices)}"
 
 
 def _parse(table: str) -> Iterator[Property]:
@@ -234,11 +241,11 @@ class Settings:
         return self.spelling(name) in self.stated
 
     def text(self, name: str) -> str | None:
-        """Return the value in effect. The words of an enumeration are in lower case."""
+        """Return the value in effect, normalized."""
         definition = PROPERTIES[name]
         value = self.stated.get(self.spelling(name))
         if value is not None:
-            return value.lower() if definition.choices else value
+            return definition.normalized(value)
         derived = self._derived_default(definition.names[0])
         return definition.default if derived is None else str(derived)
 
