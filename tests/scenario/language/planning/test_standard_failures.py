@@ -69,6 +69,18 @@ def test_every_broker_is_tried_if_there_are_as_many_roles():
     assert names(document, "broker-silent") == ["broker-silent-b1", "broker-silent-b2", "broker-silent-b3"]
 
 
+def test_every_broker_is_tried_because_any_may_be_a_share_coordinator():
+    document = read_document("""
+        lab: v2
+        name: queue
+        failures: [broker-crash]
+        cluster: {brokers: 4, topics: {jobs: {partitions: 3, replication-factor: 3}}}
+        clients: {shop: {produce: jobs}, worker: {consume: jobs, share-group: g}}""")
+    assert names(document) == [f"broker-crash-b{number}" for number in (1, 2, 3, 4)]
+    in_group = patched(document, {"clients": {"worker": {"share-group": None, "group": "g"}}})
+    assert names(in_group) == ["broker-crash-leader-jobs-0", "broker-crash-coordinator-g"]
+
+
 def test_targets_include_the_partition_and_the_member_that_get_the_records():
     document = example(clients={"shop": {"partition": 4}})
     assert step_of(document, "broker-crash-leader-orders-4")["kill"] == "leader(orders-4)"

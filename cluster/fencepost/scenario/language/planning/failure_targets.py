@@ -66,14 +66,20 @@ def _used_partitions(plan: Plan, topic: str) -> list[set[int]]:
 
 
 def broker_targets(plan: Plan, failure_us: int) -> list[Target]:
-    """Return a broker for each set of roles. With no more brokers than roles, return every broker."""
+    """Return a broker for each set of roles. With no more brokers than roles, return every broker.
+
+    With a share group, also return every broker. Each partition that it reads has a share coordinator, which depends
+    on the topic's ID, and which no selector names.
+    """
     of_topics = _all_leaders(plan) if changes_brokers(plan) else [*_stated_brokers(plan), *_partition_roles(plan)]
     by_role = [*of_topics, *_coordinators(plan)]
     if plan.cluster.combined:
         by_role.append(Target("active-controller", "active-controller"))
     downed = downed_nodes(plan, failure_us)
     brokers = [name for name in first_brokers(plan) if name not in (downed or ())] or first_brokers(plan)
-    if downed is None or len(by_role) < len(brokers):  # a role is held by a broker that runs
+    has_share_group = any(client.share_group for client in running_clients(plan).values())
+    roles_suffice = len(by_role) < len(brokers) and not has_share_group
+    if downed is None or roles_suffice:  # a role is held by a broker that runs
         return by_role or [Target(brokers[0], brokers[0])]
     has_groups = any(target.is_coordinator for target in by_role)
     return [Target(name, name, is_coordinator=has_groups) for name in brokers]
