@@ -283,3 +283,8 @@ def test_failures_follow_and_include_a_client_that_a_timed_step_starts():
     assert step_of(document, "zone-crash-a")["at"] == "25s"
     assert "shop-1" in step_of(document, "zone-crash-a")["kill"]
     assert "zone-crash-a-lagging" in names(document)
+
+
+def test_overtime_cannot_be_turned_off():
+    assert "remove overtime: false" in problem_of(example(overtime=False), "deploy-worker")
+    assert names(example(overtime=True)) == names(EXAMPLE)

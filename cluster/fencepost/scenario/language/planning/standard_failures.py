@@ -116,6 +116,8 @@ def generate(plan: Plan, wanted: Failures, document: Document) -> StandardFailur
         raise ScenarioError(
             ["failures: it needs built-in clients. To break things around a program, use fencepost test"]
         )
+    if plan.scenario.overtime is False:
+        raise ScenarioError(["overtime: `failures` needs it, to see how long each wait lasts: remove overtime: false"])
     generator = _Generator(plan, wanted, document)
     generator.require_started_clients()
     generator.require_load()
