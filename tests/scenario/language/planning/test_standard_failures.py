@@ -288,3 +288,8 @@ def test_failures_follow_and_include_a_client_that_a_timed_step_starts():
 def test_overtime_cannot_be_turned_off():
     assert "remove overtime: false" in problem_of(example(overtime=False), "deploy-worker")
     assert names(example(overtime=True)) == names(EXAMPLE)
+
+
+def test_real_backends_warn_of_timer_phases_only_if_the_user_states_them():
+    assert "timer-phases" not in make_plan(EXAMPLE, "deploy-worker").simulator_keys
+    assert "timer-phases" in make_plan(example(**{"timer-phases": "varied"}), "deploy-worker").simulator_keys

@@ -167,6 +167,14 @@ class Plan:
         return not (is_own_seed or may_need_exact_race)
 
     @property
+    def simulator_keys(self) -> list[str]:
+        """The keys that only the simulator has, except one that a case of the standard failures has added."""
+        variant = self.scenario.variants.get(self.variant or "")
+        is_generated = variant is not None and variant.failure is not None and "timer-phases" in variant.patch
+        states_varied_phases = self.scenario.timer_phases == "varied" and not is_generated
+        return self.scenario.cluster.simulator_keys + (["timer-phases"] if states_varied_phases else [])
+
+    @property
     def expects_violation(self) -> bool:
         """Whether a check is meant to be violated."""
         return any(check.expected == "violated" for check in self.checks)

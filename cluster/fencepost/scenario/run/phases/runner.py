@@ -512,9 +512,7 @@ class _Runner:
         configs = list(ignored_client_configs(self._plan.clients, is_simulated=is_simulated))
         if is_simulated:
             return configs
-        scenario = self._plan.scenario
-        keys = scenario.cluster.simulator_keys + (["timer-phases"] if scenario.timer_phases == "varied" else [])
-        return [f"{key} is ignored: only the simulator has it" for key in keys] + configs
+        return [f"{key} is ignored: only the simulator has it" for key in self._plan.simulator_keys] + configs
 
     def _evaluate_again(self, evidence: Evidence, checks: Sequence[PlannedCheck]) -> RunResult:
         evaluation = self._new_evaluation(checks, sees_inside=self._evaluation.sees_inside)
