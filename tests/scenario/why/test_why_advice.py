@@ -7,7 +7,7 @@ import pytest
 from fencepost.analysis.account.link import Config
 from fencepost.analysis.report.figures.definitions import LOST, Figure
 from fencepost.analysis.report.figures.measurement import Figures
-from fencepost.scenario import make_plan, read_document
+from fencepost.scenario import make_plan, read_document, run_in_simulation
 from fencepost.scenario.why.changes import runnable
 from fencepost.scenario.why.experiment import Experiment, Observed, observe
 from fencepost.scenario.why.findings import findings_of
@@ -230,3 +230,20 @@ EACH_AND_BOTH = [RECORDS, OFFSETS, f"{RECORDS} and {OFFSETS}"]
 def test_longer_retention_is_tried_for_what_can_expire(override, expected):
     tried = remedies(make_plan(DOCUMENT, None, ("duration=10s", override)), ["skipped"])
     assert [remedy.name for remedy, _ in tried if "retention" in remedy.name] == expected
+
+
+@pytest.mark.thorough
+def test_replication_factor_that_fits_the_brokers_is_offered_once():
+    plan = make_plan(
+        read_document("""
+        lab: v2
+        name: small
+        duration: 2s
+        overtime: false
+        cluster: {brokers: 1, controllers: 1, config: {offsets.topic.replication.factor: 3}, topics: {t: {}}}
+        clients: {p: {produce: t, rate: 2/s}, c: {consume: t, group: g, config: {auto.offset.reset: earliest}}}
+        expect: [{eventually: consumed(c) > 0}]""")
+    )
+    experiment = Experiment(plan, run_in_simulation(plan, 1, "", is_hashing=False).result)
+    labels = [tested.change.label for tested in experiment.tested]
+    assert [label for label in labels if "replication.factor" in label] == ["with offsets.topic.replication.factor=1"]

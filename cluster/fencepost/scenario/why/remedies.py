@@ -57,7 +57,7 @@ _WAITS_FOR_ISR = "each send waits for all in-sync replicas"
 class Remedy:
     """`edits` returns the values to set, and none if the scenario already has the remedy or cannot use it.
 
-    `is_default`: it restores the behavior of Kafka's defaults, so omitting the same setting would repeat the trial.
+    `is_default`: it restores the behavior of the defaults, so omitting the same setting would repeat the trial.
     `links`: it is tried only if an account has a link of one of these kinds.
     `is_named_by_edits`: its label has the names and values that it sets, which depend on the scenario.
     `removes_cause`: others could only relieve a symptom, so `tune` tries it first, even if it reduces a margin.
@@ -365,6 +365,7 @@ REMEDIES = (
         "replication factors that fit the brokers",
         (*_WAIT, "missed", "check"),
         _fitting_replication_factors,
+        is_default=True,
         trade_off="fewer copies of the state; more brokers would help too",
         links=("too-few-brokers",),
         is_named_by_edits=True,
