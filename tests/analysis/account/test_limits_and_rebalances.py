@@ -49,6 +49,23 @@ def test_record_that_a_broker_finds_too_large_names_only_the_limit_of_its_topic(
     assert story(run) == ["send-rejected max.message.bytes=1000", "gave-up"]
 
 
+@pytest.mark.parametrize(
+    ("timestamp", "config", "limits"),
+    [
+        ("2h", "", "message.timestamp.after.max.ms=3600000"),
+        (
+            "-2h",
+            f"message.timestamp.before.max.ms: 5000, message.timestamp.after.max.ms: {2**63 - 1}",
+            "message.timestamp.before.max.ms=5000",
+        ),
+    ],
+)
+def test_record_with_an_invalid_timestamp_names_the_limits_of_its_topic(timestamp, config, limits):
+    client = f"shop: {{produce: orders, rate: 1/s, count: 1, timestamp: {timestamp}}}"
+    run = simulated(client, NONE_FAILED, topic=f"{{config: {{{config}}}}}", duration="2s")
+    assert story(run) == [f"send-rejected {limits}", "gave-up"]
+
+
 def test_send_that_a_former_leader_rejects_names_the_change_of_leader():
     client = "shop: {produce: orders, rate: 200/s, acks: 1, config: {retries: 0}}"
     topic = "{replicas: [[b1, b2]]}"

@@ -200,6 +200,8 @@ class Requests:
         run, name = self._run, error.event.error
         limits = ("max.message.bytes",) if name == "MESSAGE_TOO_LARGE" else ()
         configs = run.topic_configs(self._partition.key.topic, error.node, error.time_us, *limits)
+        if name == "INVALID_TIMESTAMP" and not error.event.injected:
+            configs = run.timestamp_limits(self._partition.key.topic, error.node, error.time_us)
         causes = error_causes(run, error) or (self.leader_change(now) if name in _LEADER_MOVED else [])
         return [*causes, Reason("send-rejected", error.node, configs=configs, detail=name, evidence=(error,))]
 

@@ -15,6 +15,8 @@ from fencepost.analysis.cluster.setting import Setting, TopicSetting
 from fencepost.analysis.cluster.steps import StepExecution, Steps
 from fencepost.analysis.logs.config_timeline import ConfigTimeline
 from fencepost.base.config.configs import TOPIC_DEFINITIONS, configs_by_name
+from fencepost.base.config.releases import is_removed
+from fencepost.base.config.types import LONG_MAX
 from fencepost.base.fault_catalogue import kind_of
 from fencepost.base.ids import TopicPartition
 from fencepost.base.key_hash import key_hash
@@ -26,6 +28,12 @@ from fencepost.base.trace.waits import WorkloadStarted
 from fencepost.base.units import US_PER_SECOND
 
 _Kinds = tuple[type[TraceEvent], ...]
+
+_TIMESTAMP_LIMITS = (
+    "message.timestamp.before.max.ms",
+    "message.timestamp.after.max.ms",
+    "message.timestamp.difference.max.ms",
+)
 
 _NUMEROUS = {
     *(events.RecordSent, events.RecordAcknowledged, events.RecordConsumed, shares.ShareRecordProcessed),
@@ -178,6 +186,17 @@ class Run:
             return ()
         configs = self._timeline.topic_configs(topic, node, time_us)
         return tuple(Config(name, configs.text(TOPIC_DEFINITIONS[name].name), topic) for name in names)
+
+    def timestamp_limits(self, topic: str, node: str, time_us: int) -> tuple[Config, ...]:
+        """Return the configs that limited the timestamps of a topic's records at a time."""
+        if not self._timeline.is_traced:
+            return ()
+        configs = self._timeline.topic_configs(topic, node, time_us)
+        if configs.text("log.message.timestamp.type") != "CreateTime":
+            return ()
+        known = (name for name in _TIMESTAMP_LIMITS if not is_removed(name, configs.release))
+        finite = (name for name in known if configs.integer(f"log.{name}") < LONG_MAX)
+        return self.topic_configs(topic, node, time_us, *finite)
 
     def topic_setting(self, topic: str, node: str, time_us: int) -> TopicSetting:
         """Return the newest configs of a topic at a time."""
