@@ -7,6 +7,7 @@ from tests.analysis.account.test_kinds_of_waits import main_parts
 from tests.analysis.account.test_traced_timers import links
 
 from fencepost.analysis.account import of_group
+from fencepost.analysis.report import harm
 from fencepost.base.trace.selection import select
 from fencepost.base.trace.waits import WorkloadEnded, WorkloadFailed
 from fencepost.scenario import make_plan, read_document, run_in_simulation
@@ -64,6 +65,12 @@ def test_record_with_an_invalid_timestamp_names_the_limits_of_its_topic(timestam
     client = f"shop: {{produce: orders, rate: 1/s, count: 1, timestamp: {timestamp}}}"
     run = simulated(client, NONE_FAILED, topic=f"{{config: {{{config}}}}}", duration="2s")
     assert story(run) == [f"send-rejected {limits}", "gave-up"]
+
+
+def test_writes_that_are_rejected_at_once_wait_for_no_partition():
+    client = "shop: {produce: orders, rate: 1/s, size: 2KB}"
+    run = simulated(client, NONE_FAILED, topic="{config: {max.message.bytes: 1000}}", duration="3s")
+    assert harm.harms(run.result)[0] == "Writes had not resumed when the run ended."
 
 
 def test_send_that_a_former_leader_rejects_names_the_change_of_leader():

@@ -226,7 +226,7 @@ def _unresumed(result: RunResult, _figures: Figures) -> Iterator[str]:
     ]
     frozen = {name for kind, name in waiting if kind == "producer"}  # a paused producer has no outage
     if of_clients:
-        yield _unresumed_clients(of_clients, {one.name for one in result.downtimes if one.kind == "partition"})
+        yield _unresumed_clients(result, of_clients)
     elif frozen and result.has_outlasted_timeouts:
         yield f"Sends of {_names(frozen)} were still waiting when the run ended."
     elif of_cluster:
@@ -292,9 +292,18 @@ def _actions(outages: Sequence[Outage]) -> str:
     return listed(sorted(actions, reverse=True)).capitalize()
 
 
-def _unresumed_clients(outages: Sequence[Outage], interrupted_partitions: set[str]) -> str:
+def _is_rejected_at_once(result: RunResult, outage: Outage) -> bool:
+    """Whether the sends in a producer's outage all failed without waiting for anything, as too large ones do."""
+    has_only_failures = outage.kind == "producer" and outage.failed == outage.records
+    waits_s = [records.longest_s for records in result.given_up if records.client == outage.name]
+    fails_quickly = bool(waits_s) and max(waits_s) < NOTABLE_WAIT_S
+    return has_only_failures and fails_quickly and not outage.waited_for
+
+
+def _unresumed_clients(result: RunResult, outages: Sequence[Outage]) -> str:
     start = f"{_actions(outages)} had not resumed when the run ended"
-    partitions = {name for outage in outages for name in outage.partitions}
+    interrupted_partitions = {one.name for one in result.downtimes if one.kind == "partition"}
+    partitions = {name for outage in outages if not _is_rejected_at_once(result, outage) for name in outage.partitions}
     awaited = {name for outage in outages for name in outage.waited_for if name not in outage.no_longer_awaited}
     partitions |= awaited & interrupted_partitions  # such as a coordinator's
     missing = awaited - partitions
