@@ -50,7 +50,19 @@ def _account_for_topics(
     find_reordering(evidence)
     for finding in evidence.findings.kept.get("duplicate", ()):
         counts[finding.partition.topic]["duplicates"] += finding.count
-    return [TopicRecords(topic, **outcomes) for topic, outcomes in sorted(counts.items()) if outcomes.total()]
+    return [
+        TopicRecords(topic, **outcomes, compaction_config=_compaction_config(evidence, topic, outcomes["removed"]))
+        for topic, outcomes in sorted(counts.items())
+        if outcomes.total()
+    ]
+
+
+def _compaction_config(evidence: Evidence, topic: str, removed: int) -> str:
+    """Return a topic's policy if compaction removed records. Deleted ones have findings, which name their cause."""
+    findings = evidence.findings.kept.get("removed", ())
+    deleted = sum(finding.count for finding in findings if finding.partition.topic == topic)
+    setting = evidence.setting.topic(topic)
+    return f"cleanup.policy={setting.cleanup_policy}" if setting.is_compacted and removed > deleted else ""
 
 
 class InvariantSet:

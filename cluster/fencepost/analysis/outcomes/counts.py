@@ -30,6 +30,10 @@ SHARE_OUTCOMES = (
 )
 
 
+def _with_config(label: str, config: str) -> str:
+    return f"{label} ({config})" if config else label
+
+
 @dataclass(frozen=True, slots=True)
 class TopicRecords:
     """The outcomes of the records sent to a topic. `duplicates` are extra copies, which are also counted by outcome.
@@ -48,10 +52,17 @@ class TopicRecords:
     dropped: int = 0
     unknown: int = 0
     duplicates: int = 0
+    compaction_config: str = ""
+    """The topic's `cleanup.policy` as `name=value`, if compaction removed records."""
 
     def __str__(self) -> str:
         counts = {name: getattr(self, name) for name in LOG_OUTCOMES}
-        parts = [f"{number:,} {name}" for name, number in counts.items() if number or name in ("stored", "lost")]
+        labels = {"removed": _with_config("removed", self.compaction_config)}
+        parts = [
+            f"{number:,} {labels.get(name, name)}"
+            for name, number in counts.items()
+            if number or name in ("stored", "lost")
+        ]
         copies = f"; {count(self.duplicates, 'duplicate')} in all" if self.duplicates else ""
         return f"{self.topic}: {', '.join(parts)}{copies}"
 
@@ -73,6 +84,8 @@ class GroupRecords:
     unknown: int = 0
     is_reported: bool = False
     aborted: int = 0
+    reset_config: str = ""
+    """`auto.offset.reset` as `name=value`, if that is known to have put the first position after some records."""
 
     @property
     def done(self) -> int:
@@ -110,7 +123,7 @@ class GroupRecords:
         """Format counts as in `3 skipped, 0 backlog`. A count of zero is left out unless it is in `always`."""
         labels = {
             "pending": "backlog",
-            "before_subscription": "before its first position",
+            "before_subscription": _with_config("before its first position", self.reset_config),
             "aborted": "aborted but processed",
             **labels,
         }

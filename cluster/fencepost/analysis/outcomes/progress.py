@@ -119,6 +119,12 @@ class GroupProgress:
         ]
         """The readers with the same client ID, whose fetches may have been mistaken for this group's."""
 
+    @property
+    def first_reset_by(self) -> str:
+        """The client that chose the first position because the group had no committed offset, or an empty string."""
+        change = self._first_change
+        return change.client if change is not None and change.cause == "no-offset" else ""
+
     def by_appender(self) -> Iterator[tuple[PartitionLog, Leadership]]:
         """Yield each leader that appended to the partition, with its log. A topic that is created again has a new log.
 

@@ -146,9 +146,10 @@ def totals(consumption: Iterable[Consumption]) -> list[GroupRecords]:
 
 def _total(parts: Sequence[GroupRecords]) -> GroupRecords:
     """Return the sum of every count in some records of one group."""
-    counts = (column.name for column in fields(parts[0]) if column.name not in ("group", "is_reported"))
+    counts = (column.name for column in fields(parts[0]) if column.name not in ("group", "is_reported", "reset_config"))
     sums: dict[str, Any] = {name: sum(getattr(part, name) for part in parts) for name in counts}
-    return replace(parts[0], **sums)
+    reset_configs = sorted({part.reset_config for part in parts if part.reset_config})
+    return replace(parts[0], **sums, reset_config=", ".join(reset_configs))
 
 
 def _commits_or_reports(cursor: ReadCursor) -> bool:
@@ -203,7 +204,9 @@ class _GroupAccounting:
         is_built_in = self._progress.is_built_in or self._is_transact_workload()
         if not self._progress.is_reported and not is_built_in:
             self._check_unreported_processing()
-        records = GroupRecords(cursor.group, **self._counts, is_reported=self._progress.is_reported)
+        records = GroupRecords(
+            cursor.group, **self._counts, is_reported=self._progress.is_reported, reset_config=self._reset_config()
+        )
         # The time and size of each delivery. If none was traced, all finished records count at the time of the check.
         times_us = [(run.time_us, len(run.offsets)) for run in cursor.deliveries]
         times_us = times_us or [(self._evidence.time_us, records.done)]
@@ -216,6 +219,14 @@ class _GroupAccounting:
             redone=self._redone_count,
             earlier=self._older_done_count,
         )
+
+    def _reset_config(self) -> str:
+        """Return the config by which the group started after some records. Brokers cannot see that of other clients."""
+        client = self._evidence.setting.clients.get(self._progress.first_reset_by)
+        if not self._counts["before_subscription"] or not self._progress.is_built_in or client is None:
+            return ""
+        # With `earliest`, those records had been deleted before the group started.
+        return "" if client.offset_reset == "earliest" else f"auto.offset.reset={client.offset_reset}"
 
     def _is_transact_workload(self) -> bool:
         """Whether the group is that of `transact` workloads. One without a `group` names it after itself."""

@@ -108,7 +108,7 @@ class _ShareAccounting(Struct):
         if cursor.possible_repeat is not None:
             place = f"{cursor.log.key}@{cursor.possible_repeat}"
             self._add_inconclusive("group-repeat", f"processed {place} twice, or two records that had that offset")
-        totals = ShareGroupRecords(cursor.group, **self.counts, is_reported=self._reports_processing)
+        totals = ShareGroupRecords(cursor.group, **self.counts, is_reported=self._reports_processing, reset_config="")
         # These are pairs of a time and a number of records. Without deliveries, all count at the time of the check.
         times_us = cursor.deliveries_us or [(self.evidence.time_us, totals.done)]
         is_always_read_committed = not any(seen.unfiltered for seen in cursor.records.values())
