@@ -199,11 +199,18 @@ def test_limit_on_a_topic_does_not_pass_if_only_the_healing_serves_its_producers
     assert result.checks[0].outcome != "holds"
 
 
-@pytest.mark.parametrize(("link", "outcome"), [("b1 -> b2", "unknown"), ("b1 -> c1", "holds")])
-def test_limit_on_a_topic_without_producers_is_unknown_if_a_fault_may_stop_its_writes(link, outcome):
+@pytest.mark.parametrize(
+    ("fault", "outcome"),
+    [
+        ({"drop": "b1 -> b2", "rate": "90%"}, "unknown"),
+        ({"hold": "b1 -> b2"}, "violated"),
+        ({"hold": "b1 -> c1"}, "holds"),
+    ],
+)
+def test_limit_on_a_topic_without_producers_is_unknown_if_a_fault_may_stop_its_writes(fault, outcome):
     cluster = CLUSTER | {"brokers": 2, "topics": {"t": {"replicas": [["b1", "b2"]]}}}
     checks = [{"finally": "outage(t) < 3s"}, {"finally": "outage(t) < 6s"}]
-    result = run({}, [{"at": "1s", "hold": link, "for": "5s"}], checks, cluster=cluster, duration="7s")
+    result = run({}, [{"at": "1s", "for": "5s"} | fault], checks, cluster=cluster, duration="7s")
     assert [check.outcome for check in result.checks[:2]] == [outcome, "holds"]
 
 
