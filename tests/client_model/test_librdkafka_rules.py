@@ -8,7 +8,7 @@ import pytest
 from fencepost.base.trace.events import RecordAcknowledged, RecordConsumed, RecordFailed, RecordSent, RecordUnknown
 from fencepost.base.trace.groups import LeaveDecided
 from fencepost.base.trace.waits import ConnectionFailed, WorkloadFailed
-from fencepost.client.producer.partitioner import key_hash
+from fencepost.client.producer.murmur2 import key_hash
 from fencepost.lab.errors import LabError
 from fencepost.scenario import make_plan, read_document, run_in
 from fencepost.scenario.run.backends.launch import run_in_simulation

@@ -1,5 +1,8 @@
 """Unit conversions. Traces and plans count time in microseconds."""
 
+NEVER = 1 << 62
+"""A time that is never reached."""
+
 US_PER_SECOND = 1_000_000
 
 

@@ -8,8 +8,8 @@ from random import Random
 from typing import Any, Self, TypeVar
 
 from fencepost.base.config.client_configs import validation_error
+from fencepost.base.units import NEVER
 from fencepost.client.rules import JAVA, Rules
-from fencepost.client.timing import NEVER
 
 _JITTER = 0.2
 _Value = TypeVar("_Value")

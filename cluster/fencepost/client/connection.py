@@ -16,10 +16,11 @@ from fencepost.base.addresses import (
     host_and_port,
 )
 from fencepost.base.errors import ErrorCode
+from fencepost.base.units import NEVER
 from fencepost.client.errors import ClientError, Disconnect, SslAuthentication, UnsupportedVersion
 from fencepost.client.rules import JAVA, Rules
 from fencepost.client.security import Security, log_in
-from fencepost.client.timing import NEVER, Alarm, now_ms
+from fencepost.client.timing import Alarm, now_ms
 from fencepost.protocol.wire import (
     INT16,
     INT32,

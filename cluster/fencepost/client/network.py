@@ -18,12 +18,13 @@ from msgspec import Struct
 from fencepost.base.errors import ErrorCode
 from fencepost.base.trace.event import TraceEvent
 from fencepost.base.trace.waits import CONNECT, HANDSHAKE, REQUEST, ConnectionFailed
+from fencepost.base.units import NEVER
 from fencepost.client.config import ClientConfig, exponential_backoff
 from fencepost.client.connection import NEWEST, Connection, Expiry
 from fencepost.client.errors import Authentication, BrokerError, ClientError, Disconnect, UnsupportedVersion
 from fencepost.client.metadata import BrokerEndpoint, Metadata
 from fencepost.client.security import UNSECURED, Security
-from fencepost.client.timing import NEVER, TIMER_PHASES, Alarm, Signal, now_ms
+from fencepost.client.timing import TIMER_PHASES, Alarm, Signal, now_ms
 from fencepost.protocol.wire import ApiKey, Fields, Message, api_name
 
 Request = Fields | Callable[[int], Fields]

@@ -17,6 +17,7 @@ import asyncio
 from collections.abc import Sequence
 from typing import Any
 
+from fencepost.base.units import NEVER
 from fencepost.client.config import ClientConfig
 from fencepost.client.connection import Connection
 from fencepost.client.consumer.config import FetchConfig
@@ -24,7 +25,7 @@ from fencepost.client.errors import Authentication, ClientError, UnsupportedVers
 from fencepost.client.metadata import BrokerEndpoint
 from fencepost.client.network import NetworkClient, NodeConnectionState, Request, broker_id
 from fencepost.client.security import UNSECURED, Security
-from fencepost.client.timing import NEVER, Alarm, now_ms
+from fencepost.client.timing import Alarm, now_ms
 from fencepost.protocol.wire import ApiKey, Message
 
 _BACKOFF_JITTER = (0.75, 1.5)

@@ -7,9 +7,7 @@ from collections.abc import Callable
 from contextvars import ContextVar
 
 from fencepost.base.timer_phases import NEW_PROCESS, TimerPhases
-
-NEVER = 1 << 62
-"""A time that is never reached."""
+from fencepost.base.units import NEVER
 
 TIMER_GATE: ContextVar[Callable[[Callable[[], None]], None]] = ContextVar("timer_gate")
 """If set, alarms run through this function. It lets the lab pause or kill a client that shares its event loop."""

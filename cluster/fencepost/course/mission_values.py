@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 from fencepost.analysis.cluster import quorum_values
 from fencepost.analysis.views.frames import Frame, Frames
 from fencepost.base.units import US_PER_SECOND
-from fencepost.client.producer.partitioner import key_hash
+from fencepost.client.producer.murmur2 import key_hash
 from fencepost.scenario.language.conditions.comparisons import Value
 from fencepost.scenario.language.conditions.expressions import ExtraValue
 from fencepost.scenario.language.keys.reconfiguration import Reconfiguration

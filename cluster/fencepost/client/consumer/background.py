@@ -10,6 +10,7 @@ from typing import Any, TypeVar
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.trace.groups import JoinDecided, JoinReason, LeaveDecided
+from fencepost.base.units import NEVER
 from fencepost.client.connection import Expiry
 from fencepost.client.consumer.config import FetchConfig
 from fencepost.client.errors import COORDINATOR_MOVED, BrokerError, ClientError, Disconnect, Timeout
@@ -17,7 +18,7 @@ from fencepost.client.metadata import BrokerEndpoint
 from fencepost.client.network import CoordinatorType, Request
 from fencepost.client.security import Security
 from fencepost.client.sparse_network import new_network
-from fencepost.client.timing import NEVER, now_ms
+from fencepost.client.timing import now_ms
 from fencepost.protocol.wire import ApiKey, Message
 
 T = TypeVar("T")

@@ -15,6 +15,7 @@ from typing import Any
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
+from fencepost.base.units import NEVER
 from fencepost.client.consumer.background import Background, Coordinator
 from fencepost.client.consumer.classic_group import ClassicMembership
 from fencepost.client.consumer.classic_member import Generation
@@ -25,7 +26,7 @@ from fencepost.client.consumer.positions import FetchPosition, Positions
 from fencepost.client.errors import COORDINATOR_MOVED, ClientError, CommitFailed, Disconnect, NamedError
 from fencepost.client.metadata import BrokerEndpoint
 from fencepost.client.network import CoordinatorType
-from fencepost.client.timing import NEVER, Alarm, now_ms
+from fencepost.client.timing import Alarm, now_ms
 from fencepost.protocol.wire import ApiKey
 
 _QUERY_INTERVAL_MS = 500

@@ -14,6 +14,7 @@ from functools import partial
 
 from fencepost.base.config.types import reset_duration_ms
 from fencepost.base.ids import TopicPartition
+from fencepost.base.units import NEVER
 from fencepost.client.consumer.background import CLOSE_TIMEOUT_MS, Background
 from fencepost.client.consumer.classic_group import ClassicMembership
 from fencepost.client.consumer.classic_member import Generation
@@ -28,7 +29,7 @@ from fencepost.client.consumer.wire import by_topic, ms
 from fencepost.client.errors import ClientError, IllegalState
 from fencepost.client.metadata import BrokerEndpoint
 from fencepost.client.security import UNSECURED, Security
-from fencepost.client.timing import NEVER, now_ms
+from fencepost.client.timing import now_ms
 from fencepost.protocol.wire import ApiKey, Message
 
 _EARLIEST = -2

@@ -23,10 +23,10 @@ from uuid import UUID
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicId, TopicPartition, id_text
 from fencepost.base.timer_phases import NEW_PROCESS, TimerPhases
+from fencepost.base.units import NEVER
 from fencepost.client.consumer.config import ConsumerConfig, FetchConfig
 from fencepost.client.consumer.wire import by_topic, ms
 from fencepost.client.errors import COORDINATOR_MOVED, BrokerError
-from fencepost.client.timing import NEVER
 from fencepost.protocol.wire import Fields, Message
 
 Partitions = tuple[tuple[TopicId, int], ...]

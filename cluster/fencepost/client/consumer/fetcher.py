@@ -15,6 +15,7 @@ from msgspec import Struct
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition, partition_key
+from fencepost.base.units import NEVER
 from fencepost.client.consumer.config import ConsumerConfig
 from fencepost.client.consumer.fetch_session import FetchSessionHandler, PartitionFetch
 from fencepost.client.consumer.positions import FetchPosition, Positions, SubscribedPartition
@@ -22,7 +23,7 @@ from fencepost.client.consumer.records import ConsumerRecord, RecordReader
 from fencepost.client.errors import LEADER_MOVED, STALE_METADATA, BrokerError, ClientError, IllegalState, Kafka
 from fencepost.client.metadata import NO_TOPIC_ID, BrokerEndpoint, Metadata
 from fencepost.client.network import NetworkClient
-from fencepost.client.timing import NEVER, now_ms
+from fencepost.client.timing import now_ms
 from fencepost.protocol.wire import ApiKey, Message
 
 

@@ -10,6 +10,7 @@ from typing import Literal, NamedTuple, TypeVar
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
+from fencepost.base.units import NEVER
 from fencepost.client.consumer.background import Background, Coordinator
 from fencepost.client.consumer.classic_member import Generation
 from fencepost.client.consumer.config import ConsumerConfig
@@ -17,7 +18,7 @@ from fencepost.client.consumer.errors import error_for
 from fencepost.client.consumer.positions import FetchPosition, Positions
 from fencepost.client.consumer.wire import by_topic
 from fencepost.client.errors import COORDINATOR_MOVED, RETRIABLE, ClientError, CommitFailed
-from fencepost.client.timing import NEVER, now_ms
+from fencepost.client.timing import now_ms
 from fencepost.protocol.wire import ApiKey, Fields
 
 T = TypeVar("T")

@@ -14,6 +14,7 @@ from msgspec import Struct
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
+from fencepost.base.units import NEVER
 from fencepost.client.consumer.background_group import (
     BackgroundClassicMembership,
     BackgroundCommits,
@@ -28,7 +29,7 @@ from fencepost.client.consumer.records import ConsumerRecord
 from fencepost.client.errors import ClientError
 from fencepost.client.network import NetworkClient
 from fencepost.client.security import UNSECURED, Security
-from fencepost.client.timing import NEVER, Alarm, Signal, now_ms
+from fencepost.client.timing import Alarm, Signal, now_ms
 
 
 def new_consumer(

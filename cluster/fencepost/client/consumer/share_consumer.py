@@ -15,6 +15,7 @@ from msgspec.structs import replace
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
+from fencepost.base.units import NEVER
 from fencepost.client.consumer.background import CLOSE_TIMEOUT_MS, Background, Coordinator
 from fencepost.client.consumer.config import ShareConsumerConfig
 from fencepost.client.consumer.epoch_group import Heartbeats
@@ -31,7 +32,7 @@ from fencepost.client.consumer.share_session import (
 from fencepost.client.consumer.wire import by_topic
 from fencepost.client.errors import LEADER_MOVED, BrokerError, ClientError, IllegalState
 from fencepost.client.security import UNSECURED, Security
-from fencepost.client.timing import NEVER, now_ms
+from fencepost.client.timing import now_ms
 from fencepost.protocol.wire import ApiKey, Fields, Message
 
 _RecordId = tuple[str, int, int]  # topic, partition and offset

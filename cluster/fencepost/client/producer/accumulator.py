@@ -11,13 +11,13 @@ from random import Random
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
+from fencepost.base.units import NEVER
 from fencepost.client.errors import BEFORE_APPEND, STALE_METADATA, ClientError, Timeout
 from fencepost.client.metadata import BrokerEndpoint, Metadata
 from fencepost.client.producer.batch import PendingRecord, ProducerBatch
 from fencepost.client.producer.config import ProducerConfig
 from fencepost.client.producer.sequences import Sequences
 from fencepost.client.producer.transactions import Transactions
-from fencepost.client.timing import NEVER
 from fencepost.protocol.records import Compression
 
 _RATIO_MARGIN, _RATIO_RISE, _RATIO_FALL = 1.05, 0.05, 0.005

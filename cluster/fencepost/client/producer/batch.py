@@ -9,8 +9,8 @@ from msgspec import Struct, field
 
 from fencepost.base.ids import NO_EPOCH, NO_OFFSET, TopicPartition
 from fencepost.base.limits import RECORD_OVERHEAD_BYTES_MAX
+from fencepost.base.units import NEVER
 from fencepost.client.errors import ClientError
-from fencepost.client.timing import NEVER
 from fencepost.protocol.records import Compression, HeaderFields, advance_sequence, compress
 from fencepost.protocol.records.header import HEADER, MAGIC, TRANSACTIONAL_FLAG
 from fencepost.protocol.records.record import RecordHeaders, encode_record, pack_batch

@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
+from fencepost.base.units import NEVER
 from fencepost.client.config import ClientConfig, not_in_java
-from fencepost.client.timing import NEVER
 
 IDEMPOTENT_IN_FLIGHT_MAX = 5  # a broker remembers a producer's last five batches
 

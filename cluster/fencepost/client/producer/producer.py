@@ -9,18 +9,20 @@ from contextlib import suppress
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition, partition_key
+from fencepost.base.units import NEVER
 from fencepost.client.errors import BrokerError, BufferExhausted, IllegalState, Kafka, Timeout
 from fencepost.client.network import NetworkClient
 from fencepost.client.producer.accumulator import Accumulator
 from fencepost.client.producer.batch import PendingRecord, RecordMetadata, record_size_upper_bound
 from fencepost.client.producer.config import ProducerConfig
-from fencepost.client.producer.partitioner import StickyPartitioner, TimedPartitioner, key_hash
+from fencepost.client.producer.murmur2 import key_hash
+from fencepost.client.producer.partitioner import StickyPartitioner, TimedPartitioner
 from fencepost.client.producer.record_queue import QueueSender, RecordQueue
 from fencepost.client.producer.sender import Sender
 from fencepost.client.producer.transactions import Result, TransactionManagerState, Transactions
 from fencepost.client.security import UNSECURED, Security
 from fencepost.client.sparse_network import new_network
-from fencepost.client.timing import NEVER, now_ms
+from fencepost.client.timing import now_ms
 from fencepost.protocol.records.record import RecordHeaders
 
 

@@ -19,6 +19,7 @@ from typing import Any
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import NO_OFFSET, TopicPartition
+from fencepost.base.units import NEVER
 from fencepost.client.errors import BEFORE_APPEND, ClientError, NamedError
 from fencepost.client.metadata import BrokerEndpoint, Metadata
 from fencepost.client.network import NetworkClient
@@ -26,7 +27,7 @@ from fencepost.client.producer.accumulator import Accumulator
 from fencepost.client.producer.batch import PendingRecord, ProducerBatch, fail_records
 from fencepost.client.producer.config import IDEMPOTENT_IN_FLIGHT_MAX, ProducerConfig
 from fencepost.client.producer.sender import Sender
-from fencepost.client.timing import NEVER, now_ms
+from fencepost.client.timing import now_ms
 
 _WRONG_BROKER = frozenset(
     {

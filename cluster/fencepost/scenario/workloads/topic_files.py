@@ -22,7 +22,7 @@ from fencepost.base.json_text import on_one_line, read_record
 from fencepost.base.plain_text import shown
 from fencepost.base.trace.events import RecordSent
 from fencepost.client.producer.batch import record_size_upper_bound
-from fencepost.client.producer.partitioner import key_hash
+from fencepost.client.producer.murmur2 import key_hash
 from fencepost.lab.errors import USAGE, LabError, sentence
 from fencepost.lab.schemas.formats import FRAME, MAGIC, SCHEMA_FORMATS, Schema
 from fencepost.lab.schemas.message_names import split_message

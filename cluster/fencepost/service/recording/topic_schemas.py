@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from typing import TYPE_CHECKING
 
 from fencepost.base.plain_text import shown
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.schemas.schema_files import selection_advice
-from fencepost.scenario.workloads.topic_files import TopicSchema
 from fencepost.tools.schemas.registered_schemas import RegisteredSchemas, schema_id_in
 from fencepost.tools.schemas.serialization import Encoder
+
+if TYPE_CHECKING:
+    from fencepost.scenario.workloads.topic_files import TopicSchema
 
 _REMEDY = "Describe the input with --records, --template or --key, as JSON that fits the topic's schema."
 

@@ -12,7 +12,7 @@ from fencepost.base.own_clients import INPUT_WRITER, OUTPUT_READER
 from fencepost.client.consumer.records import ConsumerRecord
 from fencepost.client.errors import ClientError
 from fencepost.client.producer.batch import RecordMetadata
-from fencepost.client.producer.partitioner import key_hash
+from fencepost.client.producer.murmur2 import key_hash
 from fencepost.client.producer.producer import Producer
 from fencepost.lab import Target
 from fencepost.lab.errors import USAGE, LabError

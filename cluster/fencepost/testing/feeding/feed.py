@@ -19,7 +19,7 @@ from fencepost.base.input_shape import shape_of
 from fencepost.base.own_clients import FEED
 from fencepost.base.units import US_PER_SECOND
 from fencepost.client.errors import ClientError
-from fencepost.client.producer.partitioner import key_hash
+from fencepost.client.producer.murmur2 import key_hash
 from fencepost.client.producer.producer import Producer
 from fencepost.lab.targets.producers import new_producer
 from fencepost.scenario import Lab

@@ -14,7 +14,7 @@ from fencepost.base.fault_catalogue import GRACE_PERIOD_US
 from fencepost.base.kafka_releases import IN_FLIGHT_LIMIT_IS_AN_ERROR
 from fencepost.client.consumer.config import ConsumerConfig, ShareConsumerConfig
 from fencepost.client.producer.config import IDEMPOTENT_IN_FLIGHT_MAX, ProducerConfig
-from fencepost.client.producer.partitioner import key_hash
+from fencepost.client.producer.murmur2 import key_hash
 from fencepost.lab.quantities import parse_rate_per_second
 from fencepost.lab.strict_models import ConfigText, Strict
 from fencepost.scenario.language.keys.cluster import KafkaVersion

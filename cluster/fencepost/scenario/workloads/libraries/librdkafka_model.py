@@ -8,6 +8,7 @@ from typing import Any
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
+from fencepost.base.units import NEVER
 from fencepost.client.consumer.config import ConsumerConfig
 from fencepost.client.consumer.errors import NoOffsetForPartition
 from fencepost.client.consumer.prefetching import PrefetchingConsumer
@@ -17,7 +18,6 @@ from fencepost.client.producer.batch import RecordMetadata
 from fencepost.client.producer.config import ProducerConfig
 from fencepost.client.producer.producer import Producer
 from fencepost.client.rules import LIBRDKAFKA
-from fencepost.client.timing import NEVER
 from fencepost.lab import Target
 from fencepost.lab.targets.admin_client import client_security
 from fencepost.lab.targets.producers import bootstrap_of
