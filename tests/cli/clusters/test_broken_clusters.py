@@ -178,7 +178,8 @@ def test_restart_after_disk_fault_serves_the_remaining_records(cluster, fault, v
 
 
 def test_restart_with_a_failed_log_directory_says_to_restart_its_broker(cluster, tmp_path):
-    cluster.up("--config=log.dirs=/disk1,/disk2", "--topic=single:6:1")
+    # With a minimum of one, only the broker that stopped last could lead `orders`, and that can be b1.
+    cluster.up("--config=log.dirs=/disk1,/disk2", "--config=min.insync.replicas=2", "--topic=single:6:1")
     cluster.write("orders", WRITTEN)
     cluster.run("down")
     disk = cluster.data / "b1" / "log-dirs" / "disk2"
