@@ -494,7 +494,7 @@ def failures(name, is_fixed):
 def test_application_fails_for_its_cause_until_it_is_fixed(name):
     # These meet their goal once they are fixed, but their state outlives a kill in a closure.
     has_state = name in ("keeps_the_first_of_a_pair_in_memory", "stores_its_count_before_its_offsets")
-    with pytest.raises(Inconclusive, match="cannot be started afresh") if has_state else nullcontext():
+    with pytest.raises(Inconclusive, match="may rest on memory") if has_state else nullcontext():
         assert failures(name, is_fixed=True) is None
     assert failures(name, is_fixed=False) == [APPLICATIONS[name][1]]
 
