@@ -8,7 +8,7 @@ import pytest
 from fencepost.lab import LabError, numbered_cluster
 from fencepost.lab.targets.stored_replica import StoredBatch, StoredReplica
 from fencepost.project.fills import Fill, plan_fill
-from fencepost.project.state import Applied, ClusterState
+from fencepost.project.state import Applied, CurrentState
 from fencepost.protocol.records import build_batch
 from fencepost.scenario.language.keys.cluster import Topic
 from fencepost.scenario.workloads.topic_files import InitialRecord, TopicFiles
@@ -44,7 +44,7 @@ def resume(tmp_path):
         logs = [log_of([each for each in stored if each.partition == index], **log_fields) for index in range(2)]
         applied = Applied(fill_digests={"orders": first.digest(first_ids)})
         image = MetadataImage(1, 1, "c", topics={"orders": TopicState("orders", UUID(int=1), ())})
-        state = ClusterState(SPEC, applied, image, tmp_path, {}, (), unfilled_logs={"orders": logs})
+        state = CurrentState(SPEC, applied, image, tmp_path, {}, (), unfilled_logs={"orders": logs})
         return list(plan_fill(files(**after), ids, state, {}).records(ids))
 
     return run

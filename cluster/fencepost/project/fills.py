@@ -17,7 +17,7 @@ from typing import NamedTuple
 from fencepost.analysis.cluster.wording import count
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.targets.stored_replica import StoredReplica
-from fencepost.project.state import ClusterState
+from fencepost.project.state import CurrentState
 from fencepost.scenario.workloads.prefill import generated_records
 from fencepost.scenario.workloads.topic_files import InitialRecord, TopicFiles
 from fencepost.server.controller.config_changes import MIN_ISR
@@ -57,7 +57,7 @@ class Fill:
 
 
 def plan_fill(
-    files: TopicFiles, schema_ids: Mapping[str, int], state: ClusterState, defaults: Mapping[str, str]
+    files: TopicFiles, schema_ids: Mapping[str, int], state: CurrentState, defaults: Mapping[str, str]
 ) -> Fill:
     """Check a topic's records, and find those that it already has. Raises LabError.
 

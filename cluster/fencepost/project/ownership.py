@@ -14,13 +14,13 @@ from fencepost.base.ids import is_internal_topic
 from fencepost.base.plain_text import shown
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.home import name_flag
-from fencepost.project.state import AppliedFile, ClusterState, DesiredState
+from fencepost.project.state import AppliedFile, CurrentState, DesiredState
 
 _PATH_LENGTH_MAX = 1000
 _TOPICS_SHOWN_MAX = 20
 
 
-def recorded_files(state: ClusterState, desired: DesiredState) -> dict[str, AppliedFile] | None:
+def recorded_files(state: CurrentState, desired: DesiredState) -> dict[str, AppliedFile] | None:
     """Return the value of `Applied.files` once `desired` is applied. Deleted topics are dropped."""
     if not desired.file:
         return state.applied.files
@@ -36,7 +36,7 @@ def recorded_files(state: ClusterState, desired: DesiredState) -> dict[str, Appl
     return files | {desired.file: AppliedFile(tuple(sorted(topics)), tuple(sorted(earlier)))}
 
 
-def require_ownership(state: ClusterState, desired: DesiredState) -> None:
+def require_ownership(state: CurrentState, desired: DesiredState) -> None:
     """Raise LabError (usage) if applying a file could delete records that are not its own."""
     if not desired.file or desired.adopts:
         return
@@ -49,20 +49,20 @@ def require_ownership(state: ClusterState, desired: DesiredState) -> None:
         raise _rejection([cause, *others], "Keep the brokers' value, and set it for the file's own topics.")
 
 
-def other_files(state: ClusterState, desired: DesiredState) -> Iterator[str]:
+def other_files(state: CurrentState, desired: DesiredState) -> Iterator[str]:
     """Yield a line for each other file that was applied to the cluster."""
     for path, file in (state.applied.files or {}).items():
         if path != desired.file:
             yield f"  The cluster follows {_shown(path)}, with {_names(file.topics) or 'no topics'}."
 
 
-def other_owners(state: ClusterState, desired: DesiredState, topic: str) -> list[str]:
+def other_owners(state: CurrentState, desired: DesiredState, topic: str) -> list[str]:
     """Return the other files that declare a topic. Each of them may reset it."""
     files = {} if desired.adopts else state.applied.files or {}
     return [_shown(path) for path, file in files.items() if path != desired.file and topic in file.topics]
 
 
-def _require_applied(state: ClusterState, desired: DesiredState) -> None:
+def _require_applied(state: CurrentState, desired: DesiredState) -> None:
     files = state.applied.files
     if files is None or desired.file in files:  # without a record, the topics decide
         return
@@ -70,7 +70,7 @@ def _require_applied(state: ClusterState, desired: DesiredState) -> None:
     raise _rejection([cause, *other_files(state, desired)])
 
 
-def _require_own_topics(state: ClusterState, desired: DesiredState) -> None:
+def _require_own_topics(state: CurrentState, desired: DesiredState) -> None:
     files = state.applied.files
     undeclared = _existing(state) - _declared(desired)
     if files is None:
@@ -88,7 +88,7 @@ def _require_own_topics(state: ClusterState, desired: DesiredState) -> None:
         raise _rejection([cause, *lines], f"Delete those that are no longer needed with `{command}`.")
 
 
-def _topics_of_other_files(state: ClusterState, desired: DesiredState) -> Iterator[str]:
+def _topics_of_other_files(state: CurrentState, desired: DesiredState) -> Iterator[str]:
     """Yield a line for each other file whose topics exist, and are not declared by this one."""
     undeclared = _existing(state) - _declared(desired)
     for path, file in (state.applied.files or {}).items():
@@ -109,7 +109,7 @@ def _declared(desired: DesiredState) -> set[str]:
     return {topic.name for topic in desired.spec.topics}
 
 
-def _existing(state: ClusterState) -> set[str]:
+def _existing(state: CurrentState) -> set[str]:
     return {name for name in state.image.topics if not is_internal_topic(name)}
 
 

@@ -13,7 +13,7 @@ from fencepost.lab.spec import TopicSpec
 from fencepost.project.brokers import ConfigPlan, brokers_to_add, node_differences, plan_configs
 from fencepost.project.ownership import other_files, recorded_files, require_ownership
 from fencepost.project.reset import ResetPlan, plan_reset, require_no_members
-from fencepost.project.state import AppliedFile, ClusterState, DesiredState
+from fencepost.project.state import AppliedFile, CurrentState, DesiredState
 from fencepost.project.topics import TopicChange, TopicPlanner
 from fencepost.project.validation import TrialMetadata
 
@@ -43,7 +43,7 @@ class Plan:
     """The next value of `Applied.files`."""
 
 
-def plan_changes(state: ClusterState, desired: DesiredState) -> Plan:
+def plan_changes(state: CurrentState, desired: DesiredState) -> Plan:
     """Return the changes. Raises one LabError with every problem."""
     require_ownership(state, desired)
     plan, problems = Plan(files=recorded_files(state, desired)), _Problems(state.name)
@@ -80,7 +80,7 @@ def plan_changes(state: ClusterState, desired: DesiredState) -> Plan:
 
 
 def _plan_brokers(
-    state: ClusterState, desired: DesiredState, plan: Plan, trial: TrialMetadata, problems: _Problems
+    state: CurrentState, desired: DesiredState, plan: Plan, trial: TrialMetadata, problems: _Problems
 ) -> None:
     shared, node_ids = state.image.broker_configs(None), state.spec.node_ids
     names = {*desired.config_names, *(shared if desired.resets else ())}
@@ -109,7 +109,7 @@ def _completed(topic: TopicSpec, desired: DesiredState, planner: TopicPlanner) -
     return topic
 
 
-def _plan_schemas(state: ClusterState, desired: DesiredState, plan: Plan, problems: _Problems) -> None:
+def _plan_schemas(state: CurrentState, desired: DesiredState, plan: Plan, problems: _Problems) -> None:
     if with_schemas := [files for files in desired.contents.values() if files.schemas]:
         from fencepost.project.schemas import SchemaPlanner  # slow, and only a file needs it
 
@@ -120,7 +120,7 @@ def _plan_schemas(state: ClusterState, desired: DesiredState, plan: Plan, proble
 
 
 def _plan_records(
-    state: ClusterState, desired: DesiredState, plan: Plan, defaults: Mapping[str, str], problems: _Problems
+    state: CurrentState, desired: DesiredState, plan: Plan, defaults: Mapping[str, str], problems: _Problems
 ) -> None:
     earlier = state.applied
     plan.record_digests = {name: each for name, each in earlier.record_digests.items() if name in state.image.topics}

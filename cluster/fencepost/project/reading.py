@@ -16,7 +16,7 @@ from fencepost.base.ids import TopicPartition
 from fencepost.lab.errors import LabError, sentence
 from fencepost.lab.spec import ClusterSpec
 from fencepost.lab.targets.replica_files import read_stored_batches
-from fencepost.project.state import Applied, ClusterState, DesiredState, Usage
+from fencepost.project.state import Applied, CurrentState, DesiredState, Usage
 from fencepost.project.usage import read_usage
 from fencepost.rpc.metadata_pb2 import MetadataBatch
 from fencepost.runtime.live.files.disk import LiveDisk
@@ -33,7 +33,7 @@ class UnreadableMetadata(LabError):
     """A stopped controller's files cannot be read. The cluster may still start, with the other controllers."""
 
 
-async def running_state(supervisor: Supervisor, desired: DesiredState, applied: Applied, data: Path) -> ClusterState:
+async def running_state(supervisor: Supervisor, desired: DesiredState, applied: Applied, data: Path) -> CurrentState:
     """Return as much as a plan for `desired` needs. Raises LabError."""
     target, faults = supervisor.target, supervisor.faults
     usage = await read_usage(supervisor) if desired.resets else Usage()
@@ -50,10 +50,10 @@ async def running_state(supervisor: Supervisor, desired: DesiredState, applied: 
         leader = observation.leader(partition)  # its disk also has the records that are not committed yet
         logs.setdefault(partition.topic, []).append(await target.read_replica(leader, partition) if leader else None)
     can_grow = target.kind == "local"
-    return ClusterState(target.spec, applied, image, data, states, responsive, can_grow, logs, usage, supervisor.name)
+    return CurrentState(target.spec, applied, image, data, states, responsive, can_grow, logs, usage, supervisor.name)
 
 
-def stopped_state(cluster: str, spec: ClusterSpec, desired: DesiredState, applied: Applied, data: Path) -> ClusterState:
+def stopped_state(cluster: str, spec: ClusterSpec, desired: DesiredState, applied: Applied, data: Path) -> CurrentState:
     """Return the state that a new or stopped cluster has after a start with `spec`. Raises LabError."""
     image = _with_leaders(_stored_metadata([data / name for name in spec.controllers]))
     states = {}
@@ -64,7 +64,7 @@ def stopped_state(cluster: str, spec: ClusterSpec, desired: DesiredState, applie
     logs: dict[str, list[StoredReplica | None]] = {}
     for partition in _unfilled_partitions(image, desired, applied):
         logs.setdefault(partition.topic, []).append(_longest_log([data / name for name in members], partition))
-    return ClusterState(spec, applied, image, data, states, members, unfilled_logs=logs, name=cluster)
+    return CurrentState(spec, applied, image, data, states, members, unfilled_logs=logs, name=cluster)
 
 
 def _unfilled_partitions(image: MetadataImage, desired: DesiredState, applied: Applied) -> Iterator[TopicPartition]:

@@ -12,7 +12,7 @@ from fencepost.project.brokers import broker_config_text
 from fencepost.project.ownership import other_owners
 from fencepost.project.plan import Plan
 from fencepost.project.progress import BROKERS, Change, Step
-from fencepost.project.state import ClusterState, DesiredState
+from fencepost.project.state import CurrentState, DesiredState
 from fencepost.project.topics import TopicPlanner
 
 _NOT_IN_ROWS = (Step.ABORT_TRANSACTION, Step.DELETE_GROUP, Step.INTERIM_CONFIGS)
@@ -49,7 +49,7 @@ def changes_of(plan: Plan) -> Iterator[Change]:
             yield Change(Step.REGISTER_SCHEMA, name, text, new.schema.subject)
 
 
-def report(state: ClusterState, desired: DesiredState, plan: Plan) -> dict[str, Any]:
+def report(state: CurrentState, desired: DesiredState, plan: Plan) -> dict[str, Any]:
     """Return the `changes` of `up --json`."""
     brokers = []
     stated = [change.topic.name for change in plan.topics]
@@ -76,7 +76,7 @@ def report(state: ClusterState, desired: DesiredState, plan: Plan) -> dict[str, 
     }
 
 
-def _restored_topics(state: ClusterState, plan: Plan) -> dict[str, list[str]]:
+def _restored_topics(state: CurrentState, plan: Plan) -> dict[str, list[str]]:
     """Describe the topics that a reset deletes and creates again."""
     planner = TopicPlanner(state.image, state.spec, plan.usable)
     counts = {fill.files.name: fill.files.checked_count() for fill in plan.fills}
@@ -87,7 +87,7 @@ def _restored_topics(state: ClusterState, plan: Plan) -> dict[str, list[str]]:
     return restored
 
 
-def _notes(state: ClusterState, desired: DesiredState, plan: Plan) -> Iterator[str]:
+def _notes(state: CurrentState, desired: DesiredState, plan: Plan) -> Iterator[str]:
     for name in plan.unwritten:
         if owners := other_owners(state, desired, name):
             advice = (

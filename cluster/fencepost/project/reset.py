@@ -17,7 +17,7 @@ from fencepost.base.ids import TRANSACTION_TOPIC, is_internal_topic
 from fencepost.base.plain_text import shown
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.spec import TopicSpec
-from fencepost.project.state import ClusterState, DesiredState, Usage
+from fencepost.project.state import CurrentState, DesiredState, Usage
 from fencepost.server.controller.decision import topic_settings
 from fencepost.server.metadata import TOPIC_RESOURCE, MetadataImage
 
@@ -57,7 +57,7 @@ def require_no_members(usage: Usage) -> None:
         raise LabError("\n".join(causes), remedy, USAGE)
 
 
-def plan_reset(state: ClusterState, desired: DesiredState) -> ResetPlan:
+def plan_reset(state: CurrentState, desired: DesiredState) -> ResetPlan:
     """Return what must be deleted."""
     kept = {topic.name for topic in desired.spec.topics if _is_as_new(topic, state, desired)}
     deleted = [name for name in state.image.topics if name not in kept and not is_internal_topic(name)]
@@ -65,7 +65,7 @@ def plan_reset(state: ClusterState, desired: DesiredState) -> ResetPlan:
     return ResetPlan(held, list(state.usage.groups), state.usage.open_transactions)
 
 
-def _is_as_new(topic: TopicSpec, state: ClusterState, desired: DesiredState) -> bool:
+def _is_as_new(topic: TopicSpec, state: CurrentState, desired: DesiredState) -> bool:
     """Whether a stated topic was never written to and stays empty, so that an ordinary change can restore it."""
     offsets = state.usage.offsets.get(topic.name)
     if offsets is None or state.usage.open_transactions:  # an abort writes markers
@@ -75,7 +75,7 @@ def _is_as_new(topic: TopicSpec, state: ClusterState, desired: DesiredState) -> 
     return not gets_records and not was_written and len(offsets) <= topic.partitions
 
 
-def _records_text(topic: str, state: ClusterState) -> str:
+def _records_text(topic: str, state: CurrentState) -> str:
     """Offsets are only an upper bound if compaction may have removed some, or transaction markers taken some."""
     offset_count = sum(len(held) for held in state.usage.offsets.get(topic, ()))
     if not offset_count:

@@ -81,7 +81,7 @@ class Usage:
 
 
 @dataclass(frozen=True, slots=True)
-class ClusterState:
+class CurrentState:
     """A cluster as it is now. `spec` is what its nodes start with."""
 
     spec: ClusterSpec

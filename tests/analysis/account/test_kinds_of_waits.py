@@ -7,7 +7,7 @@ from fencepost.analysis.account import wording
 from fencepost.analysis.account.link import Move
 from fencepost.analysis.account.of_wait import account_of_wait
 from fencepost.analysis.account.reason import Now, Reason
-from fencepost.analysis.account.run import Run
+from fencepost.analysis.account.run import IndexedRun
 from fencepost.analysis.causes import facts
 from fencepost.analysis.report.harm import harms
 from fencepost.base.ids import TopicPartition
@@ -120,7 +120,7 @@ def test_chain_has_the_earlier_fault_and_not_the_harmless_one():
     assert main_parts(account)[:2] == ["no-quorum", SESSION]
     assert account.steps == ("quorum", "crash")
     zero_us = next(traced.time_us for traced in run.trace if traced.event == PhaseBegan("faults"))
-    assert account_of_wait(Run(run.trace, zero_us), account.harm) == account
+    assert account_of_wait(IndexedRun(run.trace, zero_us), account.harm) == account
 
 
 @pytest.mark.thorough
@@ -128,7 +128,7 @@ def test_wait_is_unexplained_without_the_events_of_brokers():
     run = simulated(SHOP, "{id: crash, at: 3s, kill: b1}")
     zero_us = next(traced.time_us for traced in run.trace if traced.event == PhaseBegan("faults"))
     records = [traced for traced in run.trace if traced.event.kind.startswith("Record")]
-    account = account_of_wait(Run(records, zero_us, is_traced=False), run.result.accounts[0].harm)
+    account = account_of_wait(IndexedRun(records, zero_us, is_traced=False), run.result.accounts[0].harm)
     assert account.unexplained_s == account.wait_s > 5
 
 
@@ -192,7 +192,7 @@ def test_member_is_not_said_to_outlast_its_session_if_removals_are_not_traced():
     run = simulated(members("session.timeout.ms: 7000"), "{id: root, at: 12s, kill: w2}", "{partitions: 4}")
     zero_us = next(traced.time_us for traced in run.trace if traced.event == PhaseBegan("faults"))
     older = [traced for traced in run.trace if traced.event.kind not in ("MemberRemoved", "RebalanceAwaited")]
-    account = account_of_wait(Run(older, zero_us), run.result.accounts[0].harm)
+    account = account_of_wait(IndexedRun(older, zero_us), run.result.accounts[0].harm)
     assert 0 < sum(part.wait_s for part in account.parts if part.subject == "w2") <= 7
     assert account.unexplained_s > 0
 
@@ -255,7 +255,7 @@ def test_client_with_an_unknown_timeout_waits_for_the_former_leader_until_that_r
         replace(one, event=replace(one.event, configs=())) if one.event.kind == "WorkloadStarted" else one
         for one in run.trace
     ]
-    assert "former-leader" in main_parts(account_of_wait(Run(trace, zero_us), run.result.accounts[0].harm))
+    assert "former-leader" in main_parts(account_of_wait(IndexedRun(trace, zero_us), run.result.accounts[0].harm))
 
 
 @pytest.mark.thorough
@@ -285,7 +285,7 @@ def test_polled_group_waits_for_the_session_of_the_last_reader():
     zero_us = next(traced.time_us for traced in run.trace if traced.event == PhaseBegan("faults"))
     kinds = "RecordSent", "RecordAcknowledged", "RecordConsumed", "WorkloadStarted", "GroupStateChanged"
     polled = [traced for traced in run.trace if traced.event.kind in (*kinds, "StepFired", "ClientFaulted")]
-    account = account_of_wait(Run(polled, zero_us, is_traced=False), run.result.accounts[0].harm)
+    account = account_of_wait(IndexedRun(polled, zero_us, is_traced=False), run.result.accounts[0].harm)
     assert main_parts(account) == ["member-session", "rebalance"]
     assert account.steps == ("root",)
 

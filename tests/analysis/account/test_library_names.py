@@ -3,7 +3,7 @@
 import pytest
 from tests.analysis.account.test_limits_and_rebalances import PROMPT_READS, WORKER, simulated, story
 
-from fencepost.analysis.account.run import Run
+from fencepost.analysis.account.run import IndexedRun
 from fencepost.base.trace.events import Traced
 from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.workloads.waits import started
@@ -24,7 +24,7 @@ PRODUCER, CONSUMER = {"produce": "orders"}, {"consume": "orders"}
 )
 def test_config_has_its_name_in_the_library(library, role, config, java_name, named):
     client = Client.model_validate({**role, "library": library, "config": config})
-    run = Run([Traced(time_us=0, node="shop", event=started("shop", client))], 0)
+    run = IndexedRun([Traced(time_us=0, node="shop", event=started("shop", client))], 0)
     assert list(map(str, run.client_configs("shop", java_name))) == named
 
 

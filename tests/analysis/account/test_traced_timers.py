@@ -8,7 +8,7 @@ from fencepost.analysis.account.of_group import GroupWait
 from fencepost.analysis.account.of_partition import Partition
 from fencepost.analysis.account.of_wait import account_of_failure, account_of_wait
 from fencepost.analysis.account.reason import Now
-from fencepost.analysis.account.run import Run
+from fencepost.analysis.account.run import IndexedRun
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.clients import ProduceCompleted
 from fencepost.base.trace.events import PhaseBegan, Traced
@@ -34,7 +34,7 @@ def limits(run):
 
 
 def rerun(run, trace):
-    return Run(trace, next(traced.time_us for traced in run.trace if traced.event == PhaseBegan("faults")))
+    return IndexedRun(trace, next(traced.time_us for traced in run.trace if traced.event == PhaseBegan("faults")))
 
 
 def as_earlier_release(trace):

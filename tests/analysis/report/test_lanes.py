@@ -16,7 +16,7 @@ from fencepost.analysis.report.harm import harms
 from fencepost.analysis.report.html.lane_chart import lane_chart
 from fencepost.analysis.report.lanes import lane_lines
 from fencepost.analysis.report.terminal import closing_line, counts_line
-from fencepost.analysis.report.timeline import Interruption, Leadership, StateLane, StepLane, Timeline
+from fencepost.analysis.report.timeline import Interruption, LeaderChange, StateLane, StepLane, Timeline
 from fencepost.analysis.report.variants import compare, variants_text
 from fencepost.base.columns import columns_of
 from fencepost.cli.runs.screen import shown
@@ -85,7 +85,7 @@ def test_crowded_result_keeps_its_width_and_hides_no_wait_or_failure():
 
 
 def test_name_of_a_leader_does_not_cover_a_short_time_without_one():
-    leaders = Leadership(0, "b1", 3, 3), Leadership(5.05, "b2", 2, 3)
+    leaders = LeaderChange(0, "b1", 3, 3), LeaderChange(5.05, "b2", 2, 3)
     lane = StateLane("orders-0", (Interruption(5.0, 5.05, "unreadable"),), "orders", leaders)
     assert re.search("b1─+░b2╌+", row(result_with(states=[lane]), "orders-0"))
 
@@ -214,7 +214,7 @@ def test_record_in_flight_at_the_end_is_no_backlog():
 def test_shared_row_says_when_its_partitions_differ(start_s, problem, note):
     periods = [Interruption(2, 3, "unreadable"), *[Interruption(start_s, start_s + 1, problem)] * 3]
     states = [
-        StateLane(f"t-{index}", (period,), "t", (Leadership(0, f"b{index}", 3, 3),))
+        StateLane(f"t-{index}", (period,), "t", (LeaderChange(0, f"b{index}", 3, 3),))
         for index, period in enumerate(periods)
     ]
     assert lane_lines(result_with(states=states))[-1].partition("t-0 +3: ")[2] == note

@@ -18,7 +18,7 @@ from fencepost.project.execution import Execution
 from fencepost.project.plan import plan_changes
 from fencepost.project.progress import Progress
 from fencepost.project.report import changes_of
-from fencepost.project.state import AppliedFile, ClusterState, Usage
+from fencepost.project.state import AppliedFile, CurrentState, Usage
 from fencepost.server.metadata import MetadataImage, PartitionState, TopicState
 
 TOPIC_RESOURCE, BROKER_RESOURCE = 2, 4
@@ -54,7 +54,7 @@ def plan(tmp_path):
         states = {broker.name: "removed" if broker.name in removed else "member" for broker in running.spec.brokers}
         members = tuple(name for name in states if name not in removed)
         spec = replace(running.spec, topics=())
-        state = ClusterState(spec, running.settings.applied, image, tmp_path, states, members, usage=usage or Usage())
+        state = CurrentState(spec, running.settings.applied, image, tmp_path, states, members, usage=usage or Usage())
         owner = {str((tmp_path / "dev.yaml").resolve()): AppliedFile()}
         state = replace(state, name=cluster_name, applied=replace(state.applied, files=owner))
         return plan_changes(state, desired_state(chosen(after, running.settings, **given), spec, running.settings))

@@ -17,7 +17,7 @@ from fencepost.cli.clusters.up_spec import choose_cluster
 from fencepost.lab import LabError
 from fencepost.project.plan import plan_changes
 from fencepost.project.report import report
-from fencepost.project.state import Applied, ClusterState
+from fencepost.project.state import Applied, CurrentState
 from fencepost.server.metadata import MetadataImage, PartitionState, TopicState
 from fencepost.server.raft.storage import METADATA_DIRECTORY
 
@@ -41,7 +41,7 @@ class PlannedCluster:
         chosen = choose_cluster({"scenario": file, **options}, None, stored, print, is_running=True)
         topics = {name: TopicState(name, topic_id, (PartitionState(topic_id, (1,), (1,), 1),)) for name in self.topics}
         image, spec = MetadataImage(1, 1, "c", topics=topics), replace(chosen.spec, topics=())
-        state = ClusterState(spec, stored.applied, image, self.data, {"b1": "member"}, ("b1",))
+        state = CurrentState(spec, stored.applied, image, self.data, {"b1": "member"}, ("b1",))
         desired = desired_state(chosen, spec, stored)
         plan = plan_changes(state, desired)
         self.notes = "\n".join(report(state, desired, plan)["notes"])
@@ -105,7 +105,7 @@ def test_advice_to_purge_names_the_project_that_would_lose_its_data(cluster, sho
     spec = choose_cluster({"scenario": shop}, None, None, print).spec
     stored = load_settings(cluster.data)
     image = MetadataImage(1, 1, "c")
-    state = ClusterState(spec, stored.applied, image, cluster.data, {"b1": "member"}, ("b1",))
+    state = CurrentState(spec, stored.applied, image, cluster.data, {"b1": "member"}, ("b1",))
     for folder in (shop.parent, payroll.parent):
         chosen = choose_cluster({"scenario": write_project(folder, controllers=3)}, None, None, print)
         with pytest.raises(LabError, match="--purge") as raised:

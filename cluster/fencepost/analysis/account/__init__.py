@@ -16,9 +16,9 @@ A link's `text` is made last, from its other fields. Code reads those, and never
 `partitions`, `moves`, the `steps` at its root, the `configs` that decided it, and the `events` that prove it. Time that
 the trace does not explain is a part of the kind `unexplained`.
 
-`of_wait.account_of_wait(Run(trace, zero_us), harm)` needs only a trace. It asks a blocker what the record waits for at
-a moment (`reason.Now`). The blocker returns a `Reason` with the events behind it, or None if the trace shows none.
-Blockers call each other, down to a step or a setting:
+`of_wait.account_of_wait(IndexedRun(trace, zero_us), harm)` needs only a trace. It asks a blocker what the record waits
+for at a moment (`reason.Now`). The blocker returns a `Reason` with the events behind it, or None if the trace shows
+none. Blockers call each other, down to a step or a setting:
 
     of_read       its write, its commit, an open transaction, a member, the serving replica, or earlier records
     of_group      a member, a rebalance, or a timer

@@ -10,7 +10,7 @@ from itertools import product
 from fencepost.analysis.account import faults
 from fencepost.analysis.account.of_partition import Partition
 from fencepost.analysis.account.reason import Now, Reason, between, last_by
-from fencepost.analysis.account.run import Run
+from fencepost.analysis.account.run import IndexedRun
 from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.base.ids import TopicPartition
 from fencepost.base.plain_text import shown
@@ -89,7 +89,7 @@ def _per_second(rate: float) -> str:
     return f"{rate:,.0f} records/s" if rate >= 10 else f"{rate:.2g} records/s"
 
 
-def _quota_window_us(run: Run, broker: str, time_us: int) -> int:
+def _quota_window_us(run: IndexedRun, broker: str, time_us: int) -> int:
     configs = run.broker_configs(broker, time_us, "quota.window.num", "quota.window.size.seconds")
     samples, sample_s = (int(config.value) for config in configs) if configs else (0, 0)
     return samples * sample_s * US_PER_SECOND

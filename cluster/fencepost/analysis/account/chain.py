@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from fencepost.analysis.account.link import Link
 from fencepost.analysis.account.reason import Reason, time_of
-from fencepost.analysis.account.run import Run
+from fencepost.analysis.account.run import IndexedRun
 from fencepost.analysis.account.wording import PROCESS_STATES, sentence
 
 _TOGETHER_US = 200_000
@@ -31,7 +31,7 @@ def link_of(reason: Reason, at_s: float, times: int = 1) -> Link:
     )
 
 
-def event_links(run: Run, events: Iterable[Reason]) -> list[Link]:
+def event_links(run: IndexedRun, events: Iterable[Reason]) -> list[Link]:
     """Return each event once. Those of one kind that happen together share a link, and so do many repetitions."""
     merged: list[Reason] = []
     distinct: dict[object, Reason] = {}

@@ -9,7 +9,7 @@ from typing import Any
 from fencepost.analysis.account.idle_connections import is_idle_timeout, silent_connections
 from fencepost.analysis.account.of_topic import filled_disk
 from fencepost.analysis.account.reason import Events, Now, Reason, between, last_by
-from fencepost.analysis.account.run import Run
+from fencepost.analysis.account.run import IndexedRun
 from fencepost.analysis.cluster.event_text import step_text
 from fencepost.analysis.cluster.faults import sides_of
 from fencepost.analysis.cluster.network import Network, whole_cuts
@@ -34,12 +34,12 @@ SILENT = ("paused", "powered-off", "fault")
 _PROMPT_US = 250_000
 
 
-def processes(run: Run, name: str) -> Events:
+def processes(run: IndexedRun, name: str) -> Events:
     """Return the changes of a node's or a client's process."""
     return run.processes.changes[name]
 
 
-def process_event(run: Run, change: Traced[Any]) -> Reason:
+def process_event(run: IndexedRun, change: Traced[Any]) -> Reason:
     """Return a change of a process, with the step that took it away. A node can also exit by itself."""
     event = change.event
     name = process_name(event)
@@ -56,7 +56,7 @@ def process_event(run: Run, change: Traced[Any]) -> Reason:
     return Reason(event.state, name, detail=detail, steps=steps, evidence=(*_handover(run, change, name), change))
 
 
-def _handover(run: Run, change: Traced[Any], name: str) -> Events:
+def _handover(run: IndexedRun, change: Traced[Any], name: str) -> Events:
     """Return the start of the controlled shutdown that a stop ended, because a broker leaves the ISRs then."""
     if change.event.state != "stopped":
         return []
@@ -66,7 +66,7 @@ def _handover(run: Run, change: Traced[Any], name: str) -> Events:
     return [state for state in since_start if run.name(state.event.broker) == name][:1]
 
 
-def shutdown(run: Run, now: Now, name: str) -> list[Reason]:
+def shutdown(run: IndexedRun, now: Now, name: str) -> list[Reason]:
     """Return the stop of a broker that is in its controlled shutdown. It hands its partitions over before it exits."""
     change = now.next(processes(run, name))
     if change is None or change.event.state != "stopped":
@@ -75,7 +75,7 @@ def shutdown(run: Run, now: Now, name: str) -> list[Reason]:
     return [] if now.is_before(stop.time_us) else [stop]
 
 
-def ending(run: Run, cause: Reason, time_us: int) -> list[Reason]:
+def ending(run: IndexedRun, cause: Reason, time_us: int) -> list[Reason]:
     """Return the end of a fault, or the return of a process, if that came at about a time."""
     period = time_us - _PROMPT_US, time_us + 1000
     if cause.kind == "fault":
@@ -86,14 +86,14 @@ def ending(run: Run, cause: Reason, time_us: int) -> list[Reason]:
     return [process_event(run, change) for change in changes if change.event.state in BACK]
 
 
-def interrupting_steps(run: Run, name: str, time_us: int) -> tuple[str, ...]:
+def interrupting_steps(run: IndexedRun, name: str, time_us: int) -> tuple[str, ...]:
     """Return the last step up to a time that ends or freezes a process, if there is one."""
     own = [step for step in run.steps if name in step.event.targets and step.fired_us <= time_us]
     stopping = [step for step in own if kind_of(step.event.action).interrupts_process or _retires(run, step, name)]
     return tuple(step.event.step for step in stopping)[-1:]
 
 
-def _retires(run: Run, step: StepExecution, name: str) -> bool:
+def _retires(run: IndexedRun, step: StepExecution, name: str) -> bool:
     """Whether a step scaled an instance away. Its targets also include those that it started."""
     if step.event.action != "scale":
         return False
@@ -101,14 +101,14 @@ def _retires(run: Run, step: StepExecution, name: str) -> bool:
     return bool(later) and later[0] != "started"
 
 
-def added_load(run: Run, now: Now) -> list[Reason]:
+def added_load(run: IndexedRun, now: Now) -> list[Reason]:
     """Return the events that may have given the brokers more work: lost brokers, moved replicas and new load."""
     absences = [event for name in run.names.values() for event in last_absence(run, now, name)]
     actions = "reassign", "reconfigure", "scale", "start", "add-broker", "reset-offsets"
     return [*absences, *(step for action in actions for step in operations(run, now.time_us, action))]
 
 
-def absence(run: Run, now: Now, name: str) -> list[Reason]:
+def absence(run: IndexedRun, now: Now, name: str) -> list[Reason]:
     """Return the event since which a process has been down or paused, if it is, and the logs that made it exit."""
     change = now.last(processes(run, name))
     if change is None or change.event.state in BACK:
@@ -116,13 +116,13 @@ def absence(run: Run, now: Now, name: str) -> list[Reason]:
     return _with_filled_disk(run, change)
 
 
-def _with_filled_disk(run: Run, change: Traced[Any]) -> list[Reason]:
+def _with_filled_disk(run: IndexedRun, change: Traced[Any]) -> list[Reason]:
     event = process_event(run, change)
     failures = disk_failure(run, Now(change.time_us, 0), event.subject) if event.kind == "exited" else []
     return [event, *(failure for failure in failures if failure.kind == "disk-filled")]
 
 
-def last_absence(run: Run, now: Now, name: str, since_us: int = 0) -> list[Reason]:
+def last_absence(run: IndexedRun, now: Now, name: str, since_us: int = 0) -> list[Reason]:
     """Return a process's latest absence and its return, unless that was before `since_us`."""
     changes = processes(run, name)
     if (last := now.last(changes)) is None or last.event.state not in BACK:
@@ -132,7 +132,7 @@ def last_absence(run: Run, now: Now, name: str, since_us: int = 0) -> list[Reaso
     return [event for change in between(changes, 0, last.time_us)[-2:] for event in _with_filled_disk(run, change)]
 
 
-def step_event(run: Run, step: StepExecution) -> Reason:
+def step_event(run: IndexedRun, step: StepExecution) -> Reason:
     """Return the firing of a step that is not told as a change of a process."""
     event = step.event
     arguments = [request.event.arguments for request in run.of(OperationRequested, step=event.step)]
@@ -142,7 +142,7 @@ def step_event(run: Run, step: StepExecution) -> Reason:
     return Reason(kind, parties=event.targets, detail=text, steps=(event.step,), evidence=evidence)
 
 
-def operations(run: Run, time_us: int, action: str, subject: str = "") -> list[Reason]:
+def operations(run: IndexedRun, time_us: int, action: str, subject: str = "") -> list[Reason]:
     """Return the last operator step of some kind up to a time, if there is one on a subject."""
 
     def is_about_subject(step: StepExecution) -> bool:
@@ -153,19 +153,19 @@ def operations(run: Run, time_us: int, action: str, subject: str = "") -> list[R
     return [step_event(run, step) for step in steps if is_about_subject(step)][-1:]
 
 
-def cuts(run: Run, now: Now, one: str, other: str) -> list[Reason]:
+def cuts(run: IndexedRun, now: Now, one: str, other: str) -> list[Reason]:
     """Return the active faults that stop all traffic between two nodes or clients."""
     return _active(run, now, lambda fault: not Network([fault], run.names.values()).can_call(one, other))
 
 
-def network(run: Run, now: Now, names: Iterable[str]) -> Network:
+def network(run: IndexedRun, now: Now, names: Iterable[str]) -> Network:
     """Return the network under the active faults that affect a link between some nodes."""
     pairs = list(combinations(names, 2))
     among = (step for step in run.lasting_faults if any(_is_between(run, step.event, *pair) for pair in pairs))
     return Network([step.event for step in among if now.is_within(step.fired_us, step.ended_us)], run.names.values())
 
 
-def link_faults(run: Run, now: Now, one: str, other: str) -> list[Reason]:
+def link_faults(run: IndexedRun, now: Now, one: str, other: str) -> list[Reason]:
     """Return the faults that stop the traffic between two parties, or else those that delay or fail some of it."""
     if blocking := cuts(run, now, one, other):
         return blocking
@@ -173,12 +173,12 @@ def link_faults(run: Run, now: Now, one: str, other: str) -> list[Reason]:
     return [*degrading, *silent_connections(run, now, one, other)]
 
 
-def local_faults(run: Run, now: Now, node: str) -> list[Reason]:
+def local_faults(run: IndexedRun, now: Now, node: str) -> list[Reason]:
     """Return the active faults of a node's disk."""
     return _active(run, now, lambda fault: kind_of(fault.action).group == "disk" and node in fault.targets)
 
 
-def disk_failure(run: Run, now: Now, broker: str) -> list[Reason]:
+def disk_failure(run: IndexedRun, now: Now, broker: str) -> list[Reason]:
     """Return the first failure of a broker's disk since its process started, and the fault behind it."""
     start = now.last(run.of(NodeStarted, node=broker))
     for failure in now.past(run.of(DiskFailed, node=broker), start.time_us if start else 0)[:1]:
@@ -188,12 +188,12 @@ def disk_failure(run: Run, now: Now, broker: str) -> list[Reason]:
     return []
 
 
-def obstacles(run: Run, now: Now, name: str, peer: str) -> list[Reason]:
+def obstacles(run: IndexedRun, now: Now, name: str, peer: str) -> list[Reason]:
     """Return what keeps a process from serving a peer, or slows it down."""
     return absence(run, now, name) or [*link_faults(run, now, name, peer), *local_faults(run, now, name)]
 
 
-def past_faults(run: Run, now: Now, one: str, other: str, since_us: int) -> list[Reason]:
+def past_faults(run: IndexedRun, now: Now, one: str, other: str, since_us: int) -> list[Reason]:
     """Return the last fault between two parties that has ended since a time, and its end."""
     for step in reversed(run.steps):
         ended_us = step.ended_us or step.fired_us
@@ -211,12 +211,12 @@ def steps_of(reasons: Iterable[Reason]) -> tuple[str, ...]:
     return tuple(dict.fromkeys(step for reason in reasons for step in reason.steps))
 
 
-def _active(run: Run, now: Now, matches: Callable[[StepFired], bool]) -> list[Reason]:
+def _active(run: IndexedRun, now: Now, matches: Callable[[StepFired], bool]) -> list[Reason]:
     matching = (step for step in run.lasting_faults if matches(step.event))
     return [step_event(run, step) for step in matching if now.is_within(step.fired_us, step.ended_us)]
 
 
-def _is_between(run: Run, fault: StepFired, one: str, other: str) -> bool:
+def _is_between(run: IndexedRun, fault: StepFired, one: str, other: str) -> bool:
     """Whether a fault acts on the traffic between two parties, in either direction."""
     group = kind_of(fault.action).group
     if one == other or group not in ("network", "requests") or is_idle_timeout(run, fault):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from fencepost.analysis.account.reason import Now, Reason
-from fencepost.analysis.account.run import Run
+from fencepost.analysis.account.run import IndexedRun
 from fencepost.analysis.outages.outage import duration_text
 from fencepost.base.trace.clients import ClientConnected
 from fencepost.base.trace.events import StepEnded, StepFired, Traced
@@ -18,12 +18,12 @@ _SLACK_US = 10_000
 """Clients measure their timeouts in whole milliseconds."""
 
 
-def is_idle_timeout(run: Run, fault: StepFired) -> bool:
+def is_idle_timeout(run: IndexedRun, fault: StepFired) -> bool:
     """Whether a fault affects only the connections that fall silent, and not the link that it names."""
     return bool(run.of(IdleTimeoutBegan, step=fault.step))
 
 
-def silent_connections(run: Run, now: Now, one: str, other: str) -> Iterator[Reason]:
+def silent_connections(run: IndexedRun, now: Now, one: str, other: str) -> Iterator[Reason]:
     """Yield each silent connection between two parties that has dropped data, and that the client still relies on."""
     for client, broker in ((one, other), (other, one)):
         for use in now.past(run.of(SilentConnectionUsed, client=client)):
@@ -31,7 +31,7 @@ def silent_connections(run: Run, now: Now, one: str, other: str) -> Iterator[Rea
                 yield _reason(run, use)
 
 
-def _abandoned_us(run: Run, use: Traced[SilentConnectionUsed]) -> int | None:
+def _abandoned_us(run: IndexedRun, use: Traced[SilentConnectionUsed]) -> int | None:
     """Return when the client gave up the connection, if it did. One that reports no failures reconnects then."""
     event, then = use.event, Now(use.time_us, 0)
 
@@ -48,7 +48,7 @@ def _abandoned_us(run: Run, use: Traced[SilentConnectionUsed]) -> int | None:
     return min((end.time_us for end in ends), default=None)
 
 
-def _reason(run: Run, use: Traced[SilentConnectionUsed]) -> Reason:
+def _reason(run: IndexedRun, use: Traced[SilentConnectionUsed]) -> Reason:
     """A client's idle timer does not help while it awaits a response, so only a lost request names that config."""
     event = use.event
     idle_s = run.of(IdleTimeoutBegan, step=event.step)[0].event.idle_us / US_PER_SECOND

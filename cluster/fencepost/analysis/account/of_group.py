@@ -18,7 +18,7 @@ from fencepost.analysis.account.of_request import Requests
 from fencepost.analysis.account.of_topic import SHARE_TOPIC, creation_wait
 from fencepost.analysis.account.overlap import Overlap
 from fencepost.analysis.account.reason import Events, Now, Reason, between, last_by
-from fencepost.analysis.account.run import Run
+from fencepost.analysis.account.run import IndexedRun
 from fencepost.analysis.outages.outage import OFFSETS_TOPIC
 from fencepost.base.config.configs import configs_by_name
 from fencepost.base.ids import TopicPartition
@@ -67,7 +67,7 @@ class Ownership(NamedTuple):
     traced: Traced[Any]
 
 
-def _in_effect(run: Run, group: str, *kinds: type[TraceEvent]) -> Events:
+def _in_effect(run: IndexedRun, group: str, *kinds: type[TraceEvent]) -> Events:
     """Return a group's events, without those of a former coordinator that has yet to learn that it was replaced."""
     traced, coordinator = run.of(*kinds, group=group), coordinator_of(run, OFFSETS_TOPIC, group)
     if coordinator is None or not run.is_traced:
@@ -75,7 +75,7 @@ def _in_effect(run: Run, group: str, *kinds: type[TraceEvent]) -> Events:
     return [one for one in traced if coordinator.leader(Now(one.time_us, 0)) == one.node]
 
 
-def ownerships(run: Run, group: str) -> dict[str, list[Ownership]]:
+def ownerships(run: IndexedRun, group: str) -> dict[str, list[Ownership]]:
     """Return the owners of each partition of a group over time. An eager member gives up all when it rejoins."""
     changes: dict[str, list[Ownership]] = {}
     owned: dict[str, tuple[str, ...]] = {}
@@ -115,7 +115,7 @@ def _was_kept(changes: list[Ownership], assignment: Ownership) -> bool:
     return before is not None and before.member == assignment.member and not before.is_over
 
 
-def work_wait(run: Run, now: Now, client: str) -> Reason | None:
+def work_wait(run: IndexedRun, now: Now, client: str) -> Reason | None:
     """Return the record that a built-in consumer or copier is processing, if its work takes time."""
     settings = run.of(WorkloadStarted, node=client)
     if not any(start.event.work_us for start in settings):
@@ -134,7 +134,7 @@ def work_wait(run: Run, now: Now, client: str) -> Reason | None:
     return None
 
 
-def _interrupted_work(run: Run, now: Now, client: str, kill: Traced[Any]) -> Reason | None:
+def _interrupted_work(run: IndexedRun, now: Now, client: str, kill: Traced[Any]) -> Reason | None:
     """Return the work on a record that a consumer had fetched, and had not finished when it was killed."""
     start, fetch = now.last(run.of(WorkloadStarted, node=client)), now.last(run.of(RecordsFetched, client=client))
     if start is None or fetch is None or now.is_before(kill.time_us - start.event.work_us):
@@ -146,14 +146,14 @@ def _interrupted_work(run: Run, now: Now, client: str, kill: Traced[Any]) -> Rea
     return None if is_finished or has_been_away else _busy(run, start, fetch)
 
 
-def _busy(run: Run, start: Traced[WorkloadStarted], evidence: Traced[Any]) -> Reason:
+def _busy(run: IndexedRun, start: Traced[WorkloadStarted], evidence: Traced[Any]) -> Reason:
     changes = faults.operations(run, start.time_us, "reconfigure", start.node)
     causes = [change for change in changes if change.time_us == start.time_us]
     configs = (Config("work", f"{start.event.work_us / 1000:g}ms", start.node),)
     return Reason("busy", start.node, configs=configs, evidence=(evidence,)).because(causes)
 
 
-def _backoff_wait(run: Run, now: Now, client: str) -> Reason | None:
+def _backoff_wait(run: IndexedRun, now: Now, client: str) -> Reason | None:
     """Return the wait of a built-in client that has crashed, and has yet to restart."""
     restart = now.next(run.of(WorkloadBackedOff, node=client))
     if restart is None or not now.is_within(restart.time_us - restart.event.waited_us, restart.time_us):
@@ -165,7 +165,7 @@ def _backoff_wait(run: Run, now: Now, client: str) -> Reason | None:
 class GroupWait:
     """The wait of one partition for a member of a group."""
 
-    def __init__(self, run: Run, group: str, partition: str, since_us: int) -> None:
+    def __init__(self, run: IndexedRun, group: str, partition: str, since_us: int) -> None:
         self._run, self._group, self._partition, self._since_us = run, group, partition, since_us
         self._ownerships = ownerships(run, group)
         self._owners = self._ownerships.get(partition, [])

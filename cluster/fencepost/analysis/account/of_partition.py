@@ -15,7 +15,7 @@ from fencepost.analysis.account.link import Account, Config
 from fencepost.analysis.account.of_topic import creation_wait, topic_config
 from fencepost.analysis.account.overlap import Blocker, Overlap
 from fencepost.analysis.account.reason import Events, Now, Reason, between, time_of, where
-from fencepost.analysis.account.run import Run
+from fencepost.analysis.account.run import IndexedRun
 from fencepost.base.ids import NO_NODE, TopicPartition
 from fencepost.base.trace import events
 from fencepost.base.trace.capacity import CapacityAwaited, fetcher_name
@@ -35,7 +35,7 @@ _TOLERANT_VOTERS_MIN = 3
 _ELECTION_TIMERS = ("controller.quorum.fetch.timeout.ms", "controller.quorum.election.timeout.ms")
 
 
-def quorum_wait(run: Run, now: Now) -> Reason | None:
+def quorum_wait(run: IndexedRun, now: Now) -> Reason | None:
     """Return why no controller can change the metadata, if none can."""
     changes = run.all(events.ControllerActivated, events.ControllerResigned)
     if not run.is_traced or (active := now.last(run.all(events.ControllerActivated))) is None:
@@ -76,7 +76,7 @@ def quorum_wait(run: Run, now: Now) -> Reason | None:
     return Reason("controller-election", configs=configs, evidence=(active,)).because(causes, ending)
 
 
-def _lost_votes(run: Run, now: Now, voters: tuple[str, ...]) -> dict[str, Reason]:
+def _lost_votes(run: IndexedRun, now: Now, voters: tuple[str, ...]) -> dict[str, Reason]:
     """Return the voters of a dynamic quorum that have come back with a new disk, and so are only observers."""
     reports = now.past(run.all(events.RaftVotersChanged))
     directories = next((one.event.directories for one in reversed(reports) if one.event.voters), ())
@@ -88,7 +88,7 @@ def _lost_votes(run: Run, now: Now, voters: tuple[str, ...]) -> dict[str, Reason
     }
 
 
-def account_of_replicas(run: Run, harm: Harm) -> Account | None:
+def account_of_replicas(run: IndexedRun, harm: Harm) -> Account | None:
     """Return why a partition lacked replicas in its ISR when it failed a check, if the trace shows that."""
     then = Now(run.time_us(harm.end_s) + 1000, 0)  # a result's times are rounded to milliseconds
     departures = Partition(run, TopicPartition.parse(harm.partition)).departures(then)
@@ -96,13 +96,13 @@ def account_of_replicas(run: Run, harm: Harm) -> Account | None:
     return Account(f"What happened to the replicas of {harm.partition}", links, harm) if links else None
 
 
-def coordinator_of(run: Run, topic: str, name: str) -> Partition | None:
+def coordinator_of(run: IndexedRun, topic: str, name: str) -> Partition | None:
     """Return the partition whose leader coordinates a group or a transactional ID, if its topic exists."""
     key = run.coordinator_partition(topic, name)
     return None if key is None else Partition(run, key)
 
 
-def coordinator_wait(run: Run, now: Now, topic: str, name: str) -> Reason | None:
+def coordinator_wait(run: IndexedRun, now: Now, topic: str, name: str) -> Reason | None:
     """Return why the coordinator of a group or a transactional ID cannot store anything."""
     if missing := creation_wait(run, now, topic):
         return missing
@@ -123,7 +123,7 @@ def _returns_from_silence(partition: Partition, now: Now) -> bool:
     return began.kind in faults.SILENT and began not in at_election
 
 
-def capacity_wait(run: Run, now: Now, broker: str, peer: str) -> Reason | None:
+def capacity_wait(run: IndexedRun, now: Now, broker: str, peer: str) -> Reason | None:
     """Return the resource of a broker for which a client or follower waits much of the time."""
     reports = run.of(CapacityAwaited, node=broker)
     if (first := now.next(reports)) is None or now.is_before(first.time_us - first.event.interval_us):
@@ -145,7 +145,7 @@ def capacity_wait(run: Run, now: Now, broker: str, peer: str) -> Reason | None:
 class Partition:
     """Each query returns None if the partition does not wait for that."""
 
-    def __init__(self, run: Run, key: TopicPartition) -> None:
+    def __init__(self, run: IndexedRun, key: TopicPartition) -> None:
         self.run, self.key, self.states = run, key, run.states(key)
         self.names = (str(key),)
         self._roles = run.of(events.PartitionRoleChanged, partition=key)

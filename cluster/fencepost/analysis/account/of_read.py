@@ -19,7 +19,7 @@ from fencepost.analysis.account.of_send import OpenTransaction, SendWait
 from fencepost.analysis.account.overlap import SLIVER_US, Overlap
 from fencepost.analysis.account.reason import Now, Reason, between
 from fencepost.analysis.account.records import Record, appends_of
-from fencepost.analysis.account.run import Run
+from fencepost.analysis.account.run import IndexedRun
 from fencepost.analysis.outages.outage import OFFSETS_TOPIC
 from fencepost.base.ids import TRANSACTION_TOPIC
 from fencepost.base.trace import events
@@ -42,7 +42,7 @@ _FAILURE_US = 1_250_000
 class ReadWait:
     """The wait of one record for a group, or for a consumer without one."""
 
-    def __init__(self, run: Run, record: Record, harm: Harm) -> None:
+    def __init__(self, run: IndexedRun, record: Record, harm: Harm) -> None:
         group, start_us, end_us = harm.group, run.time_us(harm.start_s), run.time_us(harm.end_s)
         self._run, self._record, self._group, self._start_us = run, record, group, start_us
         self._partition = partition = Partition(run, record.partition)

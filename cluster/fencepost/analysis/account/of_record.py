@@ -18,7 +18,7 @@ from fencepost.analysis.account.of_topic import early_expiry
 from fencepost.analysis.account.reason import Now, Reason, between, last_by
 from fencepost.analysis.account.record_event import RecordEvent
 from fencepost.analysis.account.records import appends_of
-from fencepost.analysis.account.run import Run
+from fencepost.analysis.account.run import IndexedRun
 from fencepost.analysis.account.wording import with_configs
 from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.outages.thresholds import OUTAGE_US
@@ -39,7 +39,7 @@ _REBALANCES_MAX = 3
 _MARKERS = ("when", "note", "heal")
 
 
-def history_link(run: Run, event: RecordEvent, partition: str) -> Link:
+def history_link(run: IndexedRun, event: RecordEvent, partition: str) -> Link:
     """Return an event of a record's history, with the step and the settings behind it."""
     traced = event.traced
     configs = _deciding_configs(run, traced)
@@ -56,7 +56,7 @@ def history_link(run: Run, event: RecordEvent, partition: str) -> Link:
     )
 
 
-def fact_link(run: Run, kind: str, at_s: float, clause: str, rows: tuple[dict[str, Any], ...]) -> Link:
+def fact_link(run: IndexedRun, kind: str, at_s: float, clause: str, rows: tuple[dict[str, Any], ...]) -> Link:
     """Return a fact of an anomaly's cause. `causes.facts` has its kind and its wording."""
     evidence = list(map(Traced.from_json, rows))
     configs = next(filter(None, (_deciding_configs(run, traced) for traced in evidence)), ())
@@ -64,13 +64,13 @@ def fact_link(run: Run, kind: str, at_s: float, clause: str, rows: tuple[dict[st
     return Link(kind, round(at_s, 3), with_configs(clause, configs), steps=steps, configs=configs, events=rows)
 
 
-def _steps_behind(run: Run, traced: Traced[Any]) -> tuple[str, ...]:
+def _steps_behind(run: IndexedRun, traced: Traced[Any]) -> tuple[str, ...]:
     if isinstance(traced.event, events.NodeFaulted | ClientFaulted):
         return faults.process_event(run, traced).steps
     return (traced.event.step,) if isinstance(traced.event, events.StepFired) else ()
 
 
-def _deciding_configs(run: Run, traced: Traced[Any]) -> tuple[Config, ...]:
+def _deciding_configs(run: IndexedRun, traced: Traced[Any]) -> tuple[Config, ...]:
     match event := traced.event:
         case events.RecordAcknowledged(offset=-1):
             return (Config("acks", "0", traced.node),)
@@ -86,7 +86,7 @@ def _deciding_configs(run: Run, traced: Traced[Any]) -> tuple[Config, ...]:
     return ()
 
 
-def expiry_links(run: Run, links: list[Link]) -> list[Link]:
+def expiry_links(run: IndexedRun, links: list[Link]) -> list[Link]:
     """Return the old timestamps behind the first deletion among some links, if they caused it."""
     rows = (row for link in links for row in link.events if row["kind"] == events.LogStartMoved.kind)
     expiries = (early_expiry(run, Traced.from_json(row)) for row in rows)
@@ -101,7 +101,7 @@ def account_of_record(harm: Harm, subject: str, links: list[Link]) -> Account:
     return Account(f"History of {subject}", ordered, harm)
 
 
-def group_history(run: Run, harm: Harm, end_s: float) -> list[Link]:
+def group_history(run: IndexedRun, harm: Harm, end_s: float) -> list[Link]:
     """Return who processed a record, and what happened to its group's members from its send until a time."""
     key, end_us = TopicPartition.parse(harm.partition), run.time_us(end_s) + 1000
     appends = appends_of(run, key, harm.offset, 0, maxsize)
@@ -118,14 +118,14 @@ def group_history(run: Run, harm: Harm, end_s: float) -> list[Link]:
     return event_links(run, found)
 
 
-def account_of_rebalances(run: Run, harm: Harm) -> Account | None:
+def account_of_rebalances(run: IndexedRun, harm: Harm) -> Account | None:
     """Return what began the last rebalances of a group before its state failed a check."""
     rebalances = GroupWait(run, harm.group, "", run.zero_us).rebalance_causes(run.time_us(harm.end_s) + 1000)
     links = event_links(run, (event for causes in rebalances[-_REBALANCES_MAX:] for event in causes))
     return Account(f"Why group {shown(harm.group)} rebalanced", tuple(links), harm) if links else None
 
 
-def overtaken_readers(run: Run) -> Iterator[Account]:
+def overtaken_readers(run: IndexedRun) -> Iterator[Account]:
     """Yield an account for each built-in consumer without a group whose next records were deleted."""
     errors = [one for one in run.of(RequestFailed, error="OFFSET_OUT_OF_RANGE") if one.event.api == "Fetch"]
     for reader in dict.fromkeys(error.event.client for error in errors):
@@ -142,7 +142,7 @@ def overtaken_readers(run: Run) -> Iterator[Account]:
             yield account_of_record(harm, f"{partition}@{harm.offset} ({harm.value})", event_links(run, causes))
 
 
-def _gap(run: Run, error: Traced[RequestFailed], name: str) -> tuple[list[Traced[Any]], list[Reason]] | None:
+def _gap(run: IndexedRun, error: Traced[RequestFailed], name: str) -> tuple[list[Traced[Any]], list[Reason]] | None:
     """Return the acknowledged records that a reader passed over after an error, and the events that led to that."""
     key, reader, then = TopicPartition.parse(name), error.event.client, Now(error.time_us, 0)
     reads = [read for read in run.of(events.RecordConsumed, partition=key) if read.node == reader]
@@ -174,14 +174,14 @@ def _gap(run: Run, error: Traced[RequestFailed], name: str) -> tuple[list[Traced
     return (missed, causes) if missed else None
 
 
-def what_happened(run: Run, end_us: int, harm: Harm | None = None) -> Account:
+def what_happened(run: IndexedRun, end_us: int, harm: Harm | None = None) -> Account:
     """Return a short list of the faults and of the cluster's reactions, for a run or a harm without a chain."""
     links = event_links(run, (event for event in _changes(run) if run.zero_us <= event.time_us < end_us))
     title = "What happened" if len(links) <= _LISTED_MAX else f"The first {_LISTED_MAX} of {len(links)} events"
     return Account(title, tuple(links[:_LISTED_MAX]), harm)
 
 
-def _changes(run: Run) -> Iterator[Reason]:
+def _changes(run: IndexedRun) -> Iterator[Reason]:
     for change in run.all(events.NodeFaulted, ClientFaulted):
         yield faults.process_event(run, change)
     for start in run.of(events.NodeFaulted, state="started"):
@@ -197,7 +197,7 @@ def _changes(run: Run) -> Iterator[Reason]:
         yield from reassignments(group, ownerships(run, group))
 
 
-def _elections(run: Run) -> Iterator[Reason]:
+def _elections(run: IndexedRun) -> Iterator[Reason]:
     """Yield the new leaders of users' partitions, if they were running."""
     leaders: dict[TopicPartition, int] = {}
     for state in run.all(events.PartitionMetadataApplied):
@@ -211,7 +211,7 @@ def _elections(run: Run) -> Iterator[Reason]:
             yield Partition(run, key).election_event(state)
 
 
-def _old_session(run: Run, start: Traced[events.NodeFaulted]) -> Iterator[Reason]:
+def _old_session(run: IndexedRun, start: Traced[events.NodeFaulted]) -> Iterator[Reason]:
     """Yield why a broker that restarted at once stayed out of service."""
     broker, then = start.event.target, Now(start.time_us, 0)
     ready, active = then.next(run.of(events.NodeReady, node=broker)), then.last(run.all(events.ControllerActivated))

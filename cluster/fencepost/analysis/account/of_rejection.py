@@ -13,7 +13,7 @@ from fencepost.analysis.account.link import Config
 from fencepost.analysis.account.of_partition import Partition, coordinator_wait, quorum_wait
 from fencepost.analysis.account.of_topic import creation_wait
 from fencepost.analysis.account.reason import Now, Reason, between
-from fencepost.analysis.account.run import Run
+from fencepost.analysis.account.run import IndexedRun
 from fencepost.analysis.outages.outage import OFFSETS_TOPIC
 from fencepost.base.ids import TRANSACTION_TOPIC, TopicPartition
 from fencepost.base.trace.clients import ProduceAppended, RequestFailed
@@ -40,7 +40,7 @@ def repetition(partition: Partition, error: _Error) -> Reason:
     return reason if event.injected else reason.because(partition.controller_faults(Now(error.time_us, 0), broker))
 
 
-def conflicting_configs(run: Run, error: _Error) -> tuple[Config, ...]:
+def conflicting_configs(run: IndexedRun, error: _Error) -> tuple[Config, ...]:
     """Return the client's config that a broker has rejected, and the broker's limit for it."""
     if error.event.injected or error.event.error != "INVALID_TRANSACTION_TIMEOUT":
         return ()

@@ -10,7 +10,7 @@ from fencepost.analysis.account.link import Config
 from fencepost.analysis.account.of_partition import Partition, capacity_wait
 from fencepost.analysis.account.of_rejection import conflicting_configs, obstacle_behind, repetition
 from fencepost.analysis.account.reason import Now, Reason, between, where
-from fencepost.analysis.account.run import Run, reported_configs
+from fencepost.analysis.account.run import IndexedRun, reported_configs
 from fencepost.analysis.cluster.stored_cuts import with_cuts
 from fencepost.analysis.outages.outage import OFFSETS_TOPIC
 from fencepost.analysis.outages.thresholds import OUTAGE_US
@@ -33,7 +33,7 @@ _BARE_ERRORS = ("retry", "rejected", "rejected-again")
 _OF_PROTOCOL = ("MEMBER_ID_REQUIRED", "REBALANCE_IN_PROGRESS")
 
 
-def error_causes(run: Run, error: Traced[RequestFailed]) -> list[Reason]:
+def error_causes(run: IndexedRun, error: Traced[RequestFailed]) -> list[Reason]:
     """Return the step that made a broker reject a request, if the error shows one."""
     if error.event.injected:
         return faults.link_faults(run, Now(error.time_us, 0), error.node, error.event.client)

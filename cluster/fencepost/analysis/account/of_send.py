@@ -15,7 +15,7 @@ from fencepost.analysis.account.of_partition import Partition, coordinator_of, c
 from fencepost.analysis.account.of_request import Requests
 from fencepost.analysis.account.overlap import Blocker, Overlap
 from fencepost.analysis.account.reason import Now, Reason, between, last_by, time_of, where
-from fencepost.analysis.account.run import Run
+from fencepost.analysis.account.run import IndexedRun
 from fencepost.base.ids import TRANSACTION_TOPIC, TopicPartition
 from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted
 from fencepost.base.trace.events import RecordAcknowledged, RecordSent, Traced
@@ -257,7 +257,7 @@ class SendWait:
 class OpenTransaction:
     """The transactions of a built-in producer, each of which ends only when brokers have responded to all its sends."""
 
-    def __init__(self, run: Run, producer: str, end_us: int) -> None:
+    def __init__(self, run: IndexedRun, producer: str, end_us: int) -> None:
         self._run, self._producer, self._end_us = run, producer, end_us
         self._sends: dict[Traced[RecordSent], SendWait] = {}
 

@@ -6,7 +6,7 @@ from typing import Any
 
 from fencepost.analysis.account.link import Config
 from fencepost.analysis.account.reason import Now, Reason, between
-from fencepost.analysis.account.run import Run, reported_configs
+from fencepost.analysis.account.run import IndexedRun, reported_configs
 from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.outages.outage import duration_text
 from fencepost.base.config.presets import REPLICATION_FACTORS
@@ -33,14 +33,14 @@ _FRESH_MS = 1000
 _AGE_UNITS = (("days", 86_400), ("hours", 3600), ("minutes", 60))
 
 
-def topic_config(run: Run, topic: str, name: str, value: int) -> Config:
+def topic_config(run: IndexedRun, topic: str, name: str, value: int) -> Config:
     """Return a topic's setting where a user states it. Brokers create an internal topic from their own configs."""
     if topic not in run.setting.topics and (topic, name) in _BROKER_CONFIGS:
         return Config(_BROKER_CONFIGS[topic, name], str(value))
     return Config(name, str(value), topic)
 
 
-def creation_wait(run: Run, now: Now, topic: str) -> Reason | None:
+def creation_wait(run: IndexedRun, now: Now, topic: str) -> Reason | None:
     """Return why brokers cannot create a topic that a client needs."""
     failure = now.last(run.of(TopicCreationFailed, topic=topic))
     if failure is None or now.past(run.of(PartitionMetadataApplied, topic=topic), failure.time_us):
@@ -55,14 +55,14 @@ def creation_wait(run: Run, now: Now, topic: str) -> Reason | None:
     return Reason("too-few-brokers", topic, configs=(factor,), detail=detail, evidence=(failure,))
 
 
-def _new_brokers(run: Run, now: Now, since_us: int) -> int:
+def _new_brokers(run: IndexedRun, now: Now, since_us: int) -> int:
     """Count the brokers that have registered for the first time since a time."""
     states = now.past(run.all(BrokerStateChanged))
     known = {state.event.broker for state in states if state.time_us <= since_us}
     return len({state.event.broker for state in states} - known)
 
 
-def filled_disk(run: Run, failure: Traced[DiskFailed]) -> Reason | None:
+def filled_disk(run: IndexedRun, failure: Traced[DiskFailed]) -> Reason | None:
     """Return the largest topic on a full disk, and what let it grow, if logs take up most of that disk."""
     event, broker, time_us = failure.event, failure.node, failure.time_us
     if not event.largest_topic or 2 * event.logs_bytes < event.capacity_bytes:
@@ -86,7 +86,7 @@ def filled_disk(run: Run, failure: Traced[DiskFailed]) -> Reason | None:
     return Reason("disk-filled", broker, configs=configs, detail=detail, evidence=(failure,))
 
 
-def early_expiry(run: Run, deletion: Traced[Any]) -> Reason | None:
+def early_expiry(run: IndexedRun, deletion: Traced[Any]) -> Reason | None:
     """Return the old timestamps for which retention moved a log's start earlier than it would otherwise have."""
     event, broker, time_us = deletion.event, deletion.node, deletion.time_us
     retention_ms = run.topic_setting(event.topic, broker, time_us).retention_ms

@@ -18,7 +18,7 @@ from fencepost.analysis.account.of_send import SendWait
 from fencepost.analysis.account.overlap import SLIVER_US, Blocker
 from fencepost.analysis.account.reason import Now, Reason, between
 from fencepost.analysis.account.records import Record, failed_record, waiting_record
-from fencepost.analysis.account.run import Run, reported_configs
+from fencepost.analysis.account.run import IndexedRun, reported_configs
 from fencepost.analysis.account.wording import meanwhile_sentence, wait_title
 from fencepost.analysis.outages.outage import Outage, OutageEvent
 from fencepost.analysis.outages.thresholds import OUTAGE_US
@@ -61,7 +61,7 @@ class _Part:
         ]
 
 
-def account_of_wait(run: Run, harm: Harm) -> Account:
+def account_of_wait(run: IndexedRun, harm: Harm) -> Account:
     """Return the account of a client's longest wait, or of an outage of a partition or of the quorum."""
     start_us, end_us = run.time_us(harm.start_s), run.time_us(harm.end_s)
     if harm.kind == "quorum-outage":
@@ -79,7 +79,7 @@ def account_of_wait(run: Run, harm: Harm) -> Account:
     return _account(run, _of_record(harm, record), blocker, _giving_up(run, record, end_us))
 
 
-def _without_record(run: Run, harm: Harm) -> Blocker:
+def _without_record(run: IndexedRun, harm: Harm) -> Blocker:
     """Return the errors that keep a client from its topics altogether, so that no record shows its wait."""
     clients = run.members(harm.group) if harm.group else [harm.client]
     topics = [Partition(run, TopicPartition(topic, -1)) for topic in harm.topics]
@@ -87,13 +87,13 @@ def _without_record(run: Run, harm: Harm) -> Blocker:
     return lambda now: next(filter(None, (own.retry_wait(now) for own in requests)), None)
 
 
-def with_reasons(run: Run, outages: Sequence[Outage]) -> tuple[Outage, ...]:
+def with_reasons(run: IndexedRun, outages: Sequence[Outage]) -> tuple[Outage, ...]:
     """Add the parts of their accounts to the events of the first outages of partitions and of the quorum."""
     explained = (_with_parts(run, outage) for outage in outages[:_OUTAGES_MAX])
     return (*explained, *outages[_OUTAGES_MAX:])
 
 
-def _with_parts(run: Run, outage: Outage) -> Outage:
+def _with_parts(run: IndexedRun, outage: Outage) -> Outage:
     if outage.kind not in ("partition", "controllers") or outage.problem == "blocked":
         return outage
     kind: HarmKind = "partition-outage" if outage.kind == "partition" else "quorum-outage"
@@ -104,7 +104,7 @@ def _with_parts(run: Run, outage: Outage) -> Outage:
     return replace(outage, events=tuple(sorted((*outage.events, *lasting), key=lambda event: event.at_s)))
 
 
-def account_of_failure(run: Run, harm: Harm, errors: set[str]) -> Account | None:
+def account_of_failure(run: IndexedRun, harm: Harm, errors: set[str]) -> Account | None:
     """Return the account of a send that ended with one of some errors, if a built-in producer made it."""
     if (record := failed_record(run, harm.client, errors)) is None or record.outcome is None:
         return None
@@ -126,7 +126,7 @@ def account_of_failure(run: Run, harm: Harm, errors: set[str]) -> Account | None
     return account
 
 
-def _without_healing(run: Run, events: Iterable[Reason], end_us: int) -> list[Reason]:
+def _without_healing(run: IndexedRun, events: Iterable[Reason], end_us: int) -> list[Reason]:
     """Omit the effects of the final healing, if the wait had ended before them."""
     healings_us = [began.time_us for began in run.of(PhaseBegan, phase="heal")]
     return [event for event in events if event.time_us <= end_us or event.time_us < min(healings_us, default=0)]
@@ -136,7 +136,7 @@ def _of_record(harm: Harm, record: Record) -> Harm:
     return replace(harm, partition=str(record.partition), offset=record.offset, value=record.value)
 
 
-def _giving_up(run: Run, record: Record, end_us: int) -> list[Reason]:
+def _giving_up(run: IndexedRun, record: Record, end_us: int) -> list[Reason]:
     """Return the failure with which a wait ended, and the configs that its producer reported for it."""
     outcome = record.outcome
     if outcome is None or not hasattr(outcome.event, "error") or abs(outcome.time_us - end_us) > SLIVER_US:
@@ -150,7 +150,7 @@ def _giving_up(run: Run, record: Record, end_us: int) -> list[Reason]:
     return [*_expired_transaction(run, record, outcome.time_us), failure]
 
 
-def _expired_transaction(run: Run, record: Record, end_us: int) -> Iterator[Reason]:
+def _expired_transaction(run: IndexedRun, record: Record, end_us: int) -> Iterator[Reason]:
     """Yield the timeout of a record's transaction, after which none of its records can be committed."""
     producer, name = record.producer, run.workload(record.producer, record.sent_us).transactional_id
     for timeout in between(run.of(TransactionTimedOut, transactional_id=name), record.sent_us, end_us)[:1]:
@@ -158,7 +158,7 @@ def _expired_transaction(run: Run, record: Record, end_us: int) -> Iterator[Reas
         yield Reason("transaction-expired", producer, configs=configs, evidence=(timeout,))
 
 
-def _account(run: Run, harm: Harm, blocker: Blocker, endings: list[Reason] | None = None) -> Account:
+def _account(run: IndexedRun, harm: Harm, blocker: Blocker, endings: list[Reason] | None = None) -> Account:
     start_us, end_us = run.time_us(harm.start_s), run.time_us(harm.end_s)
     stretches = list(_stretches(blocker, start_us, end_us))
     beside = _joined([wait for stretch in stretches for wait in stretch.meanwhile()])
@@ -212,13 +212,13 @@ def _joined(stretches: list[_Part]) -> list[_Part]:
     return list(parts.values())
 
 
-def _meanwhile_link(run: Run, wait: _Part) -> Link:
+def _meanwhile_link(run: IndexedRun, wait: _Part) -> Link:
     link, length_s = link_of(wait.reason, run.seconds(wait.start_us)), round(wait.length_us / US_PER_SECOND, 3)
     text = meanwhile_sentence(wait.reason, length_s)
     return replace(link, text=text, meanwhile_s=length_s, steps=faults.steps_of(wait.causes))
 
 
-def _part_links(run: Run, parts: list[_Part]) -> Iterator[Link]:
+def _part_links(run: IndexedRun, parts: list[_Part]) -> Iterator[Link]:
     """Round the running total, so that the parts add up to the wait."""
     total_us = 0
     for part in parts:

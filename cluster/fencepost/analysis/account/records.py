@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 
 from fencepost.analysis.account.harm import Harm
 from fencepost.analysis.account.reason import between
-from fencepost.analysis.account.run import Run
+from fencepost.analysis.account.run import IndexedRun
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted, RecordsFetched
 from fencepost.base.trace.events import (
@@ -42,7 +42,7 @@ class Record(NamedTuple):
         return self.outcome.time_us if self.outcome and self.offset >= 0 else None
 
 
-def failed_record(run: Run, producer: str, errors: set[str]) -> Record | None:
+def failed_record(run: IndexedRun, producer: str, errors: set[str]) -> Record | None:
     """Return a producer's first send with the most frequent of some errors. Certain failures come first."""
     failures = [one for one in run.of(RecordFailed, RecordUnknown, node=producer) if one.event.error in errors]
     frequency = Counter(failure.event.error for failure in failures)
@@ -57,7 +57,7 @@ def failed_record(run: Run, producer: str, errors: set[str]) -> Record | None:
     return Record(_partition_of(first), producer, sent_us, -1, first.event.value, first)
 
 
-def waiting_record(run: Run, harm: Harm) -> Record | None:
+def waiting_record(run: IndexedRun, harm: Harm) -> Record | None:
     """Return the record whose wait fits a harm's start and end best, unless the harm names one."""
     start_us, end_us = run.time_us(harm.start_s), run.time_us(harm.end_s)
     earliest_end_us, latest_end_us = end_us - _ROUNDING_US, end_us + _ROUNDING_US
@@ -85,7 +85,7 @@ def waiting_record(run: Run, harm: Harm) -> Record | None:
     return Record(_partition_of(sent), sent.node, sent.time_us, offset, value, outcome)
 
 
-def _sends(run: Run, harm: Harm, start_us: int, end_us: int) -> Iterator[Traced[RecordSent]]:
+def _sends(run: IndexedRun, harm: Harm, start_us: int, end_us: int) -> Iterator[Traced[RecordSent]]:
     """Return the sends in a period whose records may have suffered a wait."""
     if harm.kind == "send-wait":
         sends: Iterable[Traced[Any]] = between(run.of(RecordSent, node=harm.client), start_us, end_us)
@@ -94,7 +94,7 @@ def _sends(run: Run, harm: Harm, start_us: int, end_us: int) -> Iterator[Traced[
     return (sent for sent in sends if harm.value in ("", sent.event.value))
 
 
-def _ends(run: Run, harm: Harm, start_us: int, end_us: int) -> Iterable[Traced[Any]]:
+def _ends(run: IndexedRun, harm: Harm, start_us: int, end_us: int) -> Iterable[Traced[Any]]:
     """Return the events of a period that end such a wait: the outcomes of sends, or reads."""
     if harm.kind == "send-wait":
         return between(run.of(*_OUTCOMES, node=harm.client), start_us, end_us)
@@ -107,7 +107,7 @@ def _first_with_value(events: Iterable[Traced[Any]], value: str) -> Traced[Any] 
     return next((traced for traced in events if traced.event.value == value), None)
 
 
-def _observed_record(run: Run, harm: Harm, start_us: int, end_us: int) -> Record | None:
+def _observed_record(run: IndexedRun, harm: Harm, start_us: int, end_us: int) -> Record | None:
     """Return a record of a user's client, by the response with which its wait ended."""
     if harm.partition:
         return Record(TopicPartition.parse(harm.partition), harm.client, start_us, harm.offset)
@@ -126,7 +126,9 @@ def _observed_record(run: Run, harm: Harm, start_us: int, end_us: int) -> Record
     return Record(partitions[0], harm.client, start_us) if is_certain else None
 
 
-def appends_of(run: Run, key: TopicPartition, offset: int, start_us: int, end_us: int) -> list[Traced[ProduceAppended]]:
+def appends_of(
+    run: IndexedRun, key: TopicPartition, offset: int, start_us: int, end_us: int
+) -> list[Traced[ProduceAppended]]:
     """Return the batches that leaders appended at an offset in a period. A truncation lets a later one reuse it."""
     batches = between(run.of(ProduceAppended, partition=key), start_us, end_us)
     return [batch for batch in batches if 0 <= offset - batch.event.base_offset < batch.event.count]

@@ -52,7 +52,7 @@ def reported_configs(client: str, *settings: str) -> tuple[Config, ...]:
     return tuple(Config(name, value, client) for name, value in configs_by_name(settings).items())
 
 
-class Run:
+class IndexedRun:
     """`is_traced` is false for Apache Kafka, whose state is only polled. `zero_us` is when the faults began."""
 
     def __init__(

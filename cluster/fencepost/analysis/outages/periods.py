@@ -17,7 +17,7 @@ _ending = attrgetter("ended_us", "is_open", "is_interrupted", "resumed_us")
 """Of two periods that end together, the one after which service did not resume counts as the later."""
 
 
-class Reason(NamedTuple):
+class OutageState(NamedTuple):
     """A state of the cluster that prevents service, and the nodes that are missing in it.
 
     With `needs_controller`, a controller could end the state.
@@ -42,7 +42,7 @@ class Period(Struct, frozen=True):
     is_open: bool = False
     partition: TopicPartition | None = None
     clients: tuple[str, ...] = ()
-    reasons: tuple[tuple[int, Reason], ...] = ()
+    reasons: tuple[tuple[int, OutageState], ...] = ()
     """For the cluster: each state that prevented service, with the time at which it began."""
     recovery: str = ""
     """Describes the state in which service resumed."""

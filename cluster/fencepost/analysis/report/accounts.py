@@ -20,7 +20,7 @@ from fencepost.analysis.account.of_record import (
     what_happened,
 )
 from fencepost.analysis.account.of_wait import account_of_failure, account_of_wait
-from fencepost.analysis.account.run import Run
+from fencepost.analysis.account.run import IndexedRun
 from fencepost.analysis.outcomes.findings import REORDERINGS
 from fencepost.analysis.report.result import Anomaly, RecordStory, RunResult
 from fencepost.analysis.report.worst_harm import ranked_harms
@@ -29,7 +29,7 @@ _OF_RECORDS = ("write", "order", "read")
 _WAITS = ("send-wait", "read-wait", "partition-outage", "quorum-outage")
 
 
-def accounts_of(result: RunResult, run: Run, end_us: int) -> tuple[Account, ...]:
+def accounts_of(result: RunResult, run: IndexedRun, end_us: int) -> tuple[Account, ...]:
     """Return the accounts of a result's harms, the worst first. `end_us` is when the final healing began."""
     distinct: dict[object, Account] = {}
     for harm in ranked_harms(result):  # a check and a figure may lead to the same record
@@ -61,7 +61,7 @@ def _has_ended_with_producer(account: Account) -> bool:
     return any(harm.client in link.parties for link in exits)
 
 
-def _account(result: RunResult, run: Run, harm: Harm, end_us: int) -> Account:
+def _account(result: RunResult, run: IndexedRun, harm: Harm, end_us: int) -> Account:
     account = None
     if harm.kind in _WAITS:
         account = account_of_wait(run, harm)
@@ -78,7 +78,7 @@ def _account(result: RunResult, run: Run, harm: Harm, end_us: int) -> Account:
     return account or what_happened(run, end_us, harm)
 
 
-def _of_record(result: RunResult, run: Run, harm: Harm) -> Account | None:
+def _of_record(result: RunResult, run: IndexedRun, harm: Harm) -> Account | None:
     """Return a record's history, the facts of its cause that the history lacks, and what its group did meanwhile."""
     anomalies = _anomalies_of(result, harm)
     if harm.kind == "order" and anomalies:

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from fencepost.analysis.account import faults
 from fencepost.analysis.account.of_group import Ownership, ownerships
 from fencepost.analysis.account.reason import between
-from fencepost.analysis.account.run import Run
+from fencepost.analysis.account.run import IndexedRun
 from fencepost.analysis.cluster.entities import ObservedGroup, parse_partitions
 from fencepost.analysis.report.timeline import OwnerLane, Term
 
@@ -15,7 +15,7 @@ _SHORTEST_GAP_US = 100_000
 """A shorter one is only the requests of a rebalance."""
 
 
-def owner_lanes(run: Run, groups: Iterable[ObservedGroup], end_us: int) -> Iterator[OwnerLane]:
+def owner_lanes(run: IndexedRun, groups: Iterable[ObservedGroup], end_us: int) -> Iterator[OwnerLane]:
     """Yield a lane for each partition. Apache Kafka has none, because it does not show when a member gives one up."""
     for group in groups if run.is_traced else ():
         changes, stable_us = group.rebalances.changes(group.name), group.rebalances.first_stable_us
@@ -32,7 +32,7 @@ def owner_lanes(run: Run, groups: Iterable[ObservedGroup], end_us: int) -> Itera
                 yield OwnerLane(group.name, key.topic, key.partition, terms)
 
 
-def _readers(run: Run, owners: Sequence[Ownership], end_us: int) -> Iterator[tuple[int, str | None]]:
+def _readers(run: IndexedRun, owners: Sequence[Ownership], end_us: int) -> Iterator[tuple[int, str | None]]:
     """Yield when a partition's reader changes. It has none while its owner is paused, or after its process ends."""
     ends_us = [*(owner.time_us for owner in owners[1:]), end_us]
     for owner, until_us in zip(owners, ends_us, strict=True):
@@ -46,7 +46,7 @@ def _readers(run: Run, owners: Sequence[Ownership], end_us: int) -> Iterator[tup
                 break
 
 
-def _terms(run: Run, readers: Sequence[tuple[int, str | None]], stable_us: int, end_us: int) -> Iterator[Term]:
+def _terms(run: IndexedRun, readers: Sequence[tuple[int, str | None]], stable_us: int, end_us: int) -> Iterator[Term]:
     """Yield the periods with one reader or none, without the gaps that are short or part of the start-up."""
     previous = [(0, None), *readers]
     starts = [now for before, now in zip(previous, readers, strict=False) if now[1] != before[1]]

@@ -29,7 +29,7 @@ class StepLane(NamedTuple):
     periods: tuple[tuple[float, float], ...]
 
 
-class Leadership(NamedTuple):
+class LeaderChange(NamedTuple):
     """A partition's leader and the size of its ISR, or the active controller, from `start_s` until the next change."""
 
     start_s: float
@@ -52,7 +52,7 @@ class StateLane(NamedTuple):
     name: str
     interruptions: tuple[Interruption, ...]
     topic: str = ""
-    leaders: tuple[Leadership, ...] = ()
+    leaders: tuple[LeaderChange, ...] = ()
     is_lower_bound: bool = False
     """Whether an interruption was not over when the run ended."""
 
@@ -146,7 +146,7 @@ def _partitions(explanation: Explanation, outages: Sequence[Outage], length_s: f
             if not period.is_handover
         )
         leaders = tuple(
-            Leadership(max(0.0, explanation.seconds(time_us)), leader, in_sync, replicas)
+            LeaderChange(max(0.0, explanation.seconds(time_us)), leader, in_sync, replicas)
             for time_us, leader, in_sync, replicas in cluster.leaders[key]
             if explanation.seconds(time_us) < length_s
         )
@@ -160,7 +160,7 @@ def _nodes(explanation: Explanation, outages: Sequence[Outage], length_s: float)
         if outage.kind in ("controllers", "broker"):
             by_name.setdefault(outage.name, []).append(Interruption(outage.start_s, outage.end_s, outage.problem))
     active = tuple(
-        Leadership(max(0.0, explanation.seconds(time_us)), name, 0, 0)
+        LeaderChange(max(0.0, explanation.seconds(time_us)), name, 0, 0)
         for time_us, name in explanation.tracker.cluster.active_controllers.values()
         if explanation.seconds(time_us) < length_s
     )

@@ -10,7 +10,7 @@ from typing import Any, Protocol
 from fencepost.analysis.account.harm import Harm
 from fencepost.analysis.account.link import Account
 from fencepost.analysis.account.reason import Now, Reason
-from fencepost.analysis.account.run import Run
+from fencepost.analysis.account.run import IndexedRun
 from fencepost.analysis.account.wording import sentence
 from fencepost.analysis.cluster.processes import ENDED, Processes
 from fencepost.analysis.sequence.sends import Sends
@@ -68,9 +68,9 @@ class Conversation:
         return self.accounts[0].harm if self.accounts else None
 
     @cached_property
-    def run(self) -> Run:
+    def run(self) -> IndexedRun:
         """The trace, indexed for the account of any record."""
-        return Run(self.trace, self.zero_us)
+        return IndexedRun(self.trace, self.zero_us)
 
     def name(self, node_id: int) -> str:
         """Return a node's name."""

@@ -17,7 +17,7 @@ from typing import Any, Literal, NamedTuple
 from fencepost.analysis.account.link import Account
 from fencepost.analysis.account.of_group import ownerships
 from fencepost.analysis.account.reason import last_by
-from fencepost.analysis.account.run import Run
+from fencepost.analysis.account.run import IndexedRun
 from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace import events
@@ -87,7 +87,7 @@ def firings_of(plan: Plan, trace: Sequence[events.Traced]) -> tuple[Firing, ...]
     """Return the firings of the steps that can miss a role."""
     if not (steps := steps_that_can_miss(plan)):
         return ()
-    run = Run(trace, 0)
+    run = IndexedRun(trace, 0)
     firings: dict[str, Firing] = {}
     for fired in run.all(events.StepFired):
         step = events.base_step(fired.event.step)
@@ -97,7 +97,7 @@ def firings_of(plan: Plan, trace: Sequence[events.Traced]) -> tuple[Firing, ...]
     return tuple(firings.values())
 
 
-def _holders(plan: Plan, run: Run, time_us: int) -> Iterator[Holder]:
+def _holders(plan: Plan, run: IndexedRun, time_us: int) -> Iterator[Holder]:
     """Yield the most specific roles first. A partition without records gives none."""
 
     def leader(role: Role, key: TopicPartition | None) -> Iterator[Holder]:
@@ -121,7 +121,7 @@ def _holders(plan: Plan, run: Run, time_us: int) -> Iterator[Holder]:
         yield Holder(Role("controller"), _METADATA, active.node)
 
 
-def _written_partitions(plan: Plan, run: Run) -> list[TopicPartition]:
+def _written_partitions(plan: Plan, run: IndexedRun) -> list[TopicPartition]:
     written = {(one.event.topic, one.event.partition) for one in select(run.trace, events.RecordSent)}
     written |= {(one.event.topic, one.event.partition) for one in select(run.trace, events.RecordAcknowledged)}
     keys = (key for topic in plan.cluster.topics for key in run.partitions(topic.name))

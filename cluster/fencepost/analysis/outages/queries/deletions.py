@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from fencepost.analysis.outages.periods import Period, Reason
+from fencepost.analysis.outages.periods import OutageState, Period
 
 
 def until_deletion(periods: Iterable[Period], healing_us: int | None) -> list[Period]:
@@ -29,7 +29,7 @@ def until_deletion(periods: Iterable[Period], healing_us: int | None) -> list[Pe
     return clipped
 
 
-def _final_reasons(period: Period, healing_us: int | None) -> list[tuple[int, Reason]]:
+def _final_reasons(period: Period, healing_us: int | None) -> list[tuple[int, OutageState]]:
     """Return the reasons of an open period, or those until the final healing of one that lasted until then."""
     if period.is_open:
         return list(period.reasons)

@@ -17,7 +17,7 @@ from fencepost.analysis.clients.ledger import Ledger
 from fencepost.analysis.clients.model import Send
 from fencepost.analysis.cluster.cluster_view import ClusterView
 from fencepost.analysis.cluster.handlers import Handlers, LeaderOnly
-from fencepost.analysis.outages.periods import Reason
+from fencepost.analysis.outages.periods import OutageState
 from fencepost.analysis.outages.tracking.cluster import Track
 from fencepost.analysis.outages.tracking.replaced_logs import ReplacedLogs
 from fencepost.analysis.outages.tracking.send_times import NO_RECORD, SendTimes
@@ -244,7 +244,7 @@ class PartitionBacklog:
             self.blocking_batch = oldest
             place = f"{oldest.topic}-{oldest.partition} at offset {oldest.base_offset}"
             text = f"an open transaction of {shown(oldest.client)} blocks read_committed consumers of {place}"
-            self.blocked.update(now_us, Reason(text, (oldest.client,)))
+            self.blocked.update(now_us, OutageState(text, (oldest.client,)))
 
 
 class Backlog:

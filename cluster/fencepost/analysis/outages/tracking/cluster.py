@@ -17,7 +17,7 @@ from fencepost.analysis.cluster.handlers import Handlers, LeaderOnly
 from fencepost.analysis.cluster.network import Network, whole_cuts
 from fencepost.analysis.cluster.reachability import Reachability
 from fencepost.analysis.cluster.wording import listed
-from fencepost.analysis.outages.periods import Period, Reason, union
+from fencepost.analysis.outages.periods import OutageState, Period, union
 from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.base.fault_catalogue import kind_of
 from fencepost.base.ids import NO_NODE, TopicPartition, partition_key
@@ -54,9 +54,9 @@ class Track:
 
     def __init__(self) -> None:
         self._closed: list[Period] = []
-        self._reasons: tuple[tuple[int, Reason], ...] = ()
+        self._reasons: tuple[tuple[int, OutageState], ...] = ()
 
-    def update(self, time_us: int, reason: Reason | None, recovery: str = "", isr: tuple[str, ...] = ()) -> None:
+    def update(self, time_us: int, reason: OutageState | None, recovery: str = "", isr: tuple[str, ...] = ()) -> None:
         """Record why the subject has the problem now, or with no `reason`, that it does not have it.
 
         Having no `reason` ends the current period. `recovery` and `isr` describe the state in which service resumed.
@@ -236,7 +236,7 @@ class ClusterOutages:
         or rejected write is noted as a possible outage. With acks=all, it also withdraws that proof.
         """
         if self._fails_requests:
-            error = None if event.error == "NONE" else Reason()
+            error = None if event.error == "NONE" else OutageState()
             self._rejecting[partition_key(event.topic, event.partition)].update(traced.time_us, error)
         if event.error != "NONE" or event.latency_us >= OUTAGE_US:
             self._note_unserved(traced, event)
@@ -327,7 +327,7 @@ class ClusterOutages:
             return []
         followers = tuple(name for name in self._state.named(isr) if name != leader)
         removed = [name for name in followers if name not in self._state.isr(key)]
-        reason = Reason(nodes=(leader, *followers), needs_controller=True)
+        reason = OutageState(nodes=(leader, *followers), needs_controller=True)
         recovery = f"the ISR of {key} no longer has {listed(removed)}" if removed and not is_open else ""
         return [Period(since_us, now_us, is_open, reasons=((since_us, reason),), recovery=recovery)]
 
@@ -338,7 +338,7 @@ class ClusterOutages:
             leader = self._reachable_leader(key)
             for tracks, affects in (self.stopping_faults, self._may_stop), (self.delaying_faults, self._may_delay):
                 fault = next((step for step in state.active_steps.values() if affects(step, key, leader)), None)
-                tracks[key].update(now_us, None if fault is None else Reason())
+                tracks[key].update(now_us, None if fault is None else OutageState())
             if key in self._current_commit_waits and self._current_commit_waits[key].leader != leader:
                 # The leader is gone. Its wait ends a microsecond later, to overlap the time without a leader.
                 self._past_commit_waits[key] += self._commit_wait_as_outage(key, now_us + 1)
@@ -398,27 +398,27 @@ class ClusterOutages:
                 return ""
         return replica.node
 
-    def _lacked_for_leader(self, key: TopicPartition) -> Reason | None:
+    def _lacked_for_leader(self, key: TopicPartition) -> OutageState | None:
         """Return the nodes that a partition without a reachable leader lacks, or None if it has not been created."""
         state = self._state
         metadata = state.metadata(key)
         if metadata is None:
             is_deleted = key.topic in state.incarnations.deleted and not state.partition_count(key.topic)
-            return Reason() if is_deleted else None
+            return OutageState() if is_deleted else None
         if metadata.leader != NO_NODE:
-            return Reason(nodes=(state.name(metadata.leader),), needs_controller=True)
+            return OutageState(nodes=(state.name(metadata.leader),), needs_controller=True)
         eligible = state.named(metadata.electable or metadata.last_known_elr)
         ineligible = tuple(name for name in state.replicas(key) if name not in eligible) if eligible else ()
-        return Reason(nodes=state.replicas(key), needs_controller=True, ineligible=ineligible)
+        return OutageState(nodes=state.replicas(key), needs_controller=True, ineligible=ineligible)
 
-    def _lacked_for_commits(self, key: TopicPartition, leader: str, isr: tuple[str, ...]) -> Reason | None:
+    def _lacked_for_commits(self, key: TopicPartition, leader: str, isr: tuple[str, ...]) -> OutageState | None:
         """Return the nodes without which a leader cannot commit: its ISR is too small, or has a missing member."""
         replicas = self._state.replicas(key)
         if len(isr) < self._state.min_isr(leader, key.topic, len(replicas)):
-            return Reason(nodes=tuple(name for name in replicas if name not in isr), needs_controller=True)
+            return OutageState(nodes=tuple(name for name in replicas if name not in isr), needs_controller=True)
         starting = [name for name in isr if name in self._restarting and name != leader]
         missing = tuple(dict.fromkeys((*self._unreachable_from(leader, isr), *starting)))
-        return Reason(nodes=missing, needs_controller=True) if missing else None
+        return OutageState(nodes=missing, needs_controller=True) if missing else None
 
     def _unreachable_from(self, source: str, names: Iterable[str]) -> tuple[str, ...]:
         """Return those of some nodes that are away, or that `source` cannot call."""
@@ -445,20 +445,20 @@ class ClusterOutages:
             cannot_stay_up = name in looping or name in self._exited_by_themselves
             # A broker that a step simply keeps down is out of service, but is not failing.
             is_failing = cannot_serve if node.is_running else cannot_stay_up
-            reason = Reason(nodes=(name,), needs_controller=True, text=f"{name} is fenced" if is_fenced else "")
+            reason = OutageState(nodes=(name,), needs_controller=True, text=f"{name} is fenced" if is_fenced else "")
             self.failing_brokers[name].update(now_us, reason if is_failing else None)
             self.brokers[name].update(
                 now_us, reason if is_failing or name in self._unreachable_brokers else None, f"{name} is back"
             )
 
-    def _lacked_for_quorum(self) -> Reason | None:
+    def _lacked_for_quorum(self) -> OutageState | None:
         """Return the voters that a quorum without a working controller lacks, or None if it has one."""
         active, voters = self._state.controller, self._state.voters()
         # A voter that has come back with a new disk is only an observer.
         missing = tuple(name for name in voters if name in self._absent_nodes or name in self._state.observers())
         if voters and 2 * len(missing) >= len(voters):
-            return Reason(nodes=missing)
+            return OutageState(nodes=missing)
         if active is None or active in self._absent_nodes:
-            return Reason(nodes=voters)
+            return OutageState(nodes=voters)
         is_cut_off = voters and not self._reachability.network.reaches_majority(active, voters, missing)
-        return Reason(nodes=voters) if is_cut_off else None
+        return OutageState(nodes=voters) if is_cut_off else None

@@ -9,7 +9,7 @@ from itertools import chain
 from msgspec.structs import replace
 
 from fencepost.analysis.clients.trace_model import TraceModel
-from fencepost.analysis.outages.periods import Period, Reason
+from fencepost.analysis.outages.periods import OutageState, Period
 from fencepost.analysis.outages.thresholds import OUTAGE_US, STARTUP_US, TRANSACTION_US_MAX
 from fencepost.analysis.outages.tracking.backlog import Backlog
 from fencepost.analysis.outages.tracking.cluster import ClusterOutages, Track
@@ -132,7 +132,7 @@ class OutageTracker:
             self.first_fault_us = traced.time_us
 
     def _note_faults(self, traced: Traced, event: object) -> None:
-        self.faults.update(traced.time_us, Reason("a step is active") if self.state.active_steps else None)
+        self.faults.update(traced.time_us, OutageState("a step is active") if self.state.active_steps else None)
 
     def _on_commit(self, traced: Traced, event: OffsetCommitted) -> None:
         self.last_commit_us[event.group] = traced.time_us

@@ -7,7 +7,7 @@ from dataclasses import replace
 from functools import partial
 
 from fencepost.analysis.account.of_wait import with_reasons
-from fencepost.analysis.account.run import Run
+from fencepost.analysis.account.run import IndexedRun
 from fencepost.analysis.clients.client_values import result_totals
 from fencepost.analysis.clients.ledger import Ledger
 from fencepost.analysis.cluster.fault_hits import describe_miss
@@ -346,7 +346,7 @@ class Evaluation:
 
     def _narrated(self, result: RunResult, start_us: int, end_us: int) -> RunResult:
         trace, view = self.observer.trace, self.observer.view
-        run = Run(trace, start_us, self.invariants.evidence.setting, is_traced=self.sees_inside)
+        run = IndexedRun(trace, start_us, self.invariants.evidence.setting, is_traced=self.sees_inside)
         return replace(
             result,
             timeline=replace(result.timeline, owners=tuple(owner_lanes(run, view.groups.values(), end_us))),
