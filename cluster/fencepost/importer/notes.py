@@ -14,6 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
+from fencepost.analysis.cluster.wording import first_few_text
 from fencepost.importer.yaml_values import mapping, sequence
 from fencepost.scenario.language.keys.imported import UnknownValue
 
@@ -95,7 +96,5 @@ def _record(notes: _Subjects, text: str, subjects: Sequence[str]) -> None:
 
 def _lines(notes: _Subjects) -> Iterator[str]:
     for text, subjects in sorted(notes.items()):
-        names = list(subjects)
-        more = f" and {len(names) - _LISTED_MAX:,} more" if len(names) > _LISTED_MAX else ""
-        line = f"{text}: {', '.join(names[:_LISTED_MAX])}{more}" if names else f"{text}."
+        line = f"{text}: {first_few_text(list(subjects), _LISTED_MAX)}" if subjects else f"{text}."
         yield "".join(character if character.isprintable() else "?" for character in line)

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 from fencepost.analysis.account.harm import Harm
 from fencepost.analysis.account.link import UNEXPLAINED, Config, Move
 from fencepost.analysis.account.reason import Reason
-from fencepost.analysis.moments.change import some_of
+from fencepost.analysis.cluster.wording import some_of
 from fencepost.analysis.outages.outage import duration_text
 from fencepost.base.plain_text import shown
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
 from fencepost.analysis.plurals import noun_for
 
@@ -19,7 +19,21 @@ def listed(names: Sequence[str]) -> str:
 
 def first_few(names: Sequence[str], limit: int) -> Sequence[str]:
     """Return up to `limit` names, followed by an item such as `2 more` if there are others."""
-    return names if len(names) <= limit else [*names[:limit], f"{len(names) - limit} more"]
+    return names if len(names) <= limit else [*names[:limit], f"{len(names) - limit:,} more"]
+
+
+def first_few_text(names: Sequence[str], limit: int) -> str:
+    """Join up to `limit` names with commas, and count the others, as in `b1, b2 and 2 more`."""
+    return ", ".join(names) if len(names) <= limit else listed(first_few(names, limit))
+
+
+def some_of(names: Iterable[str], plural: str = "", *, items_max: int = 4) -> str:
+    """List names in a sentence, as in `a, b, c and 2 more partitions`. The count is one of the items."""
+    texts = list(names)
+    if len(texts) > items_max:
+        *texts, rest = first_few(texts, items_max - 1)
+        texts.append(f"{rest} {plural}".rstrip())
+    return listed(texts)
 
 
 def span(first: int, end: int) -> str:

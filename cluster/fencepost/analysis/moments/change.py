@@ -7,12 +7,11 @@ from enum import Enum
 from operator import attrgetter
 from typing import NamedTuple
 
-from fencepost.analysis.cluster.wording import count, listed
+from fencepost.analysis.cluster.wording import count, listed, some_of
 
 MOMENT_S = 0.2
 """Changes within this time happen together."""
 
-_NAMES_MAX = 4
 _PARTITIONS_MAX = 2
 
 
@@ -75,14 +74,6 @@ def described(changes: Iterable[Change]) -> str:
 def partitions_text(names: Sequence[str]) -> str:
     """Name a few partitions, or count many."""
     return listed(names) if len(names) <= _PARTITIONS_MAX else count(len(names), "partition")
-
-
-def some_of(names: Iterable[str], plural: str = "") -> str:
-    """List a few names, and count the rest, as in `a, b, c and 2 more partitions`."""
-    texts = list(names)
-    if len(texts) > _NAMES_MAX:
-        texts[_NAMES_MAX - 1 :] = [f"{len(texts) - _NAMES_MAX + 1} more {plural}".rstrip()]
-    return listed(texts)
 
 
 def _sentence(changes: Sequence[Change]) -> str:

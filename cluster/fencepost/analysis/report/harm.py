@@ -8,8 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from operator import attrgetter
 
-from fencepost.analysis.cluster.wording import listed
-from fencepost.analysis.moments.change import some_of
+from fencepost.analysis.cluster.wording import listed, some_of
 from fencepost.analysis.outages.amount import Amount
 from fencepost.analysis.outages.delay import Delay
 from fencepost.analysis.outages.outage import CLUSTER_HARMS, Outage

@@ -9,6 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from fencepost.analysis.cluster.wording import first_few_text
 from fencepost.base.ids import TopicPartition, is_internal_partition
 from fencepost.base.units import US_PER_SECOND
 from fencepost.cli.fault_text import targets_text
@@ -167,6 +168,6 @@ def _sentences(frame: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
     for kind, text, subject, *_ in frame.get("marks", ()):
         if kind in _MARKS_SHOWN and not is_internal_partition(subject):
             subjects[kind, text].append(subject)
-    for (kind, text), (first, *others) in subjects.items():
-        where = f"{first} and {len(others):,} more" if others else first
+    for (kind, text), names in subjects.items():
+        where = first_few_text(names, 1)
         yield f"{where}: {text}" if where else text, "control" if kind == "isr" else "bad"

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from math import ceil
 
-from fencepost.analysis.cluster.wording import count, listed
+from fencepost.analysis.cluster.wording import count, first_few_text, listed
 from fencepost.analysis.plurals import noun_for
 from fencepost.analysis.report.layout import wrapped
 from fencepost.importer.survival import unknowns
@@ -155,8 +155,7 @@ def _seed_remarks(results: SurvivalResults) -> Iterator[str]:
 def _caveats(results: SurvivalResults) -> dict[str, list[str]]:
     settings = []
     for setting, names in results.loss_settings().items():
-        more = f" and {len(names) - _ALL_TOPICS_NAMED_MAX:,} more" if len(names) > _ALL_TOPICS_NAMED_MAX else ""
-        settings.append(f"{setting} {_LOSS_SETTINGS[setting]}: {', '.join(names[:_ALL_TOPICS_NAMED_MAX])}{more}")
+        settings.append(f"{setting} {_LOSS_SETTINGS[setting]}: {first_few_text(names, _ALL_TOPICS_NAMED_MAX)}")
     if results.has_unsafe_acks:
         settings.append("With acks=0 or acks=1, producers do not wait until their records are replicated.")
     lists = {

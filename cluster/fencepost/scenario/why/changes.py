@@ -8,7 +8,7 @@ from functools import reduce
 from operator import getitem
 from typing import Any, Literal
 
-from fencepost.analysis.cluster.wording import listed
+from fencepost.analysis.cluster.wording import some_of
 from fencepost.base.plain_text import shown
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document, patched
@@ -114,8 +114,5 @@ def _is_valid(document: Document) -> bool:
 
 
 def names_text(names: Iterable[str]) -> str:
-    """Format a few names, such as `w1, w2 and 4 others`."""
-    texts: Sequence[str] = [shown(name) for name in names]
-    if len(texts) > _NAMES_MAX:
-        texts = [*texts[: _NAMES_MAX - 1], f"{len(texts) - _NAMES_MAX + 1} others"]
-    return listed(texts)
+    """Format a few names, such as `w1, w2 and 4 more`."""
+    return some_of(map(shown, names), items_max=_NAMES_MAX)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from fencepost.analysis.cluster.wording import first_few_text
 from fencepost.base.ids import TopicPartition
 from fencepost.base.plain_text import shown
 from fencepost.base.trace.clients import OffsetListed, RecordsFetched, RequestFailed, ShareRecordsFetched
@@ -50,5 +51,4 @@ def _requested_in_vain(activity: Activity, used: set[TopicPartition]) -> list[st
 
 def _names(subjects: Iterable[object]) -> str:
     names = [shown(str(subject), 300) for subject in subjects]
-    rest = f" and {len(names) - _NAMES_MAX} more" if len(names) > _NAMES_MAX else ""
-    return ", ".join(names[:_NAMES_MAX]) + rest or "nothing"
+    return first_few_text(names, _NAMES_MAX) or "nothing"

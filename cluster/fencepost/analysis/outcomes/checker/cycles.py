@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from itertools import pairwise
 
+from fencepost.analysis.cluster.wording import first_few_text
 from fencepost.analysis.outcomes.checker.operations import FAIL, OK, HistoryOperation
 from fencepost.analysis.outcomes.checker.versions import KeyVersions
 from fencepost.analysis.outcomes.findings import Finding, Findings
@@ -52,10 +53,9 @@ def cycles(versions: Mapping[str, KeyVersions], operations: list[HistoryOperatio
 
 def _finding(anomaly: str, transactions: Sequence[HistoryOperation]) -> Finding:
     """Return the finding for the transactions on a cycle. It names the first four by their first values."""
-    names = [f"{transaction.process}'s transaction of {transaction.sends[0][1]}" for transaction in transactions[:4]]
-    more = f" and {len(transactions) - 4} more" if len(transactions) > 4 else ""
+    names = [f"{transaction.process}'s transaction of {transaction.sends[0][1]}" for transaction in transactions]
     partition, value, offset = transactions[0].sends[0]
-    message = f"{', '.join(names)}{more} lie on a cycle"
+    message = f"{first_few_text(names, 4)} lie on a cycle"
     return Finding(anomaly, message, partition, offset, value, transactions[0].process, transactions[0].ended_us)
 
 

@@ -8,6 +8,7 @@ from math import inf
 from fencepost.analysis.cluster import unnoticed
 from fencepost.analysis.cluster.meters import RATE_WINDOW_US
 from fencepost.analysis.cluster.steps import Steps
+from fencepost.analysis.cluster.wording import first_few
 from fencepost.analysis.outages.wait_times import Window
 from fencepost.scenario.language.conditions.comparisons import Value
 from fencepost.scenario.language.conditions.expressions import Expression, Scope, Term
@@ -70,9 +71,7 @@ class SeenValues:
     def __str__(self) -> str:
         parts = []
         for term, names, numbers in zip(self._terms, self._names, self._numbers, strict=True):
-            seen = list(names)[:SEEN_MAX]
-            if len(names) > SEEN_MAX:
-                seen.append(f"{len(names) - SEEN_MAX} more")
+            seen = list(first_few(list(names), SEEN_MAX))
             if numbers:
                 lowest, highest = (_duration(number) if term.is_duration else f"{number:g}" for number in numbers)
                 seen.append(lowest if lowest == highest else f"{lowest} to {highest}")

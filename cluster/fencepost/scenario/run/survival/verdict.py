@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from fencepost.analysis.cluster.wording import first_few_text
 from fencepost.analysis.report.result import CheckResult
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.run.survival.findings import SurvivalResults
@@ -42,7 +43,4 @@ def check_survival(plan: Plan, seen: Observation) -> CheckResult | None:
 
 def outage_text(names: Sequence[str]) -> str:
     """Return the sentence about the topics, or the controllers, that did not survive."""
-    shown = ", ".join(names[:_NAMES_SHOWN_MAX])
-    if (more := len(names) - _NAMES_SHOWN_MAX) > 0:
-        shown += f" and {more:,} more"
-    return f"{shown} did not survive."
+    return f"{first_few_text(names, _NAMES_SHOWN_MAX)} did not survive."
