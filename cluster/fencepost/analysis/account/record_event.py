@@ -6,13 +6,12 @@ from typing import Any, NamedTuple
 
 from fencepost.analysis.cluster.event_text import step_text
 from fencepost.analysis.cluster.processes import BACK
+from fencepost.analysis.cluster.wording import process_change
 from fencepost.base.ids import TopicPartition
 from fencepost.base.plain_text import shown
 from fencepost.base.trace import events
 from fencepost.base.trace.clients import ProduceCompleted
 from fencepost.base.trace.events import Traced
-
-_ABSENCES = {"killed": "is killed", "stopped": "is stopped", "powered-off": "loses power", "paused": "is paused"}
 
 
 class RecordEvent(NamedTuple):
@@ -78,9 +77,8 @@ class RecordEvent(NamedTuple):
 
 
 def _process_change(event: events.NodeFaulted) -> str:
-    if event.state in BACK:
-        return f"is {event.state}"
-    return "exits" if event.reason else _ABSENCES[event.state]
+    has_exited_by_itself = bool(event.reason) and event.state not in BACK
+    return "exits" if has_exited_by_itself else process_change(event.state)
 
 
 def _response(event: ProduceCompleted) -> str:

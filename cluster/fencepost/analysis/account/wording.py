@@ -7,19 +7,15 @@ from collections.abc import Iterable, Sequence
 from fencepost.analysis.account.harm import Harm
 from fencepost.analysis.account.link import UNEXPLAINED, Config, Move
 from fencepost.analysis.account.reason import Reason
-from fencepost.analysis.cluster.wording import some_of
+from fencepost.analysis.cluster.wording import process_change, some_of
 from fencepost.analysis.outages.outage import duration_text
 from fencepost.base.plain_text import shown
 
 _CLAUSES_MAX = 4
 
 PROCESS_STATES = {
-    "killed": "{parties}{as_leader} {is} killed{by_action}",
-    "stopped": "{parties}{as_leader} {is} stopped{by_action}",
-    "paused": "{parties}{as_leader} {is} paused{by_action}",
-    "powered-off": "{parties}{as_leader} {is} powered off{by_action}",
-    "started": "{parties} {is} started",
-    "resumed": "{parties} {is} resumed",
+    **dict.fromkeys(("killed", "stopped", "paused", "powered-off"), "{parties}{as_leader} {process_change}{by_action}"),
+    **dict.fromkeys(("started", "resumed"), "{parties} {process_change}"),
 }
 _EVENTS = {
     **PROCESS_STATES,
@@ -178,6 +174,7 @@ def sentence(reason: Reason, times: int = 1) -> str:
         "parties": some_of(map(shown, reason.parties)),
         "any_party": " or ".join(map(shown, reason.parties)),
         "is": "is" if len(reason.parties) == 1 else "are",
+        "process_change": process_change(reason.kind, is_plural=len(reason.parties) != 1),
         "partitions": partitions,
         "of_partitions": f" of {partitions}" if reason.partitions else "",
         "with_partitions": f" with {partitions}" if reason.partitions else "",

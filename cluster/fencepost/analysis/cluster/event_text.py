@@ -17,7 +17,7 @@ from msgspec.structs import replace
 from fencepost.analysis.cluster.entities import ObservedGroup
 from fencepost.analysis.cluster.faults import sides_of
 from fencepost.analysis.cluster.processes import BACK
-from fencepost.analysis.cluster.wording import count, listed, span
+from fencepost.analysis.cluster.wording import count, listed, process_change, span
 from fencepost.base.ids import NO_NODE, is_internal_topic
 from fencepost.base.trace import clients, events, faults, gaps, groups, log_dirs, restarts, shares, transactions
 from fencepost.base.trace.event import Traced, TraceEvent
@@ -187,8 +187,7 @@ def shown_state(event: events.NodeFaulted) -> str:
 def _faulted(subject: str, state: str, reason: str = "") -> Phrase:
     if reason:
         return Phrase(f"exits: {reason}", MAJOR, "bad", subject=subject)
-    verb = "loses power" if state == "powered-off" else f"is {state}"
-    return Phrase(verb, MAJOR, "good" if state in BACK else "bad", subject=subject)
+    return Phrase(process_change(state), MAJOR, "good" if state in BACK else "bad", subject=subject)
 
 
 def entry_text(event: events.RaftAppended, name: Name) -> str:

@@ -1,4 +1,4 @@
-"""Formats counts, offsets and lists of names for use in sentences."""
+"""Formats counts, offsets, lists of names and changes of processes for use in sentences."""
 
 from __future__ import annotations
 
@@ -34,6 +34,13 @@ def some_of(names: Iterable[str], plural: str = "", *, items_max: int = 4) -> st
         *texts, rest = first_few(texts, items_max - 1)
         texts.append(f"{rest} {plural}".rstrip())
     return listed(texts)
+
+
+def process_change(state: str, *, is_plural: bool = False) -> str:
+    """Return the verb phrase for a process that enters a traced state, such as `is killed` or `loses power`."""
+    if state == "powered-off":
+        return "lose power" if is_plural else "loses power"
+    return f"are {state}" if is_plural else f"is {state}"
 
 
 def span(first: int, end: int) -> str:

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from fencepost.analysis.cluster.event_text import phrase, step_text
+from fencepost.analysis.cluster.processes import BACK
 from fencepost.analysis.cluster.state import ClusterState
-from fencepost.analysis.cluster.wording import count, listed
+from fencepost.analysis.cluster.wording import count, listed, process_change
 from fencepost.analysis.moments.change import MOMENT_S, Change, Role, Wording, partitions_text, stated
 from fencepost.analysis.outages.outage import OFFSETS_TOPIC
 from fencepost.base.fault_catalogue import kind_of
@@ -29,14 +30,6 @@ _KINDS = (
 )
 """The events that `ClusterChanges` needs."""
 
-_PROCESS_STATES = {
-    "killed": Wording(Role.FAULT, "{who} is killed.", "{who} are killed."),
-    "stopped": Wording(Role.FAULT, "{who} is stopped.", "{who} are stopped."),
-    "paused": Wording(Role.FAULT, "{who} is paused.", "{who} are paused."),
-    "powered-off": Wording(Role.FAULT, "{who} loses power.", "{who} lose power."),
-    "started": Wording(Role.DETAIL, "{who} is started.", "{who} are started."),
-    "resumed": Wording(Role.DETAIL, "{who} is resumed.", "{who} are resumed."),
-}
 _ELECTED = Wording(
     Role.REACTION, "{who} becomes the leader of {partitions}.", "{who} become the leaders of {partitions}."
 )
@@ -142,8 +135,10 @@ class ClusterChanges:
         is_known_to_stop = state == "stopped" and self._process_states.get(name) in ("stopped", "killed", "powered-off")
         if not is_known_to_stop:
             self._process_states[name] = state
-            wording = _PROCESS_STATES[state]
-            yield Change(self._at_s, wording, (name,), title=self._title(name) if wording.role is Role.FAULT else "")
+            role = Role.DETAIL if state in BACK else Role.FAULT
+            singular, plural = process_change(state), process_change(state, is_plural=True)
+            wording = Wording(role, f"{{who}} {singular}.", f"{{who}} {plural}.")
+            yield Change(self._at_s, wording, (name,), title=self._title(name) if role is Role.FAULT else "")
 
     def _title(self, node: str) -> str:
         cluster = self.cluster
