@@ -394,7 +394,7 @@ class Partition:
     def _shortage(self, now: Now, state: Traced[Any], present: tuple[str, ...], kind: str) -> Reason | None:
         """Return the wait for the other replicas, if some are too few to commit."""
         run, leader = self.run, self.leader(now)
-        now.last(run.of(events.TopicConfigApplied, topic=self.key.topic))  # the moment ends when the minimum changes
+        now.end_at_next(run.of(events.TopicConfigApplied, topic=self.key.topic))  # the minimum may change
         replicas = run.named(state.event.replicas)
         needed = run.topic_setting(self.key.topic, leader, now.time_us).min_insync_replicas
         if len(present) >= min(needed, len(replicas)):

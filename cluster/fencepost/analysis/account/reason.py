@@ -97,6 +97,10 @@ class Now:
         later = (series[index] for index in range(self._position(series), len(series)))
         return next(filter(matches, later), None)
 
+    def end_at_next(self, series: Sequence[_Item]) -> None:
+        """Move `until_us` up to the next item, for a result that depends on the series without querying it."""
+        self._position(series)
+
     def _position(self, series: Sequence[_Item]) -> int:
         index = _count_by(series, self.time_us)
         if index < len(series):

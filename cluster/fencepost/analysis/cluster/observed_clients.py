@@ -25,6 +25,13 @@ class _Unacknowledged(Struct):
     is_partly_retried: bool = False
 
 
+class _Pending(Struct):
+    """A batch that `broker` has appended, and that awaits its response."""
+
+    broker: str
+    batch: ProduceAppended
+
+
 def _end(batch: ProduceAppended | ProduceCompleted) -> int:
     return batch.base_offset + batch.count
 
@@ -36,7 +43,7 @@ class ProduceOutcomes:
         self.rejected: Counter[str] = Counter()
         """Records by topic that were rejected and have not been sent again."""
         self.unknown = 0
-        self._pending: dict[tuple[str, int, int], tuple[str, ProduceAppended]] = {}
+        self._pending: dict[tuple[str, int, int], _Pending] = {}
         self._unacknowledged: dict[tuple[str, int], deque[_Unacknowledged]] = {}
         self._first_of_epoch: dict[tuple[str, int], tuple[str, list[ProduceAppended]]] = {}
         self._forgotten_topics: dict[str, None] = {}
@@ -45,7 +52,7 @@ class ProduceOutcomes:
     @property
     def pending(self) -> int:
         """Records that were appended and await their response."""
-        return sum(batch.count for _, batch in self._pending.values())
+        return sum(pending.batch.count for pending in self._pending.values())
 
     @property
     def pending_batches(self) -> frozenset[object]:
@@ -74,7 +81,7 @@ class ProduceOutcomes:
         if batch.acks == 0:
             self.unknown += batch.count
         else:
-            self._pending[batch.topic, batch.partition, batch.checksum] = broker, batch
+            self._pending[batch.topic, batch.partition, batch.checksum] = _Pending(broker, batch)
 
     def completed(self, broker: str, batch: ProduceCompleted) -> None:
         """Record the end of an attempt."""
@@ -87,18 +94,19 @@ class ProduceOutcomes:
             self._withdraw_earlier_attempt(batch)
             if not batch.is_acknowledged:
                 self._remember(batch)
-        elif pending is not None and (pending[0], _end(pending[1])) == (broker, _end(batch)):
+        elif pending is not None and pending.broker == broker and _end(pending.batch) == _end(batch):
             del self._pending[key]
-            if not (batch.is_acknowledged or self._is_superseded(broker, pending[1])):
-                self._remember(pending[1])
+            if not (batch.is_acknowledged or self._is_superseded(broker, pending.batch)):
+                self._remember(pending.batch)
         elif batch.is_acknowledged and not self._is_superseded(broker, batch):
             self._withdraw_earlier_attempt(batch)  # another broker rejected it while this attempt was pending
             self._complete_merged(broker, batch)
 
     def _complete_merged(self, broker: str, response: ProduceCompleted) -> None:
         """A cluster that is traced only for the web UI merges appends and responses, at different boundaries."""
-        for key, (leader, batch) in list(self._pending.items()):
-            is_same_stream = (leader, batch.connection) == (broker, response.connection)
+        for key, pending in list(self._pending.items()):
+            batch = pending.batch
+            is_same_stream = pending.broker == broker and batch.connection == response.connection
             is_merged = 0 in (batch.checksum, response.checksum)
             is_covered = key[:2] == (response.topic, response.partition) and _end(batch) <= _end(response)
             if is_same_stream and is_merged and is_covered:
@@ -106,8 +114,8 @@ class ProduceOutcomes:
 
     def broker_stopped(self, broker: str) -> None:
         """Mark the batches that were pending on a stopped broker as unacknowledged."""
-        for key in [key for key, pending in self._pending.items() if pending[0] == broker]:
-            self._remember(self._pending.pop(key)[1])
+        for key in [key for key, pending in self._pending.items() if pending.broker == broker]:
+            self._remember(self._pending.pop(key).batch)
 
     def compact(self) -> None:
         """Release the batches that only serve to recognize a former leader's late requests."""

@@ -184,19 +184,19 @@ class AvroJson:
             if is_number(given):
                 return _first_fit(given, for_numbers)
             if isinstance(given, dict) and len(given) == 1:
-                ((label, held),) = given.items()
+                ((label, inner_value),) = given.items()
                 if label in labels:
-                    return labeled(labels[label], held, given)
+                    return read_named_branch(labels[label], inner_value, given)
             return _only_fit(given, readers, last_resorts)
 
-        def labeled(name: str, held: Any, given: Any) -> Any:
+        def read_named_branch(branch: str, inner_value: Any, whole_value: Any) -> Any:
             try:
-                return name, readers[name](held)
+                return branch, readers[branch](inner_value)
             except ValueError as error:
                 try:  # the label may be the only field of a record, or the only key of a map
-                    return _only_fit(given, readers, last_resorts)
+                    return _only_fit(whole_value, readers, last_resorts)
                 except _MismatchError as unlabeled:
-                    is_more_specific = unlabeled.is_ambiguous or (unlabeled.path and not isinstance(held, dict))
+                    is_more_specific = unlabeled.is_ambiguous or (unlabeled.path and not isinstance(inner_value, dict))
                     raise (unlabeled if is_more_specific else error) from None
 
         return read

@@ -149,9 +149,12 @@ class _Read:
             return any(
                 batch["base_offset"] <= offset <= batch["last_offset"] for batch in batches for offset in offsets
             )
-        has_jumped = len(self._ends) > 1 or (self._ends and not self._processings)
-        is_lookup = bool(part) and message.api in (("OffsetFetch", "ListOffsets") if has_jumped else ("OffsetFetch",))
-        return is_lookup or (message.api == "LeaveGroup" and not message.is_response)
+        if message.api == "LeaveGroup":
+            return not message.is_response
+        if message.api == "ListOffsets":
+            has_jumped = len(self._ends) > 1 or (self._ends and not self._processings)
+            return bool(part and has_jumped)
+        return bool(part) and message.api == "OffsetFetch"
 
     def events(self, messages: list[CapturedMessage]) -> Events:
         conversation, start_us, end_us = self._conversation, self._start_us, self._end_us

@@ -10,6 +10,7 @@ from typing import NamedTuple
 from fencepost.base.cause_codes import CauseCode
 from fencepost.base.config.configs import Configs, configs_by_name
 from fencepost.base.trace.clients import ClientConnected, ShareRecordsFetched
+from fencepost.base.trace.event import Traced
 from fencepost.base.trace.events import BrokerStateChanged, NodeConfigured, NodeFaulted
 from fencepost.base.trace.groups import GroupStateChanged, JoinRequested, MemberRemoved, RebalanceAwaited
 from fencepost.base.trace.programs import ProgramExited, ProgramStarted
@@ -122,18 +123,22 @@ def _polled_removals(activity: Activity) -> Iterator[_Wait]:
     for group, join in {join.group: join for join in activity.events(JoinRequested)}.items():
         states = [state for state in activity.select(GroupStateChanged) if state.event.group == group]
         for killed_us in kills_us:
-            killed = next((set(state.event.members) for state in states[::-1] if state.time_us < killed_us), set())
-            removals = (
-                after.time_us
-                for before, after in pairwise(states)
-                if after.time_us > killed_us and killed.intersection(before.event.members) - set(after.event.members)
-            )
-            if removed_us := next(removals, None):
+            members = next((set(state.event.members) for state in states[::-1] if state.time_us < killed_us), set())
+            if removed_us := _first_removal_us(states, members, after_us=killed_us):
                 timeout_ms = min(join.session_timeout_ms, join.rebalance_timeout_ms)
                 config = "session.timeout.ms" if timeout_ms == join.session_timeout_ms else "max.poll.interval.ms"
                 has_expired = removed_us - killed_us > 1000 * timeout_ms / 2  # a static member is replaced sooner
                 if has_expired:
                     yield _member_wait(activity, config, timeout_ms, removed_us - _POLL_LAG_US)
+
+
+def _first_removal_us(states: Sequence[Traced[GroupStateChanged]], members: set[str], *, after_us: int) -> int | None:
+    """Return when a group first lost one of some members, after a time."""
+    for before, after in pairwise(states):
+        removed = members.intersection(before.event.members).difference(after.event.members)
+        if removed and after.time_us > after_us:
+            return after.time_us
+    return None
 
 
 def _member_wait(activity: Activity, config: str, timeout_ms: int, end_us: int) -> _Wait:
