@@ -160,7 +160,7 @@ def test_junit_example_passes(environment, tmp_path: Path) -> None:
 
 @pytest.mark.extended
 def test_node_example_passes(environment, tmp_path: Path) -> None:
-    (tmp_path / "orders.test.mjs").write_text(EXAMPLES["js"])
+    shutil.copy(Path(__file__).with_name("examples") / "orders.test.mjs", tmp_path)
     run(environment, "npm", "install", "--prefix", str(tmp_path), "--prefer-offline", "--no-audit", "kafkajs@2.2.4")
     assert "pass 1" in run(environment, "node", "--test", "orders.test.mjs", cwd=tmp_path)
 
@@ -170,7 +170,7 @@ def test_node_example_passes(environment, tmp_path: Path) -> None:
 def test_go_example_passes(environment, tmp_path: Path) -> None:
     shutil.copy(Path(__file__).with_name("examples") / "orders_test.go", tmp_path)
     for name in ("go.mod", "go.sum"):
-        shutil.copy(Path(__file__).parents[1] / "clients" / "go" / name, tmp_path)
+        shutil.copy(Path(__file__).parents[1] / "real_clients" / "go" / name, tmp_path)
     assert "--- PASS" in run(environment, "go", "test", "-v", "-vet=off", cwd=tmp_path)
 
 
