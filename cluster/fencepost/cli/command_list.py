@@ -49,7 +49,7 @@ SECTIONS: Mapping[str, Mapping[str, Command]] = {
         "explore": Command("experiments", "Search for failures with random faults."),
         "replay": Command("experiments", "Repeat a saved run from its seed."),
         "trace": Command("experiments", "Show the messages between nodes as a sequence diagram."),
-        "check": Command("experiments", "Find anomalies in a client history."),
+        "check": Command("experiments", "Find anomalies in a file of clients' sends and polls."),
         "schema": Command("experiments", "Print the JSON Schema of scenarios."),
     },
     "Learn Kafka": {

@@ -10,6 +10,7 @@ import typer
 
 from fencepost.base.features import BROKER_VERSIONS, VERSION_CONFIG
 from fencepost.base.limits import PORT_MAX
+from fencepost.base.manual import manual_page
 from fencepost.base.security.listeners import PLAINTEXT, Listener, parse_listeners
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.home import DEFAULT_NAME
@@ -22,7 +23,7 @@ HttpOption = Annotated[
 ]
 
 DEFAULT = DEFAULT_NAME
-WHICH_COMMAND = "Which command answers which question: docs/scenarios.md#choose-a-command"
+WHICH_COMMAND = f"Which command answers which question: {manual_page('scenarios.md#choose-a-command')}."
 
 _IN_FILE = re.compile(r"\$\{file:(?P<path>[^:]+):(?P<name>[^}]+)\}")
 

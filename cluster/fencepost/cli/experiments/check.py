@@ -73,7 +73,10 @@ def check(
     damaged_disks: Annotated[int, typer.Option(min=0, help="How many replicas had a damaged disk.")] = 0,
     as_json: Annotated[bool, typer.Option("--json", help="Print one JSON object.")] = False,
 ) -> None:
-    """Find lost, duplicated, reordered or skipped records in a history, and say whether its configs allow that."""
+    """Read a file with the sends and polls of clients, and find lost, duplicated, reordered or skipped records.
+
+    It says whether the configs allow each of them. It does not connect to a cluster.
+    """
     from fencepost.analysis.causes.summary import summarize_history
     from fencepost.analysis.cluster.setting import SettingError, setting_from_json
     from fencepost.analysis.logs.timeline import DiskFault

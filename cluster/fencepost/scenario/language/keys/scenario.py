@@ -8,6 +8,7 @@ from pydantic import Discriminator, Field, Tag, ValidationError, field_validator
 
 from fencepost.analysis.scenario_defaults import default_library, is_program
 from fencepost.base.config.configs import DEFINITIONS, TOPIC_DEFINITIONS
+from fencepost.base.manual import manual_page
 from fencepost.lab.quantities import SEEDS_MAX
 from fencepost.lab.strict_models import BuiltOnUse, Strict, TextList
 from fencepost.scenario.errors import ScenarioError
@@ -149,7 +150,9 @@ class Scenario(Strict):
     all_clients: dict[str, AnyClient] = Field(default_factory=dict, alias="clients")
     steps: list[Annotated[FullStep, BuiltOnUse(FullStep)]] = Field(default_factory=list)
     failures: FailuresKey | None = Field(
-        default=None, description="Try the standard failures: all, or a list of kinds."
+        default=None,
+        description="Try the standard failures: all, or a list of kinds. "
+        f"For other questions, see {manual_page('scenarios.md#choose-a-command')}.",
     )
     expect: list[Check] = Field(default_factory=list)
     observations: TextList = Field(default_factory=list)
