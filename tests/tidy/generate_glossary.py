@@ -10,7 +10,7 @@ MODULE = ASSETS / "course/generated-terms.js"
 DEFINED_WHERE_USED = {
     "ACL", "acks=0", "acks=1", "acks=all", "Bootstrap", "Commit index", "Consumer", "Controlled shutdown",
     "Dead-letter topic", "Durability", "Explore", "Feature level", "Leader election", "Listener", "Log directory",
-    "Metadata image", "Metadata log", "Mission", "Moment", "Mutant", "Next to process", "Out of sync", "Outbox",
+    "Metadata image", "Metadata log", "Mission", "Moment", "Next to process", "Out of sync", "Outbox",
     "Playground", "Position", "Pre-vote", "Produce", "Producer", "Replica assignment", "Replication", "Report",
     "Rolling restart", "Segment", "Selector", "Supervisor", "Term", "Vote", "Voter, observer", "Watcher", "Zombie",
 }  # fmt: skip

@@ -255,8 +255,8 @@ def _check_crashes(crashes: Sequence[NodeExit]) -> list[CheckResult]:
 
 
 def _missing_history(gone: TraceGone) -> str:
-    remedy = "Set a mark before the activity to check; a longer history needs a higher --trace-limit"
-    return f"the history since the last mark is incomplete: {gone}. {remedy}"
+    remedy = "Set a mark before the activity to check; a longer trace needs a higher --trace-limit"
+    return f"the trace since the last mark is incomplete: {gone}. {remedy}"
 
 
 def _plan(entry: Mapping[str, Any], planner: StepPlanner) -> PlannedCheck:

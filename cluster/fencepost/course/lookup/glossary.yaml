@@ -530,8 +530,6 @@ Fencepost:
     text: >-
       A share group's [outcomes](results.md#outcomes). A member holds a *locked* record, and a *redelivered* one was
       handed out again.
-  Account:
-    text: The [lines of a result](results.md#the-account) that explain, event by event, why a record waited or was lost.
   Anomaly:
     text: >-
       A lost, duplicated, reordered or skipped record. It is *permitted* if Kafka may do the same with that
@@ -546,18 +544,16 @@ Fencepost:
     text: >-
       Records before the offset at which a group started, as with `auto.offset.reset=latest`. They do not count as
       skipped. For a share group, results say *before its first start offset*.
+  Case:
+    text: One [standard failure](../limits.md#cases) with one target, such as the crash of a topic's leader.
   Check:
     text: A condition or invariant that a scenario or test expects to hold.
   Condition:
     text: An expression about the cluster, such as `isr(orders-0).size == 3`.
   Contract:
-    text: >-
-      A statement of which outputs are correct for a service's inputs. `fencepost test` checks it. The built-in check
-      `contract` is unrelated.
+    text: A statement of which outputs are correct for a service's inputs. `fencepost test` checks it.
   Copier:
     text: A built-in client that copies one topic to another in transactions, as an exactly-once application does.
-  Delay:
-    text: The time from the call that sends a record to its acknowledgement, or to its processing by a group.
   Delivered, processed, repeated:
     text: >-
       A record is *delivered*, or *received*, once a group has fetched it. It is *processed* once the application
@@ -576,14 +572,10 @@ Fencepost:
     text: What a consumer must do with its input, [stated in a test](python.md#goals).
   Harm:
     text: A figure that a healthy run would not have, such as lost records or a long wait. `--why` looks for its cause.
-  Headline:
-    text: The first lines of a result, which state its worst harm.
   Held record:
     text: An output that a service writes only when more input arrives.
   History:
-    text: >-
-      A client's own record of its calls, such as sends, polls and commits. `fencepost check` reads one from a file. In
-      a result, the heading `History of` is unrelated: it lists the events of one record.
+    text: The events of one record, or the [calls of one client](../checks.md#histories), in order.
   Hit:
     text: A message, request or disk operation that a fault affected.
   Inconclusive:
@@ -593,7 +585,7 @@ Fencepost:
   Lane:
     text: A [row on a result's time axis](results.md#lanes), for a step, a partition, a node or a client.
   Link:
-    text: The traffic from one node or client to another, written `b1 -> b2`. In JSON, also one line of an account.
+    text: The traffic from one node or client to another, written `b1 -> b2`.
   Lower bound:
     text: >-
       The length of a wait that had not ended when the faults were healed, so that it could have been longer. Results
@@ -604,14 +596,8 @@ Fencepost:
     text: An exercise that you solve by injecting faults into a simulated cluster in the web UI.
   Moment:
     text: A point at which a lesson's run stops and shows a text.
-  Mutant:
-    text: A [deliberate bug](../contributing.md) in the brokers, which the checks must catch.
-  Near miss:
-    text: A run that lost nothing, although acknowledged records were [on only one replica](results.md#remarks) for a while.
   Node:
     text: A broker or a controller.
-  Obstacle:
-    text: A failure that blocked a client or a broker, such as a failed login or a full disk.
   Operator step:
     text: An administrative action, such as a reassignment or a config change.
   Outage:
@@ -647,6 +633,8 @@ Fencepost:
     text: A YAML file with a cluster, clients, steps and checks.
   Schedule:
     text: The faults of a run and their timing.
+  Scope:
+    text: The [time that a check covers](scenarios.md#checks).
   Screened:
     text: >-
       Tried by `--why` in [shorter or lighter runs](why-and-tune.md#screening). A change that is *only screened* did
@@ -664,7 +652,7 @@ Fencepost:
   Skipped:
     text: A group moved past the record, or the log removed it, before it was processed or delivered.
   Stall:
-    text: A long [outage of a tested service](service-tests.md#waits).
+    text: An outage of a client or a [tested service](service-tests.md#waits).
   Start-up:
     text: The time in which a client first connects, or joins its group. A result's longest wait omits it.
   Step:
@@ -684,11 +672,13 @@ Fencepost:
   Verdict:
     text: >-
       The outcome of a check or a run: pass, fail or inconclusive.
-  Wait:
-    text: The time from the send of one record until its producer had the outcome, or its reader finished it.
+  Wait, delay:
+    text: >-
+      The [time](results.md#delays) from the send of one record until its producer had the outcome, or its reader
+      finished it. A check calls it `delay`.
   Watcher:
     text: The process with which `fencepost attach` observes nodes that it did not start.
   Window:
-    text: The time that a check or a measurement covers, also called its *scope*. In a sweep or `tune`, the values of a setting that work.
+    text: The values of a setting with which every check holds, as a sweep or `tune` found them.
   Workload, built-in client:
     text: A producer or consumer that a scenario runs itself.

@@ -55,7 +55,7 @@ def _why_left_out(check: Check, scenario: Scenario, plan: Plan) -> str:
     if check.verdict != "holds":
         return "the file does not require it to hold"
     if check.of or check.between:
-        return "its window refers to the file's steps or times"
+        return "its scope refers to the file's steps or times"
     lacks_topic = check.topic and check.topic not in plan.scenario.cluster.topics
     lacks_client = check.client and check.client not in (*plan.clients, *plan.stated_clients)
     if (lacks_topic or lacks_client) and not plan.programs:  # a program can create topics, and has its own client IDs

@@ -154,7 +154,7 @@ def test_fixed_window_must_cover_the_failure(window, is_covered):
     if is_covered:
         assert names(document) == names(EXAMPLE)
     else:
-        assert "expect/fast: its window does not cover" in problem_of(document)
+        assert "expect/fast: its scope does not cover" in problem_of(document)
 
 
 def test_load_lasts_for_the_window_of_a_check_on_the_failure_which_the_baseline_omits():

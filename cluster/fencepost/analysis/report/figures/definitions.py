@@ -165,33 +165,33 @@ _DEFINITIONS = (
     ),
     Definition(
         "records_per_second", "records/s", "producer", "records per second", "records per second of {}",
-        "Records that were acknowledged in the window, or appended with acks=0, divided by its length.",
+        "Records that were acknowledged in the measured period, or appended with acks=0, divided by its length.",
         is_windowed=True,
     ),
     Definition(
         "bytes_per_second", "bytes/s", "producer", "bytes per second", "bytes per second of {}",
-        "The uncompressed size of the keys and values of those records, divided by the window's length.",
+        "The uncompressed size of the keys and values of those records, divided by that period's length.",
         is_windowed=True,
     ),
     Definition(
         "records_per_batch", "records/batch", "producer", "records per batch", "records per batch of {}",
-        "The mean number of records in the batches that leaders appended in the window.",
+        "The mean number of records in the batches that leaders appended in that period.",
         is_windowed=True,
     ),
     Definition(
         "steady_p50", "ms", "producer", "steady median latency", "steady median latency of {}",
-        "The median time from a send to its acknowledgement, of those acknowledged in the window.",
+        "The median time from a send to its acknowledgement, of those acknowledged in that period.",
         is_windowed=True,
     ),
     Definition(
         "steady_p99", "ms", "producer", "steady p99 latency", "steady p99 latency of {}",
-        "The 99th percentile of the time from a send to its acknowledgement, of those acknowledged in the window.",
+        "The 99th percentile of the time from a send to its acknowledgement, of those acknowledged in that period.",
         is_windowed=True,
         is_secondary=True,
     ),
     Definition(
         "end_to_end_p50", "ms", "client", "end-to-end median latency", "end-to-end median latency of {}",
-        "The median time from a send until a reader first finished the record, of those finished in the window.",
+        "The median time from a send until a reader first finished the record, of those finished in that period.",
         is_windowed=True,
     ),
     Definition(
@@ -201,14 +201,14 @@ _DEFINITIONS = (
         is_secondary=True,
     ),
     Definition(
-        "window_from", "s", "run", "start of the window", "",
-        "When the window began, on the clock of the scenario's steps.",
+        "window_from", "s", "run", "start of the measurement", "",
+        "When the measured period began, on the clock of the scenario's steps.",
         is_windowed=True,
         is_secondary=True,
     ),
     Definition(
-        "window_until", "s", "run", "end of the window", "",
-        "When the window ended.",
+        "window_until", "s", "run", "end of the measurement", "",
+        "When it ended.",
         is_windowed=True,
         is_secondary=True,
     ),

@@ -168,7 +168,7 @@ def steady_state(load: OfferedLoad, trace: Sequence[Traced], times: RecordTimes)
         values.update(writes.figures(name, length_s))
         total.add(writes)
         if len(own_sends) == load.counts.get(name) and own_sends[-1].ended_us < window_us.stop:
-            limits[name] = "the count of {} limits its throughput: it finished before the window did"
+            limits[name] = "the count of {} limits its throughput: it finished before the measured period did"
         elif load.starts_us[name] > from_us:
             limits[name] = "the late start of {} limits its throughput: set measure/from to a later time"
         elif _keeps_up(sorted(writes.written_us), load.rates[name], window_us):

@@ -19,7 +19,7 @@ def check_window(window: Measure, duration_us: int) -> None:
     if until_us > duration_us:
         raise ValueError(f"until is after the run's end at {seconds_text(duration_us)}: lower it, or raise duration")
     if (window.from_ or 0) >= until_us:
-        raise ValueError(f"the window is empty: from must be before its end at {seconds_text(until_us)}")
+        raise ValueError(f"the period is empty: from must be before its end at {seconds_text(until_us)}")
 
 
 def check_max_rate(client: Client, cluster: ClusterSection, spec: ClusterSpec) -> None:

@@ -318,8 +318,8 @@ class _Generator:
             ends_early = until is not None and not until.step and until.plus_us <= last_us
             if begins_late or ends_early:
                 problems.append(
-                    f"expect/{check.id}: its window does not cover {case}, which happens from {time_text(first_us)} "
-                    f"to {time_text(last_us)}: write between: [{FAILURE_STEP}, end], or leave the window out"
+                    f"expect/{check.id}: its scope does not cover {case}, which happens from {time_text(first_us)} "
+                    f"to {time_text(last_us)}: write between: [{FAILURE_STEP}, end], or leave the scope out"
                 )
         if problems:
             raise ScenarioError(problems)

@@ -76,7 +76,7 @@ def _error_advice(check: PlannedCheck, evaluation: EvaluatedRun) -> str:
     if not errors or start_up is None or errors[-1].time_us > min(start_up.ended_us, tracker.first_fault_us or inf):
         return ""
     return (
-        f"All came during start-up, {start_up.activity}. A count ignores windows, "
+        f"All came during start-up, {start_up.activity}. A count ignores the scope, "
         f"so name an API or an error, as in `errors({shown(client)}, NOT_LEADER_OR_FOLLOWER)`"
     )
 
