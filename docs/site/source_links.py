@@ -9,7 +9,7 @@ from mkdocs.config.defaults import MkDocsConfig
 from mkdocs.structure.files import File, Files
 
 ROOT = Path(__file__).resolve().parents[2]
-SOURCE_LINK = re.compile(r"\]\(\.\./(\.\./)?((?:cluster|tests)/[\w/]+\.(?:py|go|java|yaml|md))\)")
+SOURCE_LINK = re.compile(r"\]\(\.\./(\.\./)?((?:cluster|tests)/[\w/]+\.(?:py|go|java|test\.mjs|yaml|md))\)")
 
 
 def on_files(files: Files, config: MkDocsConfig) -> Files:
