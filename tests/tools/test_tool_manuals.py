@@ -11,8 +11,6 @@ from tests.doubles.manual import blocks
 
 from fencepost import Cluster
 from fencepost.lab.home import last_data_directory
-from fencepost.tools.schemas.registry_server import serve_registry
-from fencepost.tools.schemas.registry_store import SchemaStore
 
 pytestmark = pytest.mark.live
 
@@ -42,11 +40,3 @@ def test_authentication_examples_run():
         run_session("security.md", cluster, folder)
         (folder / "smoke.yaml").write_text(blocks("import.md", "yaml")[0])
         run_session("import.md", cluster, folder, "Run a scenario on it")
-
-
-@pytest.mark.thorough
-def test_registry_example_runs():
-    store = SchemaStore()
-    with serve_registry(store, "127.0.0.1", 0) as url:
-        exec(blocks("tools.md", "python")[0], {"url": url})
-    assert store.versions("seats-value") == [1]

@@ -18,6 +18,7 @@
 - kafka: Some invalid requests get UNKNOWN_SERVER_ERROR
   fencepost: They get a specific error code
   why: An internal error does not help the client
+  internal: true
   seen:
     - {field: "*error_code", kafka: "UNKNOWN_SERVER_ERROR"}
     - {api: "ShareFetch", conversation: "rejected_share_fetches", field: "responses", kafka: "*UNKNOWN_SERVER_ERROR*"}
@@ -53,6 +54,7 @@
 - kafka: A node that is behind fetches up to 8 MiB of metadata at a time, which can time out again and again on a slow link
   fencepost: It gets 64 KiB at a time, so it catches up on slower links, but needs more round trips
   why: A small message arrives within the request timeout
+  internal: true
 
 - kafka: Brokers use the Kafka protocol with each other
   fencepost: Brokers use gRPC. So a Kafka broker cannot join the cluster, and a client that poses as a follower is treated as a consumer
@@ -151,6 +153,7 @@
 - kafka: After a share group's offsets are reset, its lag is unknown until a delivery ends (KIP-1226)
   fencepost: The lag is shown at once. The first unfinished offset is shown up to date, whereas Kafka's lags by one acknowledgement
   why: Only admin tools see the difference
+  internal: true
   seen:
     - {conversation: "offsets_of_share_groups", api: "DescribeShareGroupOffsets", field: "*.lag", kafka: "-1"}
 
@@ -209,6 +212,7 @@
 - kafka: Groups, their members and their topics are listed in no particular order
   fencepost: Groups and topics are sorted, and members are in the order in which they joined
   why: The protocol does not define an order
+  internal: true
 
 - kafka: Kerberos and tiered storage
   fencepost: Not supported
@@ -250,6 +254,7 @@
 - kafka: In 3.9, a consumer of Kafka 0.10 or older whose fetch starts at a transaction marker can get the next batch twice
   fencepost: It gets each batch once
   why: That is a bug of the release, in its conversion of message formats
+  internal: true
 
 - kafka: A broker needs several seconds to start, and more to recover large logs
   fencepost: It starts at once, unless the scenario states a start-up time and a recovery rate
