@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from fencepost.analysis.outages.amount import Amount
 from fencepost.analysis.plurals import noun_for
+from fencepost.analysis.report.check_findings import CheckFindings
 from fencepost.analysis.report.fault_duration import is_among
 from fencepost.analysis.report.figures.definitions import LOST, READ_WAIT, WRITE_WAIT, Figure
 from fencepost.analysis.report.figures.measurement import (
@@ -64,6 +65,7 @@ class ComparedRun(NamedTuple):
     varied: Sequence[tuple[str, str]]
     warnings: Sequence[str]
     figures: Figures
+    checks: CheckFindings
 
     @classmethod
     def of(cls, result: RunResult) -> ComparedRun:
@@ -79,6 +81,7 @@ class ComparedRun(NamedTuple):
             result.varied,
             sentences(result.remarks),
             figures_of(result).for_table(),
+            CheckFindings.of(result),
         )
 
 

@@ -14,7 +14,7 @@ import typer
 from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.report import CheckResult, RunResult
 from fencepost.analysis.report.layout import WIDTH, shortened
-from fencepost.analysis.verdicts import FAIL
+from fencepost.analysis.verdicts import FAIL, PASS
 from fencepost.cli.runs.run_request import RunRequest
 from fencepost.cli.runs.saved_runs import SavedRuns
 from fencepost.cli.runs.screen import shown
@@ -63,6 +63,8 @@ class FailuresRequest:
                     print(shown("\n".join(results.lines(verbose=self.verbose))), flush=True)
             if saved is not None and self._is_simulated:
                 request.run_each(list(map(self._run_of, self._worth_saving(results))), saved, lambda _: None)
+            if saved is not None:
+                _add_table(saved, results)
             if request.plans[0].scenario.imported is not None:
                 from fencepost.cli.runs.findings_output import report_import
 
@@ -102,7 +104,8 @@ class FailuresRequest:
 
     def _worth_saving(self, results: FailureResults) -> list[RunResult]:
         """Return at most one run of each variant. The worst of all is the last, to which `--why` adds its findings."""
-        of_rows = [results.worst_run(own) for own in results.by_row().values()] if self.saves_every_row else []
+        worst_runs = map(results.worst_run, results.by_row().values())
+        of_rows = [result for result in worst_runs if self.saves_every_row or result.verdict != PASS.run]
         chosen = [*of_rows, *(broken.result for broken in results.broken_checks()), results.worst_run()]
         by_variant: dict[str | None, RunResult] = {}
         for result in chosen:
@@ -120,6 +123,16 @@ class FailuresRequest:
             from fencepost.cli.runs.run_summary import summary_of_failures
 
             request.write_summary(summary_of_failures(results, f"{request.command()} --seeds {self.seeds}"))
+
+
+def _add_table(saved: SavedRuns, results: FailureResults) -> None:
+    from fencepost.analysis.report.html.page import Section
+    from fencepost.scenario.sweep.failure_summary import failure_summary
+
+    summary = failure_summary(results, saved.source_of)
+    if not all(row["runs"] for row in summary["rows"]):
+        summary["legend"] += " Rows that passed have no saved run. With --ui or --report, every row has one."
+    saved.add_table(Section(summary, "\n".join(results.lines(verbose=True))))
 
 
 def _finding(check: CheckResult) -> str:

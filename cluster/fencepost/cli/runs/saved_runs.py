@@ -16,6 +16,7 @@ from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.output_files import backup, require_folder, safe_name
 
 if TYPE_CHECKING:
+    from fencepost.analysis.report import RunResult
     from fencepost.analysis.report.html.page import Section
     from fencepost.analysis.report.html.replay import Replay
     from fencepost.base.trace.events import Traced
@@ -102,6 +103,15 @@ class SavedRuns:
         """Save the findings of an imported cluster, and return whether that worked. Raises OSError as `add` does."""
         self._try(lambda: self._folder.add_findings(findings, documents))
         return not self._is_broken
+
+    def source_of(self, result: RunResult) -> dict[str, str] | None:
+        """Return what opens a run in the report, or None if it was not saved."""
+        folder = self._folder.folder_of(result)
+        return None if folder is None else {"run": folder}
+
+    def add_table(self, table: Section) -> None:
+        """Open the report on a table of more runs than were saved."""
+        self._folder.add_table(table)
 
     def add_why(self, findings: Section) -> None:
         """Save what `--why` found about the run that was added last. Raises OSError as `add` does."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple
@@ -40,6 +41,12 @@ class BrokenCheck(NamedTuple):
     result: RunResult
     settings: tuple[str, ...]
 
+    @property
+    def text(self) -> str:
+        """The case, what the check found in it, and the cause."""
+        failure = self.failure
+        return f"{failure.subject}: {failure.finding} {failure.cause}".strip()
+
 
 class FailureResults:
     """Collects the runs of the chosen failures, each on `seed_count` seeds."""
@@ -56,15 +63,29 @@ class FailureResults:
             rows[self.chosen.row_of(result.variant)].append(result)
         return {row: results for row, results in rows.items() if results}
 
+    def expected_by_row(self) -> dict[str, int]:
+        """Return how many runs each row will have."""
+        cases = Counter(self.chosen.row_of(plan.variant) for plan in self.chosen.plans)
+        return {row: number * self.seed_count for row, number in cases.items()}
+
+    @property
+    def is_complete(self) -> bool:
+        """Whether all runs have finished."""
+        return len(self.results) == self.expected_count
+
     @property
     def verdict(self) -> VerdictWords:
         """The worst verdict of the runs. It is at best inconclusive until all have finished."""
-        is_complete = len(self.results) == self.expected_count
-        return worst([_verdict(self.results), PASS if is_complete else INCONCLUSIVE])
+        return worst([_verdict(self.results), PASS if self.is_complete else INCONCLUSIVE])
 
     def worst_run(self, results: Sequence[RunResult] = ()) -> RunResult:
         """Return the worst of some runs, by default of all."""
         return max(results or self.results, key=_severity)
+
+    @staticmethod
+    def worst_first(results: Sequence[RunResult]) -> list[RunResult]:
+        """Return some runs in the order of `worst_run`."""
+        return sorted(results, key=_severity, reverse=True)
 
     def broken_checks(self) -> list[BrokenCheck]:
         """Return each check that was not as expected in some run, the undecided ones last."""
@@ -105,12 +126,16 @@ class FailureResults:
         return figure.is_time and any(table.cells(figure) == table.cells(wait) for wait in waits)
 
     def headline(self) -> str:
-        """Return the finding, and what became of the records."""
+        """Return the `sentences` as one text."""
+        return " ".join(self.sentences())
+
+    def sentences(self) -> list[str]:
+        """Return the finding, and what became of the records. A loss belongs to the first item, which is a heading."""
         lost = [row for row, results in self.by_row().items() if any(map(_has_lost, results))]
         if lost:
-            return f"{self._finding()} Acknowledged records were lost in {listed(lost)}."
+            return [f"{self._finding()} Acknowledged records were lost in {listed(lost)}."]
         is_known = all(result.is_read_back for result in self.results)
-        return f"{self._finding()} No acknowledged record was lost." if is_known else self._finding()
+        return [self._finding(), "No acknowledged record was lost."] if is_known else [self._finding()]
 
     def closing_line(self) -> str:
         """Return a command's last line."""
@@ -128,7 +153,7 @@ class FailureResults:
         of_own = [verdict for row, verdict in verdicts.items() if row not in kinds]
         verdict = worst(verdicts.values())
         groups = [(of_kinds, f"{count(len(of_kinds), 'kind')} of failure"), (of_own, count(len(of_own), "own variant"))]
-        if len(self.results) < self.expected_count and verdict is not FAIL:
+        if not self.is_complete and verdict is not FAIL:
             return f"Only {len(self.results)} of {self.expected_count} runs finished."
         if verdict is PASS:
             return f"Every check holds under {' and '.join(total for own, total in groups if own)}."
@@ -249,8 +274,7 @@ def _table_lines(table: Table, *, verbose: bool) -> list[str]:
 
 
 def _cause_lines(broken: BrokenCheck) -> Iterator[str]:
-    failure = broken.failure
-    yield from wrapped(f"{failure.subject}: {failure.finding} {failure.cause}".strip(), 0, 2)
+    yield from wrapped(broken.text, 0, 2)
     if broken.result.replay:
         yield REPLAY_PREFIX + broken.result.replay
 

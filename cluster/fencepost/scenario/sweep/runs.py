@@ -6,6 +6,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 
 from fencepost.analysis.outages.queries.obstacles import rejections
+from fencepost.analysis.report.check_findings import CheckFindings
 from fencepost.analysis.report.fault_duration import is_among
 from fencepost.analysis.report.figures.measurement import Figures, figures_of, waits_by_role, with_checked_terms
 from fencepost.analysis.report.remarks import Remark
@@ -49,6 +50,7 @@ class MeasuredRun:
     limits_outages: bool = False
     rejections: tuple[str, ...] = ()
     """If it did not pass, the errors with which brokers rejected a client's settings."""
+    checks: CheckFindings = field(default_factory=CheckFindings)
 
     @classmethod
     def of(cls, combination: Combination, run: Run) -> MeasuredRun:
@@ -80,6 +82,7 @@ class MeasuredRun:
             has_unlimited_outage=has_unlimited_outage(result),
             limits_outages=any(check.may_limit_outage for check in result.checks),
             rejections=tuple(rejections(run.trace)) if unexpected else (),
+            checks=CheckFindings.of(result),
         )
 
     @property

@@ -7,16 +7,18 @@ from collections.abc import Collection
 from dataclasses import replace
 from typing import Any
 
-from fencepost.analysis.report.figures.definitions import Figure
+from fencepost.analysis.report.check_findings import checks_sentence, failed_checks, led_by_checks
+from fencepost.analysis.report.figures.definitions import LOST, Figure
 from fencepost.analysis.report.figures.measurement import harm_amounts, in_order
 from fencepost.analysis.report.html.overview import TONES
 from fencepost.analysis.report.summary.of_table import table_summary
 from fencepost.analysis.verdicts import PASS
 from fencepost.base.json_objects import with_all_fields
+from fencepost.base.plain_text import shown
 from fencepost.scenario.language.programs.secret_values import saved_override
 from fencepost.scenario.sweep import plots
 from fencepost.scenario.sweep.combinations import Combination, SweepPlan
-from fencepost.scenario.sweep.remarks import with_rows
+from fencepost.scenario.sweep.remarks import settings_of, with_rows
 from fencepost.scenario.sweep.results import SweepResults
 from fencepost.scenario.sweep.runs import MeasuredRun
 from fencepost.scenario.sweep.search import common_windows
@@ -52,6 +54,7 @@ def sweep_summary(results: SweepResults, titles: Collection[str] = ()) -> dict[s
         "closing": results.closing_line(),
         "tone": TONES.get(results.verdict, ""),
         "warnings": list(filter(None, [*results.warnings(), results.moments_hint()])),
+        "failed_checks": failed_checks(run.checks for run in results.runs()),
         "problems": list(problems)[:_PROBLEMS_MAX],
         "notes": results.notes(),
         "worst_row": results.combinations.index(worst.combination) if worst else 0,
@@ -60,7 +63,7 @@ def sweep_summary(results: SweepResults, titles: Collection[str] = ()) -> dict[s
         "plots": list(map(_plot, plots.plots_of(results, table))),
         "backend": results.backend,
         "rerun_note": "" if results.backend == "sim" else rerun_note(f"on {results.backend}"),
-        "experiment": _options(plan),
+        "experiment": options_of(plan),
     }
 
 
@@ -70,7 +73,7 @@ def rerun_note(circumstance: str) -> str:
 
 
 def _headlines(results: SweepResults) -> list[str]:
-    """Return the terminal's lines. If each variant has one, the most harmed is first, because it is the heading."""
+    """Return the checks' finding, and the terminal's lines. If each variant has one, the most harmed is first."""
     if not results.run_count:
         return ["No run has finished."]
     lines = results.headline().splitlines()
@@ -79,6 +82,15 @@ def _headlines(results: SweepResults) -> list[str]:
     if len(lines) > 1 and (worst := results.worst_run()):
         finished = [runs[0].combination for runs in results.by_combination() if runs]
         lines.insert(0, lines.pop(finished.index(worst.combination)))
+    table = results.table()
+    rows = [
+        (
+            ", ".join(settings_of(table, row)) if results.plan.variations else shown(row.labels[0]),
+            [run.checks for run in runs],
+        )
+        for row, runs in zip(table.rows, results.by_combination(), strict=True)
+    ]
+    lines = led_by_checks(checks_sentence(rows), lines, has_loss=any(table.values(LOST)))
     if not results.is_complete:
         lines[0] = f"After {results.run_count:,} of {results.plan.run_count:,} runs: {lines[0]}"
     return lines
@@ -126,7 +138,7 @@ def _plot(plot: plots.Plot) -> dict[str, Any]:
     return {"title": plot.title, "series": series, "thresholds": plot.thresholds, "area": area, **axes}
 
 
-def _options(plan: SweepPlan) -> dict[str, Any]:
+def options_of(plan: SweepPlan) -> dict[str, Any]:
     """Return the options that repeat the sweep on its scenario."""
     first = plan.combinations[0]
     variants = list(dict.fromkeys(combination.variant or "" for combination in plan.combinations))

@@ -7,6 +7,7 @@ from itertools import chain
 from pathlib import Path
 
 from fencepost.scenario import ScenarioError
+from fencepost.scenario.language.planning.standard_failures import SEEDS as FAILURE_SEEDS
 from fencepost.scenario.language.programs.secret_values import without_secrets
 from fencepost.scenario.run.backends.launch import replay_command
 from fencepost.scenario.sweep.combinations import Combination
@@ -26,6 +27,8 @@ def command_of(draft: ExperimentDraft) -> str:
     else:
         words += [word for variation in source.vary for word in ("--vary", variation)]
         implied_seeds = 1 if source.vary else 0  # without --vary, it is --seeds that makes the table
+        if draft.tries_failures:
+            implied_seeds = FAILURE_SEEDS
     if source.seed is not None:
         words += ["--seed", str(source.seed)]
     if source.is_sweep and (seeds := source.seeds or 1) != implied_seeds:
@@ -49,7 +52,7 @@ def replay_of(draft: ExperimentDraft, combination: Combination, seed: int) -> st
     """Return the command that repeats one run of a sweep."""
     saved = _on_disk(draft)
     varied = combination.overrides[len(draft.source.changes) :]
-    variant = combination.variant if saved.source.variants else saved.variants[0]
+    variant = combination.variant if saved.source.variants or saved.tries_failures else saved.variants[0]
     return replay_command(Path(_file(saved)), "sim", seed, variant, (*saved.source.changes, *varied))
 
 

@@ -6,9 +6,11 @@ A draft may be invalid, because some changes take two edits: fewer brokers also 
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cached_property, reduce
+from itertools import filterfalse
 from math import prod
 from pathlib import Path
 from typing import Any
@@ -22,8 +24,18 @@ from fencepost.scenario import Document, Plan, ScenarioError, check_schema, make
 from fencepost.scenario.language.document import patched
 from fencepost.scenario.language.keys.failures import FAILURES
 from fencepost.scenario.language.keys.field_types import IDENTIFIER
+from fencepost.scenario.language.planning.failure_documents import sets_failures
+from fencepost.scenario.language.planning.standard_failures import SEEDS as FAILURE_SEEDS
 from fencepost.scenario.language.setting_names import full_paths, with_setting
-from fencepost.scenario.sweep.combinations import StatedSweep, SweepPlan, check_size, plan_sweep, stated_sweep
+from fencepost.scenario.sweep.combinations import (
+    Combination,
+    StatedSweep,
+    SweepPlan,
+    check_size,
+    plan_sweep,
+    stated_sweep,
+)
+from fencepost.scenario.sweep.failure_cases import ChosenFailures, choose_failures
 from fencepost.scenario.sweep.variations import Variation, parse_variation
 from fencepost.ui.experiment.scenario_text import dumped, is_scenario, rewritten
 from fencepost.ui.runs.plans import (
@@ -65,18 +77,42 @@ class ExperimentDraft:
     @cached_property
     def document(self) -> Document:
         """The scenario with the variant and changes, but without the varied values."""
-        document, variant = self.written, self.source.variant
+        document, variant, changes = self.written, self.source.variant, self.source.changes
         if variant:
-            variants = check_schema(with_failures(document)).variants
+            variants = check_schema(with_failures(document, changes)).variants
             if variant not in variants:
                 raise ScenarioError([f"unknown variant {variant!r}"])
             document = patched(document, variants[variant].patch | {FAILURES: None})
-        return reduce(with_setting, self.source.changes, document)
+            changes = tuple(filterfalse(sets_failures, changes))
+        return reduce(with_setting, changes, document)
+
+    @property
+    def tries_failures(self) -> bool:
+        """Whether it runs the standard failures, and with them the scenario's own variants."""
+        with suppress(ScenarioError):
+            return not self.source.variants and FAILURES in self.document
+        return False
+
+    @cached_property
+    def failures(self) -> ChosenFailures | None:
+        """The standard failures that run."""
+        if not self.tries_failures:
+            return None
+        return choose_failures(self.written, None, self.source.changes, ["sim"], self.variations)
+
+    def with_default_seeds(self) -> ExperimentDraft:
+        """Return a draft whose standard failures run on as many seeds as in a terminal, unless it has a number."""
+        return self.changed(seeds=FAILURE_SEEDS) if self.source.seeds is None and self.tries_failures else self
 
     @property
     def variants(self) -> list[str | None]:
         """The variants that run. None is the scenario as written."""
         return [name or None for name in self.source.variants or (self.source.variant,)]
+
+    @property
+    def run_variants(self) -> list[str | None]:
+        """Like `variants`, but with the cases of the standard failures."""
+        return self.variants if self.failures is None else [plan.variant for plan in self.failures.plans]
 
     @cached_property
     def plan(self) -> Plan:
@@ -90,8 +126,8 @@ class ExperimentDraft:
 
     @property
     def combination_count(self) -> int:
-        """The number of rows in the result."""
-        return len(self.variants) * prod(len(variation.values) for variation in self.variations)
+        """The number of runs on each seed."""
+        return len(self.run_variants) * prod(len(variation.values) for variation in self.variations)
 
     @property
     def stated(self) -> StatedSweep:
@@ -148,6 +184,8 @@ class ExperimentDraft:
         """Whether a change would drop an expected failure of a variant that runs."""
         if states_violation(self.source.changes):
             return False
+        if self.failures is not None:
+            return any(map(needs_what_if, self.failures.plans))
         return any(needs_what_if(make_plan(self.written, name, self.source.changes)) for name in self.variants)
 
     def to_run(self) -> ExperimentDraft:
@@ -167,11 +205,13 @@ class ExperimentDraft:
         seeds = range(first_seed, first_seed + (source.seeds or 1))
         check_size(self.combination_count, len(seeds))
         require_contained(self.plan)
+        if self.failures is not None and not self.variations:
+            return self._sweep_of_failures(self.failures.plans, seeds)
         sweep = plan_sweep(
             self.written,
             self.variations,
             seeds,
-            variants=self.variants,
+            variants=self.run_variants,
             overrides=self.to_run().source.changes,
             backend="sim",
             figures=self.stated.figures if self.is_stated_sweep else (),
@@ -182,6 +222,14 @@ class ExperimentDraft:
             require_contained(plan)
             duration_us += plan.scenario.duration * len(seeds)
         return sweep, duration_us
+
+    def _sweep_of_failures(self, plans: Sequence[Plan], seeds: range) -> tuple[SweepPlan, int]:
+        """Use the plans that exist, because planning every case again would slow down each edit."""
+        for plan in plans:
+            require_contained(plan)
+        changes = self.to_run().source.changes
+        sweep = SweepPlan(self.written, (), [Combination(plan.variant, (), changes) for plan in plans], seeds)
+        return sweep, sum(plan.scenario.duration for plan in plans) * len(seeds)
 
     @cached_property
     def as_file(self) -> ExperimentDraft:
@@ -202,7 +250,8 @@ class ExperimentDraft:
         if not self.source.variant:
             return self.document
         document = {key: value for key, value in self.document.items() if key not in ("variants", "sweep")}
-        verdicts = check_schema(with_failures(self.written)).variants[self.source.variant].verdicts
+        variants = check_schema(with_failures(self.written, self.source.changes)).variants
+        verdicts = variants[self.source.variant].verdicts
         checks = {name: {"verdict": verdict} for name, verdict in verdicts.items()}
         return patched(document, {"expect": checks}) if checks else document
 

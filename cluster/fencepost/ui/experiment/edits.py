@@ -4,11 +4,15 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from itertools import filterfalse
 
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.quantities import DURATION, parse_duration_us
 from fencepost.scenario import Document, ScenarioError
 from fencepost.scenario.language.document import patched, read_value
+from fencepost.scenario.language.keys.failures import FAILURES
+from fencepost.scenario.language.planning.failure_documents import sets_failures
+from fencepost.scenario.language.planning.standard_failures import SEEDS as FAILURE_SEEDS
 from fencepost.scenario.language.planning.what_if import WHAT_IF
 from fencepost.scenario.sweep.ranges import is_range
 from fencepost.scenario.sweep.variations import Variation
@@ -45,7 +49,9 @@ def edited(draft: ExperimentDraft, edit: object) -> ExperimentDraft:
             result = _without_item(draft, path)
         case {"seeds": str(typed)}:
             seeds = seed_count(typed.strip() or "1")
-            result = draft.changed(seeds=seeds if seeds > 1 else None)
+            result = draft.changed(seeds=seeds if seeds > 1 or draft.tries_failures else None)
+        case {"failures": bool(is_wanted)}:
+            result = _with_failures(draft, is_wanted=is_wanted)
         case {"variants": [*names]}:
             result = _with_variants(draft, tuple(map(str, names)))
         case {"stated": True}:
@@ -129,6 +135,17 @@ def _with_fault(draft: ExperimentDraft, verb: str, target: str) -> ExperimentDra
     return draft.changed(changes=(*draft.source.changes, f"steps/{step['id']}={one_value(step)}"))
 
 
+def _with_failures(draft: ExperimentDraft, *, is_wanted: bool) -> ExperimentDraft:
+    """Add or remove the standard failures. They run with all of the scenario's own variants."""
+    draft = draft.changed(changes=tuple(filterfalse(sets_failures, draft.source.changes)))
+    if is_wanted:
+        draft = without_chosen_variant(draft)
+    if is_wanted != (FAILURES in draft.written):
+        draft = draft.changed(changes=(*draft.source.changes, f"{FAILURES}={'all' if is_wanted else _DEFAULT}"))
+    is_default = draft.source.seeds in (1, FAILURE_SEEDS)
+    return draft.changed(seeds=None) if is_default else draft
+
+
 def _with_check(draft: ExperimentDraft, check: Document) -> ExperimentDraft:
     check = check | {"id": free_id(check["id"], _taken_ids(draft, "expect"))}
     return draft.changed(changes=(*draft.source.changes, f"expect/{check['id']}={one_value(check)}"))
@@ -187,10 +204,12 @@ def _unshared_items(draft: ExperimentDraft) -> set[str]:
     """Return the paths of the draft's steps and checks that some variant lacks, or has in another form."""
 
     def items(variant: str) -> dict[str, Document]:
-        document = draft.changed(variant=variant, changes=()).document
+        document = draft.changed(variant=variant, changes=tuple(filter(sets_failures, draft.source.changes))).document
         return items_of(document, "steps") | items_of(document, "expect")
 
-    of_each = [items(name) for name in ("", *draft.plan.scenario.variants)]
+    if draft.tries_failures:  # its cases keep all of them
+        return set()
+    of_each = [items(name) for name in ("", *draft.written.get("variants", ()))]
     return {path for path, item in items(draft.source.variant).items() if any(own.get(path) != item for own in of_each)}
 
 
@@ -199,13 +218,16 @@ def _with_tuned(draft: ExperimentDraft, settings: tuple[str, ...]) -> Experiment
     draft = without_chosen_variant(draft).changed(vary=())
     tuned = {path for setting in settings for path in draft.paths_of(_path(setting))}
     kept = (change for change in _whole_changes(draft) if _path(change) not in tuned)
-    return draft.changed(changes=(*kept, *settings), variants=("", *draft.plan.scenario.variants))
+    draft = draft.changed(changes=(*kept, *settings))
+    names = ("", *draft.written.get("variants", ()))
+    return _with_variants(draft, names) if len(names) > 1 else draft
 
 
 def _with_variants(draft: ExperimentDraft, names: tuple[str, ...]) -> ExperimentDraft:
-    return (
-        draft.changed(variant=names[0], variants=()) if len(names) == 1 else draft.changed(variant="", variants=names)
-    )
+    whole = draft.changed(variant="", variants=())
+    if len(names) > 1:
+        return whole if whole.tries_failures else whole.changed(variants=names)
+    return whole.changed(variant=names[0])
 
 
 def _with_variations(draft: ExperimentDraft, variations: Sequence[Variation]) -> ExperimentDraft:

@@ -28,6 +28,7 @@ from fencepost.ui.experiment.checks import offered_checks
 from fencepost.ui.experiment.commands import command_of, replay_of, scenario_file
 from fencepost.ui.experiment.draft import ExperimentDraft, open_draft
 from fencepost.ui.experiment.edits import edited
+from fencepost.ui.experiment.failures_job import FailuresTable, failures_title
 from fencepost.ui.experiment.faults import fault_targets
 from fencepost.ui.experiment.form import setting_groups, valid_plan
 from fencepost.ui.experiment.mistakes import RANGE_WITHOUT_CHECK, mistaken_paths, validate
@@ -51,6 +52,7 @@ def describe(arguments: Mapping[str, Any], _emit: Emit) -> dict[str, Any]:
     draft = open_draft(opened)
     if arguments.get("edit") is not None:
         draft = edited(draft, arguments["edit"])
+    draft = draft.with_default_seeds()
     source, saved = draft.source, draft.as_file
     form = _form(draft)
     paths = [setting["path"] for group in form["groups"] for setting in group["settings"]]
@@ -61,6 +63,7 @@ def describe(arguments: Mapping[str, Any], _emit: Emit) -> dict[str, Any]:
         "identity": _identity(draft),
         "seeds": source.seeds or 1,
         "variants": [name or "" for name in draft.variants],
+        "failures": failures_title(draft),
         "text": saved.text,
         "options": _options(saved),
         "file": draft.file_name,
@@ -83,18 +86,20 @@ def run_sweep(arguments: Mapping[str, Any], emit: Emit) -> dict[str, Any]:
         return {"unasked": sweep.run_count, "identity": identity, "obstacle": RANGE_WITHOUT_CHECK}
     is_large = sweep.run_count > UNASKED_RUNS_MAX or duration_us > UNASKED_DURATION_US_MAX
     is_finished = arguments.get("finished") == identity
+    replay = partial(replay_of, draft)
+    kinds = None if draft.failures is None or draft.variations else FailuresTable(sweep, draft.failures, replay)
     if (is_large or is_finished) and arguments.get("asked") is not True:
-        return {"unasked": sweep.run_count, "identity": identity}
-    results = SweepResults(sweep, "sim", partial(replay_of, draft))
+        return {"unasked": sweep.run_count, "identity": identity, "has_kinds": kinds is not None}
+    results = SweepResults(sweep, "sim", replay)
     progress = {"done": 0, "total": results.expected_count, "csv": ""}
     emit({"progress": progress, "scenario": _fixed_scenario(draft), "identity": identity})
     next_report_s = 0.0
     with ProcessPool(worker_count(sweep.run_count, None)) as pool:
-        for run in simulate_all(sweep, pool):
+        for run in simulate_all(sweep, pool) if kinds is None else kinds.simulate_all(pool):
             results.add(run)
             if time.monotonic() >= next_report_s or results.is_complete:
                 began_s = time.monotonic()
-                emit(_report(results))
+                emit(_report(results, sweep_summary(results) if kinds is None else kinds.summary()))
                 next_report_s = began_s + (time.monotonic() - began_s) / _REPORTING_SHARE
     return {}
 
@@ -104,11 +109,11 @@ def _identity(draft: ExperimentDraft) -> str:
     return sha256(ascii((__version__, draft.as_file.source)).encode()).hexdigest()
 
 
-def _report(results: SweepResults) -> dict[str, Any]:
+def _report(results: SweepResults, summary: Mapping[str, Any]) -> dict[str, Any]:
     csv = io.StringIO()
     write_csv(results.rows(), csv)
     progress = {"done": results.run_count, "total": results.expected_count, "csv": csv.getvalue()}
-    return {"comparison": sweep_summary(results), "progress": progress}
+    return {"comparison": summary, "progress": progress}
 
 
 def _fixed_scenario(draft: ExperimentDraft) -> dict[str, str]:
@@ -153,7 +158,7 @@ def _form(draft: ExperimentDraft) -> dict[str, Any]:
 
 def _of_each_variant(draft: ExperimentDraft) -> list[ExperimentDraft]:
     """A new check applies to every variant, so it must cover the faults of each."""
-    return [draft.changed(variant=name, variants=()) for name in draft.plan.scenario.variants]
+    return [draft.changed(variant=name, variants=()) for name in draft.written.get("variants", ())]
 
 
 def _validated(draft: ExperimentDraft, paths: list[str]) -> dict[str, Any]:

@@ -23,6 +23,7 @@ from fencepost.course.settings import changed_settings, variant_in_words
 from fencepost.lab.text_files import file_lines, plain_or_gzipped
 from fencepost.scenario import Plan, make_plan, read_document, run_in_simulation
 from fencepost.scenario.language.document import read_value
+from fencepost.scenario.language.planning.standard_failures import SEEDS as FAILURE_SEEDS
 from fencepost.scenario.language.planning.step_jitter import jittered
 from fencepost.scenario.language.solutions import without_solution
 from fencepost.scenario.run.output.run_folder import MESSAGES_FILE
@@ -143,7 +144,7 @@ def _head(source: Source, plan: Plan) -> dict[str, Any]:
         "added": [_added_step(read_value(text)) for text in source.steps],
     }
     if scenario.lesson is None:
-        return head
+        return head | {"opens_on": _table_of(source, plan)}
     head["settings"] = changed_settings(scenario)
     steps = plan.document.get("steps") or ()
     head["latencies"] = {step["id"]: step["latency"] for step in steps if "id" in step and "latency" in step}
@@ -155,6 +156,17 @@ def _head(source: Source, plan: Plan) -> dict[str, Any]:
         head["exercise"] = description(plan.document, exercise, bundled, file)
         head["changes"] = {}  # a variant may be the solution
     return head
+
+
+def _table_of(source: Source, plan: Plan) -> dict[str, Any] | None:
+    """Return the fields that make a source a table, if it chooses no run and all of its faults are in other runs."""
+    scenario = plan.scenario
+    if source.variant or source.steps or source.seed is not None:
+        return None
+    if scenario.failures is not None:
+        return {"seeds": str(FAILURE_SEEDS)}
+    has_faults_in_variants = any(variant.patch.get("steps") for variant in scenario.variants.values())
+    return {"variants": ["", *scenario.variants]} if has_faults_in_variants and not plan.steps else None
 
 
 def _added_step(step: Mapping[str, Any]) -> str:

@@ -62,8 +62,16 @@ def comparison_of(runs: Sequence[ReportedRun]) -> dict[str, Any]:
     return comparison_summary(compared, [{"run": run.folder} for run in runs])
 
 
-def render_page(scenario: Mapping[str, Any], runs: Sequence[ReportedRun], findings: Section | None = None) -> str:
-    """Return the report for the runs of one scenario. `findings` are those of an imported cluster."""
+def render_page(
+    scenario: Mapping[str, Any],
+    runs: Sequence[ReportedRun],
+    findings: Section | None = None,
+    table: Section | None = None,
+) -> str:
+    """Return the report for the runs of one scenario.
+
+    `findings` are those of an imported cluster. `table` replaces the comparison of the runs.
+    """
     embedded: dict[str, Any] = {
         "source": {"run": runs[0].folder},
         "runs": [
@@ -78,11 +86,13 @@ def render_page(scenario: Mapping[str, Any], runs: Sequence[ReportedRun], findin
         "about": list(_about(scenario)),
         "imported": findings and findings.data,
     }
-    if len(runs) > 1:
+    if table is not None:
+        embedded |= {"source": _ALL_RUNS, "comparison": table.data}
+    elif len(runs) > 1:
         comparison = comparison_of(runs)
         rows = led_by_incident(comparison) if runs[0].result.incident else comparison
         embedded |= {"source": _ALL_RUNS, "comparison": rows}
-    return report_page(scenario.get("name", ""), "\n\n".join(_texts(runs, findings)), embedded)
+    return report_page(scenario.get("name", ""), "\n\n".join(_texts(runs, findings or table)), embedded)
 
 
 def _texts(runs: Sequence[ReportedRun], findings: Section | None) -> Iterator[str]:

@@ -7,8 +7,10 @@ from typing import Any
 
 from fencepost.analysis.account.harm import Harm
 from fencepost.analysis.outages.outage import duration_text
+from fencepost.analysis.report.check_findings import CheckFindings, checks_sentence
 from fencepost.analysis.report.figures.measurement import client_outages, figures_of
 from fencepost.analysis.report.harm import harms
+from fencepost.analysis.report.harm import summary as harm_summary
 from fencepost.analysis.report.html.overview import overview
 from fencepost.analysis.report.leading_check import is_condition_quoted, leading_check
 from fencepost.analysis.report.result import CheckResult, RunResult
@@ -50,6 +52,7 @@ def run_summary(result: RunResult) -> dict[str, Any]:
         "short_closing": _short_closing(result),
         "short_checks": _short_checks(result, leading),
         "checks": checks,
+        "failed_checks": CheckFindings.of(result).failed,
         "harm": harm and _pictured(harm),
         "compared": stored_run(ComparedRun.of(result)),
     }
@@ -60,7 +63,10 @@ def _short_sentences(result: RunResult) -> list[str]:
     """Return the headline for a page whose verdict, just below it, names the undecided checks."""
     if result.verdict == "inconclusive":
         return harms(result) or headline(result)
-    return headline(result)
+    first, *others = headline(result)
+    begins_with_checks = first not in harm_summary(result)
+    finding = "" if begins_with_checks else checks_sentence([("", [CheckFindings.of(result)])])
+    return [f"{finding} {first}".strip(), *others]
 
 
 def _short_closing(result: RunResult) -> str:

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
-from fencepost.analysis.report.figures.definitions import Figure
+from fencepost.analysis.report.check_findings import CheckFindings, checks_sentence, failed_checks, led_by_checks
+from fencepost.analysis.report.figures.definitions import LOST, Figure
 from fencepost.analysis.report.figures.measurement import Figures, bound_legend, harm_amounts
 from fencepost.analysis.report.figures.phrases import PREDICATES
 from fencepost.analysis.report.figures.table import Row, Table
@@ -67,10 +68,12 @@ def comparison_summary(stored: Sequence[Mapping[str, Any]], sources: Sequence[Ma
     """Compare runs as the terminal does. Each is a result of `stored_run`."""
     runs = list(map(_restored_run, stored))
     comparison, verdicts = compare_runs(runs), [BY_NAME[run.verdict] for run in runs]
+    finding = checks_sentence([(label, [run.checks]) for label, run in zip(comparison.labels, runs, strict=True)])
     return table_summary(comparison.table, [[{"source": source}] for source in sources]) | {
         "name": runs[0].scenario,
         "detail": f"{len(runs)} runs",
-        "sentences": comparison.headline,
+        "sentences": led_by_checks(finding, comparison.headline, has_loss=any(comparison.table.values(LOST))),
+        "failed_checks": failed_checks(run.checks for run in runs),
         "closing": closing_line_of_several(verdicts, sum(run.has_unchecked_loss for run in runs)),
         "tone": TONES.get(worst(verdicts), ""),
         "warnings": _warnings(runs, comparison.table),
@@ -99,7 +102,8 @@ def stored_run(run: ComparedRun) -> dict[str, Any]:
         [list(figure), value, figure in figures.harmful, figures.periods.get(figure, 0)]
         for figure, value in figures.values.items()
     ]
-    return run._asdict() | {"figures": readings, "lower_bounds": list(map(list, sorted(figures.lower_bounds)))}
+    lower_bounds = list(map(list, sorted(figures.lower_bounds)))
+    return run._asdict() | {"figures": readings, "lower_bounds": lower_bounds, "checks": run.checks._asdict()}
 
 
 def _restored_run(stored: Mapping[str, Any]) -> ComparedRun:
@@ -110,4 +114,5 @@ def _restored_run(stored: Mapping[str, Any]) -> ComparedRun:
         {figure: periods for figure, _, _, periods in readings if periods},
         lower_bounds=frozenset(Figure(*figure) for figure in stored.get("lower_bounds", ())),
     )
-    return ComparedRun(*(stored[name] for name in ComparedRun._fields))._replace(figures=figures)
+    fields = {**stored, "figures": figures, "checks": CheckFindings(**stored.get("checks", {}))}
+    return ComparedRun(*(fields[name] for name in ComparedRun._fields))

@@ -34,6 +34,7 @@ from fencepost.analysis.report.html.page import ReportedRun, Section, comparison
 from fencepost.analysis.report.html.replay import Replay, ReplayFold, replay_of
 from fencepost.analysis.report.junit import junit_xml
 from fencepost.analysis.report.player import head_of
+from fencepost.analysis.report.result import RunResult
 from fencepost.analysis.report.summary.of_run import run_summary
 from fencepost.base.release import __version__
 from fencepost.base.trace.events import Traced
@@ -118,6 +119,7 @@ class RunFolder:
         self._runs: list[ReportedRun] = []
         self._resolved: Document = {}
         self._findings: Section | None = None
+        self._table: Section | None = None
         self.newest: Path | None = None
         """The folder of the run that was added last."""
 
@@ -189,6 +191,15 @@ class RunFolder:
             else:
                 write_own(self.place / name, json.dumps(document, indent=2) + "\n")
 
+    def folder_of(self, result: RunResult) -> str | None:
+        """Return where a run is, relative to the report, or None if it was not saved."""
+        saved = {(run.result.variant, run.result.seed): run.folder for run in self._runs}
+        return saved.get((result.variant, result.seed))
+
+    def add_table(self, table: Section) -> None:
+        """Open the report on a table of more runs than were saved. A single variant has no need for one."""
+        self._table = table if self._has_variants else None
+
     def add_why(self, findings: Section) -> None:
         """Add the findings of `--why` to the newest run and to its page of the report."""
         assert self.newest is not None
@@ -201,8 +212,8 @@ class RunFolder:
             return
         write_own(self.place / _JUNIT_FILE, junit_xml([run.result for run in self._runs]))
         if self._has_variants or self._has_targets:
-            save_summary(self.place, comparison=comparison_of(self._runs))
-        write_own(self.report, render_page(self._resolved, self._runs, self._findings))
+            save_summary(self.place, comparison=self._table.data if self._table else comparison_of(self._runs))
+        write_own(self.report, render_page(self._resolved, self._runs, self._findings, self._table))
 
 
 def save_summary(folder: Path, **parts: object) -> None:

@@ -109,9 +109,10 @@ function experimentEntrance(library) {
   }
   return entrance(
     "Experiment",
-    "Compare settings under the same faults.",
+    "Find what breaks your limits, or compare settings.",
     d.svg(96, { "aria-hidden": "true" }),
     h("a.outline", linkTo({ scenario: "starter" }), "New experiment"),
+    h("a", linkTo({ scenario: "game-day" }), "Test my limits"),
     !embedded && button("Incidents", () => browseIncidents(library), "link"),
     !embedded && button("Browse scenarios", () => browseScenarios(library), "link"),
   );

@@ -2,6 +2,7 @@
 // In a sweep, it is the run of the selected row.
 
 import { messagesView, offsetsView } from "../console/screen.js";
+import { sweep } from "../experiment/sweep.js";
 import { SECOND } from "../format.js";
 import { clamp } from "../model/arrays.js";
 import { Player } from "../model/player.js";
@@ -61,6 +62,7 @@ export class Session {
   isSweeping = false;
   /** Why a sweep has not started. @type {Headline | null} */ waiting = null;
   /** @type {Source | null} */ #origin = null;
+  /** Whether the column's Run button opened the source. */ #isAsked = false;
   #stopRow = () => {};
   #stop = () => {};
   #stopOther = () => {};
@@ -70,7 +72,9 @@ export class Session {
   constructor(source, update) {
     this.source = source;
     this.update = update;
+    this.#isAsked = sweep.askedQuery === String(toQuery(source));
     this.connect();
+    sweep.askedQuery = "";
   }
 
   connect() {
@@ -89,6 +93,11 @@ export class Session {
       dispatchEvent(new PopStateEvent("popstate"));
       return;
     }
+    if (message.head?.opens_on && this.#opensOnTable) {
+      history.replaceState(null, "", `?${queryOf({ ...this.source, ...message.head.opens_on })}`);
+      dispatchEvent(new PopStateEvent("popstate"));
+      return;
+    }
     if (message.head) this.player = new Player();
     if (message.head?.exercise) this.#openExercise(message.head);
     const isFirst = this.player.frames.length === 0;
@@ -103,6 +112,11 @@ export class Session {
     }
     this.#catchUp();
     this.update(this.player.isComplete || isFirst || Boolean(message.moments));
+  }
+
+  /** Whether the user opened only a scenario. One that they chose in the column, and ran, stays as it is. */
+  get #opensOnTable() {
+    return canSimulate && this.isOnResult && !this.changed && !this.#isAsked;
   }
 
   /** A new topic of the same name has other records in the same places. */

@@ -5,6 +5,7 @@ import { conflictNotice } from "../course/drafts.js";
 import { button, h } from "../draw/dom.js";
 import { count, listed } from "../format.js";
 import { draftOf, isEdited } from "./draft.js";
+import { addFailuresButton, failuresItem, showLimitsOnce } from "./failures.js";
 import { field, labelled, settingRows, valueFields } from "./fields.js";
 import { openChecks, openFaults, openSettingSearch } from "./menus.js";
 import { sharing } from "./sharing.js";
@@ -109,8 +110,14 @@ function settingsForm(draft, form) {
     }),
     button("+ Setting", (event) => openSettingSearch(draft, event), "add", { id: "add-setting" }),
     h("h3", {}, "Faults"),
+    h("div", {}, failuresItem(draft, form)),
     items("steps"),
-    button("+ Fault", (event) => openFaults(draft, event), "add", { id: "add-fault" }),
+    h(
+      "div.row",
+      {},
+      button("+ Fault", (event) => openFaults(draft, event), "add", { id: "add-fault" }),
+      addFailuresButton(draft, form),
+    ),
     h("h3", {}, "Checks"),
     items("expect"),
     button("+ Check", (event) => openChecks(draft, event), "add", { id: "add-check" }),
@@ -131,7 +138,10 @@ function runButton(draft) {
   if (sweep.cancel) return button("Cancel", ({ detail }) => detail < 2 && sweep.cancel?.(), "outline", props);
   if (!draft?.form) return null;
   const { combinations, seeds, problems, has_range: hasRange } = draft.form;
-  const size = [combinations > 1 && count(combinations, "combination"), seeds > 1 && count(seeds, "seed")];
+  const size = [
+    combinations > 1 && count(combinations, draft.form.failures ? "case" : "combination"),
+    seeds > 1 && count(seeds, "seed"),
+  ];
   const label = hasRange ? "Find the threshold" : `Run ${size.filter(Boolean).join(" × ")}`.trim();
   const isBlocked = problems.length > 0 && !draft.pendingCount && !draft.typed.size && draft.typedText === null;
   return button(label, () => draft.run(), "primary", { ...props, "aria-disabled": String(isBlocked) });
@@ -180,6 +190,7 @@ function column(session, draft) {
     if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) draft?.run();
   };
   if (draft) restoreFields(draft);
+  if (draft && session.waiting) showLimitsOnce(draft);
   return h(
     "section",
     { id: "experiment", "aria-label": "Experiment", "aria-busy": String(!draft || draft.pendingCount > 0), onkeydown },
@@ -234,7 +245,7 @@ export function withExperiment(session, result) {
   const draft = draftOf(session);
   if (session.origin.run && draft?.ran?.has_programs) return { main: result, guide: null }; // it cannot run here
   const guide = column(session, draft);
-  if (!draft?.isChanged) return { main: result, guide };
+  if (!draft?.isChanged || (session.waiting && draft.form?.failures)) return { main: result, guide };
   const banner = h(
     "div.row",
     { id: "outdated" },

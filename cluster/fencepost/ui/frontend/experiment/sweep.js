@@ -7,6 +7,11 @@ export const sweep = { progress: null, cancel: null, askedQuery: "", isCatchingU
 export const isSweep = ({ vary, seeds, variants }) => Boolean(vary?.length || seeds || variants?.length);
 
 const KEY_PREFIX = "sweep ";
+/** @type {Headline} */
+const BEFORE_FAILURES = {
+  text: "Which failures break your limits?",
+  detail: "Describe your cluster and clients, and set your limits under Checks. Then select Run.",
+};
 
 /** Keeps a sweep's results until the tab is closed. Uncompressed, a large one would not fit. @param {string} query @param {Json} results */
 async function keep(query, results) {
@@ -66,12 +71,12 @@ export function watchSweep(query, receive, startJob) {
     receive(message);
   }
 
-  /** The job did not run. Its identity differs from the kept one if the user's file has changed. @param {{identity: string, obstacle?: string}} end @param {Json} earlier */
-  function onUnasked({ identity, obstacle }, earlier) {
+  /** The job did not run. Its identity differs from the kept one if the user's file has changed. @param {{identity: string, obstacle?: string, has_kinds?: boolean}} end @param {Json} earlier */
+  function onUnasked({ identity, obstacle, has_kinds: hasKinds }, earlier) {
     const isKept = earlier?.identity === identity;
     Object.assign(sweep, { progress: isKept ? earlier.progress : null, cancel: null });
     const detail = obstacle ?? "A link does not start a large experiment by itself. Select Run to start it.";
-    const waiting = { text: "This experiment has not run yet.", detail };
+    const waiting = hasKinds ? BEFORE_FAILURES : { text: "This experiment has not run yet.", detail };
     receive(isKept ? { comparison: earlier.comparison, end: {} } : { waiting });
   }
 

@@ -1,4 +1,4 @@
-// "Find settings": the answer of `fencepost tune` for a failed experiment with variants, and a button that applies it.
+// "Find settings": the answer of `fencepost tune` for an experiment in which a check failed, and a button that applies it.
 
 import { canSimulate, startJob } from "../app/backend.js";
 import { dialog, openDialog } from "../app/help.js";
@@ -44,7 +44,7 @@ function openTune(draft, form) {
         {},
         answer && (answer.is_confirmed || !isRunning)
           ? answerView(answer)
-          : h("p", {}, isRunning ? "Searching for settings with which every variant passes." : "No run had finished."),
+          : h("p", {}, isRunning ? "Searching for settings with which every check holds." : "No run had finished."),
       ),
       h("p.loss", { role: "alert" }, problem),
       h("p.soft", {}, command && ["In a terminal: ", h("code", {}, command)]),
@@ -69,15 +69,16 @@ function openTune(draft, form) {
 }
 
 /** @param {Session} session @param {Findings} findings */
-export function tuneButton(session, { tone }) {
-  const hasFailed = tone === "bad";
-  const draft = hasFailed && canSimulate && !session.origin.answer ? draftOf(session) : null;
+export function tuneButton(session, { tone, failed_checks: failed }) {
+  const hasFailed = failed ? failed.length > 0 : tone === "bad";
+  const isExercise = Boolean(session.origin.answer || session.player.head.exercise);
+  const draft = hasFailed && canSimulate && !isExercise ? draftOf(session) : null;
   const form = draft?.ran;
-  if (!form?.known_variants.length || form.has_programs || !draft) return null;
+  if (!form || form.has_programs || !draft) return null;
   return h(
     "p",
     { id: "tune" },
     button("Find settings", () => openTune(draft, form), "outline"),
-    h("span.soft", {}, " with which every variant passes"),
+    h("span.soft", {}, " with which every check holds"),
   );
 }

@@ -21,6 +21,8 @@ type ExperimentForm = {
   seeds: number;
   variants: string[];
   known_variants: string[];
+  /** The words for its standard failures. It is empty if it has none. */
+  failures: string;
   /** The settings that the scenario's own sweep varies, unless some are varied already. */
   stated: string[];
   /** The scenario with its changes, and the `options` that still apply on top of it. */

@@ -150,7 +150,7 @@ const eventList = (session, events) =>
   );
 
 /** The account of the headline's harm, with the others folded. @param {Session} session @param {RunSummary} summary */
-function accountSection(session, { accounts = [] }) {
+export function accountSection(session, { accounts = [] }) {
   if (!accounts.length) return null;
   const [[title, rows], ...others] = accounts;
   return h(
@@ -186,12 +186,12 @@ function suggestedCheck(session, suggested) {
 }
 
 /** @param {Session} session @param {RunSummary} summary */
-export function runDetails(session, summary) {
+export function runDetails(session, summary, { hasAccount = true } = {}) {
   const { checks, stories, events, outcomes, counts, suggested_check: suggested } = summary;
   const byImportance = checks.toSorted((a, b) => Number(b.is_notable) - Number(a.is_notable));
   return [
     lanes(summary.lanes),
-    accountSection(session, summary),
+    hasAccount && accountSection(session, summary),
     h(
       "section",
       {},

@@ -10,7 +10,7 @@ import { tuneButton } from "../experiment/tune.js";
 import { heading, headingOf, replayCommands, verdict } from "./findings.js";
 import { importFindings } from "./imported.js";
 import { hidesSettings, incidentPage, leadingStory } from "./incident.js";
-import { FIRST_OBSTACLES, momentPicture, runButtons, runDetails, unexpectedLines } from "./run.js";
+import { accountSection, FIRST_OBSTACLES, momentPicture, runButtons, runDetails, unexpectedLines } from "./run.js";
 import { comparisonTable, rowName, sweepPlots } from "./table.js";
 import { whatIfComparison } from "./what-if.js";
 
@@ -61,10 +61,18 @@ function singleRun(session, width) {
 function seedPicker(session, { runs }) {
   /** @param {Event} event */
   const onchange = (event) => session.openRow(session.row, /** @type {HTMLSelectElement} */ (event.target).value);
-  const options = runs.map(({ source: { seed }, verdict }) =>
-    h("option", { value: seed, selected: seed === session.source.seed }, `seed ${seed}: ${verdict}`),
-  );
+  const options = runs
+    .toSorted((a, b) => Number(a.source.seed) - Number(b.source.seed))
+    .map(({ source: { seed }, verdict }) =>
+      h("option", { value: seed, selected: seed === session.source.seed }, `seed ${seed}: ${verdict}`),
+    );
   return runs.length > 1 && h("select", { "aria-label": "Run to show", onchange }, options);
+}
+
+/** A picture explains a lost record, but only its account explains a wait. @param {Comparison} comparison @param {RunSummary | null | undefined} summary */
+function leadsWithAccount({ causes }, summary) {
+  const isWait = ["send-wait", "read-wait"].includes(summary?.harm?.kind ?? "");
+  return Boolean(summary?.accounts?.length) && (isWait || causes !== undefined);
 }
 
 /** @param {Session} session @param {Comparison} comparison @param {number} width */
@@ -75,22 +83,20 @@ function selectedRun(session, comparison, width) {
   // A run whose checks hold is still inconclusive in a sweep if its varied value never applied.
   const { problem } = comparison.rows[row].runs.find(({ source }) => source.seed === session.source.seed) ?? {};
   const isUnexplained = summary?.checks.every((check) => check.is_as_expected);
-  const sentences = summary?.sentences.join(" ") ?? (player.error ? "" : "Opening this run…");
+  const sentences = summary ? [...summary.sentences, summary.recovery] : [player.error ? "" : "Opening this run…"];
+  const account = summary && leadsWithAccount(comparison, summary) && accountSection(session, summary);
+  const laterSentences = account ? sentences.splice(1) : [];
+  const name = (comparison.causes && player.head.variant) || rowName(comparison, row);
   return h(
     "div",
     { id: "selected-run" },
     h(
       "div.row",
       {},
-      h(
-        "p.grow",
-        { "aria-live": "polite" },
-        h("b", {}, `${rowName(comparison, row)}: `),
-        sentences,
-        summary?.recovery && ` ${summary.recovery}`,
-      ),
+      h("p.grow", { "aria-live": "polite" }, h("b", {}, `${name}: `), sentences.join(" ").trim()),
       seedPicker(session, comparison.rows[row]),
     ),
+    h("div", {}, account, account && h("p.story", {}, laterSentences.join(" "))),
     problem && isUnexplained && h("p.loss", {}, `In the sweep: ${problem}`),
     comparison.rerun_note && h("p.warning", {}, `○ ${comparison.rerun_note}`),
     summary && verdict({ ...summary, closing: "" }, comparison.warnings),
@@ -118,6 +124,12 @@ function severalRuns(session, comparison, width) {
     headingOf(comparison),
     h("div", {}, session.isSweeping ? h("p.soft", {}, "These are the runs so far.") : conclusion),
     comparisonTable(comparison, session.row, open, session.update),
+    comparison.causes &&
+      h(
+        "div",
+        { id: "causes" },
+        comparison.causes.map((cause) => h("p.finding", {}, cause)),
+      ),
     h(
       "div",
       {},
@@ -127,7 +139,7 @@ function severalRuns(session, comparison, width) {
     ),
     sweepPlots(comparison, open),
     whySection(session),
-    summary && runDetails(session, summary),
+    summary && runDetails(session, summary, { hasAccount: !leadsWithAccount(comparison, summary) }),
   ];
 }
 

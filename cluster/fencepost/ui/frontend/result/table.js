@@ -13,11 +13,19 @@ let showsMinor = false;
 
 /** Such as "acks=1, linger.ms=5". @param {Comparison} comparison @param {number} row */
 export const rowName = ({ headings, rows }, row) =>
-  rows[row].labels.map((label, i) => (headings[i] === "variant" ? label : `${headings[i]}=${label}`)).join(", ");
+  rows[row].labels
+    .map((label, i) => (["variant", "failure"].includes(headings[i]) ? label : `${headings[i]}=${label}`))
+    .join(", ");
 
 /** @param {ComparedRow["cells"][number]} cell */
-const figureCell = ({ text, share, is_harm: isHarm }) =>
-  h("td", {}, h(`i.amount.${isHarm ? "is-harm" : ""}.${share ? "" : "is-zero"}`, { style: `--share: ${share}` }), text);
+function figureCell({ text, share, limit_share: limit, is_harm: isHarm }) {
+  const bar = h(`i.amount.${isHarm ? "is-harm" : ""}.${share ? "" : "is-zero"}`, { style: `--share: ${share}` });
+  return h("td", {}, limit ? h("span.limited", { style: `--limit: ${limit}` }, bar) : bar, text);
+}
+
+/** @param {Comparison["columns"][number]} column */
+const figureHeading = ({ title, sentence, limit }) =>
+  h("th", { scope: "col", title: sentence }, capitalize(title), limit && h("div.limit", {}, limit));
 
 /** @param {Comparison} comparison @param {number} selected @param {OpenRow} open @param {() => void} update */
 export function comparisonTable(comparison, selected, open, update) {
@@ -26,7 +34,7 @@ export function comparisonTable(comparison, selected, open, update) {
   const shown = [...columns.keys()].filter((i) => showsMinor || !columns[i].is_minor);
   const titles = [
     headings.map((heading) => h("th", { scope: "col" }, heading)),
-    shown.map((i) => h("th", { scope: "col", title: columns[i].sentence }, capitalize(columns[i].title))),
+    shown.map((i) => figureHeading(columns[i])),
     h("th", { scope: "col" }, "Verdict"),
   ];
   const body = rows.map(({ labels: [first, ...others], cells, verdict, runs }, index) => {

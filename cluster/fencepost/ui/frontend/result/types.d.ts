@@ -68,6 +68,8 @@ type Findings = {
   closing: string;
   tone: string;
   problems?: string[];
+  /** Those that failed as expected are among them. Results of earlier releases lack them. */
+  failed_checks?: string[];
   warnings: string[];
 };
 type RunSummary = Findings & {
@@ -97,8 +99,8 @@ type RunSummary = Findings & {
 type ComparedRow = {
   labels: string[];
   verdict: string;
-  /** `share` is the value's part of the column's greatest. */
-  cells: { text: string; share: number; is_harm: boolean }[];
+  /** `share` is the value's part of a full bar, and `limit_share` that of its limit. */
+  cells: { text: string; share: number; limit_share?: number; is_harm: boolean }[];
   /** The worst is first. */
   runs: { source: Source; verdict?: string; problem?: string; replay?: string }[];
 };
@@ -124,12 +126,14 @@ type Comparison = Findings & {
   name: string;
   detail: string;
   headings: string[];
-  columns: { title: string; sentence: string; is_minor: boolean }[];
+  columns: { title: string; sentence: string; is_minor: boolean; limit?: string }[];
   rows: ComparedRow[];
   worst_row: number;
   legend: string;
   /** The part of it that the main columns need. */
   short_legend?: string;
+  /** Only the table of the standard failures has this: a sentence for each broken check. */
+  causes?: string[];
   /** Only a sweep has the rest. */
   notes?: string[];
   /** The row that a range found. */
