@@ -17,10 +17,11 @@ from typing import Any, NamedTuple, TypeAlias
 from fencepost.analysis.report.figures.measurement import figures_of
 from fencepost.api.results import FailureRuns, ScenarioRun, Sweep, Tuning
 from fencepost.lab.errors import LabError
+from fencepost.lab.faults.parsing import duration_us
 from fencepost.runtime.worker import Worker, report_progress
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.explore.pools import open_pool
-from fencepost.scenario.explore.process_pool import usable_cores, worker_count
+from fencepost.scenario.explore.process_pool import worker_count
 from fencepost.scenario.language.document import Document, read_document
 from fencepost.scenario.language.keys.failures import FAILURES, KINDS
 from fencepost.scenario.language.planning.plan import Plan
@@ -39,7 +40,8 @@ from fencepost.scenario.sweep.results import SweepResults
 from fencepost.scenario.sweep.rounds import simulate_all
 from fencepost.scenario.sweep.variations import value_text, variations_of
 from fencepost.scenario.tune.problem import Problem
-from fencepost.scenario.tune.result import TuneResult, result_of
+from fencepost.scenario.tune.result import TuneResult
+from fencepost.scenario.tune.running import Progress, run_search
 from fencepost.scenario.tune.search import Finding
 
 Source: TypeAlias = str | PathLike[str] | Mapping[str, Any]
@@ -135,21 +137,25 @@ def tune(
     settings: Mapping[str, object] | None = None,
     jobs: int | None = None,
     scheduler: str = "",
+    time_limit: str | None = None,
 ) -> Tuning:
     """Find settings with which every variant passes, and confirm them on `seeds` seeds, by default 20.
 
     `vary` restricts the search to some settings, each with a list or a range such as `"6000..45000"`.
+    After `time_limit`, such as `"2m"`, it returns the best so far.
 
     After an interrupt or the loss of a Dask `scheduler`, it warns and returns the best so far. Raises as `run` does.
     """
     _require_positive(seeds=seeds, jobs=jobs)
+    time_limit_us = None if time_limit is None else duration_us(time_limit, "time_limit")
+    search = partial(run_search, jobs=jobs, scheduler=scheduler, time_limit_us=time_limit_us)
     file, document = _load(scenario)
     overrides = tuple(f"{name}={value_text(value)}" for name, value in (settings or {}).items())
     problem = partial(Problem, document, variations_of(_as_lists(vary or {})), overrides, seed, seeds)
     results: list[TuneResult] = []
     try:
         with Worker() as worker:
-            worker.submit(_tune, problem, str(file or ""), jobs, scheduler, on_progress=results.append).result()
+            worker.submit(_tune, problem, search, str(file or ""), on_progress=results.append).result()
     except (KeyboardInterrupt, LabError) as error:
         if not results:
             raise
@@ -247,10 +253,13 @@ def _sweep(planned: SweepPlan, jobs: int | None, scheduler: str) -> None:
             report_progress(measured)
 
 
-def _tune(make_problem: Callable[[], Problem], file: str, jobs: int | None, scheduler: str) -> None:
-    problem, reported = make_problem(), Finding()
-    with open_pool(jobs or usable_cores(), scheduler) as pool:
-        for step, trials in problem.solve(pool):
-            if step.finding != reported or not step.runs:
-                reported = step.finding
-                report_progress(result_of(problem, step.finding, trials, file))
+def _tune(make_problem: Callable[[], Problem], search: Callable[..., Progress], file: str) -> None:
+    reported = Finding()
+
+    def report_change(progress: Progress) -> None:
+        nonlocal reported
+        if progress.step.finding != reported:
+            reported = progress.step.finding
+            report_progress(progress.result(file))
+
+    report_progress(search(make_problem(), report_change).result(file))

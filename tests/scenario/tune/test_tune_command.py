@@ -210,6 +210,7 @@ def test_simulated_answer_is_the_same_in_json_the_summary_and_python(command, tm
     assert tuning.settings == {"linger.ms": change["value"]}
     assert f"linger.ms={change['value']}" in repr(tuning)
     assert json.loads(json.dumps(tuning.to_json())) == answer
+    assert fencepost.tune("shop.yaml", jobs=1, time_limit="1us").answer == "unconfirmed"
 
 
 @pytest.mark.thorough

@@ -8,7 +8,8 @@ import pytest
 
 from fencepost.analysis.report.result import Margin
 from fencepost.scenario.sweep.ranges import parse_range
-from fencepost.scenario.tune.search import CheckName, next_step
+from fencepost.scenario.tune.probing import CheckName
+from fencepost.scenario.tune.search import next_step
 from fencepost.scenario.tune.settings import LEAST, Choice, Move, Number, assignments_of
 from fencepost.scenario.tune.trials import REJECTED, Checked, Trial
 
@@ -267,7 +268,7 @@ def test_variant_without_faults_or_checks_gets_three_seeds():
     model = Model([SESSION], quiet=lambda **_: [], pause=pause(60000))
     model.empty_variants = ["quiet"]
     model.solve()
-    assert sum(run.case.variant == "quiet" for run in model.trials) == 2 + 3  # as written, and the first candidate
+    assert sum(run.case.variant == "quiet" for run in model.trials) == 1 + 3  # as written, and with the answer
 
 
 def test_window_ends_where_a_check_of_the_variant_without_faults_breaks():
@@ -280,10 +281,10 @@ def test_variant_that_passes_is_tried_only_with_a_candidate_that_passes_the_othe
     model = Model(zone=zone, pause=pause(3000))
     model.solve()
     searching = [step for step in model.steps if step.stage in ("trying settings", "choosing values")]
-    assert sum(run.case.variant == "pause" for step in searching for run in step.runs) == 1
+    assert {run.case.variant for step in searching for run in step.runs} == {"zone"}
 
 
-def test_least_change_that_suffices_for_every_variant_is_the_first_candidate():
+def test_predicted_change_is_tried_where_it_was_predicted_and_spares_the_extreme():
     def reads(limit_ms):
         return lambda session, **_: [under("reads", session, limit_ms)]
 
@@ -294,7 +295,39 @@ def test_least_change_that_suffices_for_every_variant_is_the_first_candidate():
         Move(SESSION, Decimal(needed[trial.run.case.variant]), LEAST),
     ]
     model.solve()
-    assert {run.assignments for run in model.steps[1].runs} == {("session=15000",)}
+    first = {(run.case.variant, *run.assignments) for run in model.steps[1].runs}
+    assert first == {("crash", "session=25000"), ("zone", "session=15000")}
+    assert ("session=6000",) not in {run.assignments for run in model.trials if run not in window_runs(model)}
+
+
+def window_runs(model):
+    return [run for step in model.steps if step.stage == "measuring the windows" for run in step.runs]
+
+
+def test_mildest_of_two_predicted_changes_is_recommended():
+    model = Model(both=lambda session, broker, **_: [under("reads", session + broker, 50000)])
+    model.moves = lambda _: [Move(BROKER, Decimal(1000), LEAST), Move(SESSION, Decimal(35000), LEAST)]
+    assert set(values(model.solve())) == {"session"}
+
+
+def test_extreme_value_is_moved_back_to_near_the_edge_of_its_window():
+    assert values(Model(crash=lambda session, **_: [under("reads", session, 40000)]).solve())["session"] >= 28000
+
+
+def test_timers_that_accounts_name_one_after_another_are_shortened_together():
+    def reads(session, broker, decoy, **_):
+        return [under("reads", max(session, 5 * broker, 450 * decoy), 20000)]
+
+    model = Model(silent=reads)
+    model.moves = lambda trial: [Move(each := model.settings[len(trial.run.assignments) % 3], each.span.low)]
+    assert set(values(model.solve())) == {"session", "broker", "decoy"}
+
+
+def test_windows_of_all_settings_are_measured_in_the_same_rounds():
+    model = Model(zone=zone, pause=pause(8000))
+    model.solve()
+    first = next(step for step in model.steps if step.stage == "measuring the windows")
+    assert len({run.assignments for run in first.runs}) == 4
 
 
 def standard_failures(**waits):
@@ -320,3 +353,21 @@ def test_window_ends_where_any_standard_failure_breaks_a_check():
         flat=lambda session, **_: [under("reads", 16000 + session / 4, 20000)],
     )
     assert model.solve().windows[SESSION].high < 16000
+
+
+def test_worst_standard_failure_stands_for_those_with_the_same_check():
+    def reads(detection_ms):
+        return lambda session, **_: [under("reads", session + detection_ms, 30000)]
+
+    model = standard_failures(consumer=reads(0), zone=reads(9000), broker=reads(3000))
+    assert model.solve().kind == "confirmed"
+    searching = [step for step in model.steps if step.stage in ("trying settings", "choosing values")]
+    assert {run.case.variant for step in searching for run in step.runs} == {"zone"}
+
+
+def test_window_ends_where_a_failure_far_from_its_limits_breaks_a_check():
+    model = standard_failures(
+        crash=lambda session, **_: [under("reads", session, 30000)],
+        pause=lambda session, **_: [under("reads", 1000 if session > 8000 else 40000, 30000)],
+    )
+    assert 8000 < model.solve().windows[SESSION].low <= 8800

@@ -8,14 +8,12 @@ from __future__ import annotations
 import json
 import shlex
 import sys
-import time
-from math import inf
+from contextlib import closing
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING, Annotated, TextIO
 
 import typer
 
-from fencepost.base.units import US_PER_SECOND
 from fencepost.cli.options import WHICH_COMMAND, JsonOption
 from fencepost.cli.runs.process_setup import prepare
 from fencepost.cli.runs.progress_bar import clear_progress, show_status
@@ -24,16 +22,7 @@ from fencepost.cli.summary_file import SummaryCommand, SummaryOption, prepare_su
 from fencepost.lab.quantities import SEEDS_MAX
 
 if TYPE_CHECKING:
-    from fencepost.scenario.explore.pools import Pool
-    from fencepost.scenario.tune.problem import Problem
-    from fencepost.scenario.tune.result import TuneResult
-
-
-class _TimeLimitError(Exception):
-    """Ends a search. As an error, it also makes the pool end its runs."""
-
-    def __init__(self, result: TuneResult) -> None:
-        self.result = result
+    from fencepost.scenario.tune.running import Progress
 
 
 def register(app: typer.Typer) -> None:
@@ -72,16 +61,15 @@ def tune(
     from fencepost.cli.runs.input_files import note_inputs
     from fencepost.lab.faults.parsing import duration_us
     from fencepost.scenario import ScenarioError
-    from fencepost.scenario.explore.pools import open_pool
-    from fencepost.scenario.explore.process_pool import usable_cores
     from fencepost.scenario.language.programs.secret_values import saved_override
     from fencepost.scenario.sweep.variations import parse_variation
     from fencepost.scenario.tune.problem import Problem
+    from fencepost.scenario.tune.running import run_search
     from fencepost.scenario.tune.text import summary_of
 
     if scheduler and jobs:
         raise typer.BadParameter("--jobs cannot be combined with --scheduler: Dask workers set their own concurrency.")
-    deadline_s = inf if for_ is None else time.monotonic() + duration_us(for_, "--for") / US_PER_SECOND
+    time_limit_us = None if for_ is None else duration_us(for_, "--for")
     prepare()
     overrides, varied = tuple(override or ()), vary or []
     try:
@@ -89,10 +77,10 @@ def tune(
         if summary:
             note_inputs(problem.plans)
             prepare_summary(summary)
-        with open_pool(jobs or usable_cores(), scheduler) as pool:
-            result = _solve(problem, pool, str(file), deadline_s, as_json=as_json)
-    except _TimeLimitError as limit:
-        result = limit.result
+        with closing(_Output(str(file), as_json=as_json)) as output:
+            result = run_search(
+                problem, output.update, jobs=jobs, scheduler=scheduler, time_limit_us=time_limit_us
+            ).result()
     except ScenarioError as error:
         exit_with_problems(file, error.problems, (*overrides, *varied))
     if summary:
@@ -103,39 +91,43 @@ def tune(
     raise typer.Exit(result.verdict.exit_code)
 
 
-def _solve(problem: Problem, pool: Pool, file: str, deadline_s: float, *, as_json: bool) -> TuneResult:
-    """Print the answer once it is confirmed, and the rest at the end. Ctrl-C or an error prints the best so far."""
-    from fencepost.cli.runs.screen import shown
-    from fencepost.scenario.tune.result import result_of
-    from fencepost.scenario.tune.settings import assignments_of
-    from fencepost.scenario.tune.text import detail_lines, early_warning, headline_lines, progress_line
+class _Output:
+    """Prints the answer once it is confirmed, and the rest on `close`. After Ctrl-C, that is the best so far."""
 
-    progress = problem.solve(pool)
-    step, trials = next(progress)
-    has_headline, reported = False, ""
-    try:
-        for step, trials in progress:
-            line = progress_line(step.stage, assignments_of(step.finding.configuration))
-            if step.runs and line != reported:
-                warning = early_warning(result_of(problem, step.finding, trials)) if step.finding.unmoved else []
-                clear_progress()
-                print(shown("\n".join([*warning, line])), file=sys.stderr, flush=True)
-                reported = line
-            if step.finding.kind == "confirmed" and not (has_headline or as_json):
-                clear_progress()
-                print(shown("\n".join(headline_lines(result_of(problem, step.finding, trials)))), flush=True)
-                has_headline = True
-            show_status(f"{step.stage} · {len(trials)} runs")
-            if step.runs and time.monotonic() >= deadline_s:
-                break
-    finally:
+    def __init__(self, file: str, *, as_json: bool) -> None:
+        self._file, self._as_json = file, as_json
+        self._last: Progress | None = None
+        self._last_line, self._has_headline = "", False
+
+    def update(self, progress: Progress) -> None:
+        from fencepost.scenario.tune.settings import assignments_of
+        from fencepost.scenario.tune.text import early_warning, headline_lines, progress_line
+
+        self._last, step = progress, progress.step
+        line = progress_line(step.stage, assignments_of(step.finding.configuration))
+        if step.runs and line != self._last_line:
+            _print([*(early_warning(progress.result()) if step.finding.unmoved else []), line], sys.stderr)
+            self._last_line = line
+        if step.finding.kind == "confirmed" and not (self._has_headline or self._as_json):
+            _print(headline_lines(progress.result()), sys.stdout)
+            self._has_headline = True
+        show_status(f"{step.stage} · {len(progress.trials)} runs")
+
+    def close(self) -> None:
+        from fencepost.scenario.tune.text import detail_lines, headline_lines
+
         clear_progress()
-        result = result_of(problem, step.finding, trials, file)
-        if trials and as_json:
+        if self._last is None or not self._last.trials:
+            return
+        result = self._last.result(self._file)
+        if self._as_json:
             print(json.dumps(result.to_json()), flush=True)
-        elif trials:
-            lines = [*([] if has_headline else headline_lines(result)), "", *detail_lines(result)]
-            print(shown("\n".join(lines)), flush=True)
-    if step.runs:
-        raise _TimeLimitError(result)
-    return result
+        else:
+            _print([*([] if self._has_headline else headline_lines(result)), "", *detail_lines(result)], sys.stdout)
+
+
+def _print(lines: list[str], stream: TextIO) -> None:
+    from fencepost.cli.runs.screen import shown
+
+    clear_progress()
+    print(shown("\n".join(lines)), file=stream, flush=True)

@@ -17,7 +17,8 @@ from fencepost.scenario.sweep.combinations import COMBINATIONS_MAX, check_values
 from fencepost.scenario.sweep.search import CONFIRMING_SEEDS_MIN
 from fencepost.scenario.sweep.variations import Variation
 from fencepost.scenario.tune.candidates import Candidates
-from fencepost.scenario.tune.search import Step, Trials, next_step
+from fencepost.scenario.tune.probing import Trials
+from fencepost.scenario.tune.search import Step, next_step
 from fencepost.scenario.tune.settings import STRUCTURAL, Assignments, Move, Number, key_of
 from fencepost.scenario.tune.trials import Run, Trial, simulate
 from fencepost.scenario.why.roles import missed_aims

@@ -12,17 +12,9 @@ from fencepost.analysis.report.result import Margin
 from fencepost.analysis.verdicts import FAIL, INCONCLUSIVE, PASS, VerdictWords
 from fencepost.scenario.language.planning.step_jitter import Anchor, anchor_of, movable_steps
 from fencepost.scenario.language.programs.secret_values import saved_override
+from fencepost.scenario.tune.probing import CheckName, Trials, penalties_of
 from fencepost.scenario.tune.problem import Problem
-from fencepost.scenario.tune.search import (
-    BRIEF_SEEDS,
-    WINDOW_SEEDS,
-    CheckName,
-    Conflict,
-    Finding,
-    Side,
-    Trials,
-    penalties_of,
-)
+from fencepost.scenario.tune.search import BRIEF_SEEDS, Finding
 from fencepost.scenario.tune.settings import (
     Choice,
     Configuration,
@@ -33,6 +25,7 @@ from fencepost.scenario.tune.settings import (
     companions_in,
 )
 from fencepost.scenario.tune.trials import CRASHED, Checked, Trial
+from fencepost.scenario.tune.windows import WINDOW_SEEDS, Conflict, Side
 from fencepost.scenario.why.guarantees import weakened
 from fencepost.scenario.why.setting_table import trade_off_of_value
 

@@ -43,6 +43,23 @@ class Number:
         """Return the nearest value in its range."""
         return min(max(value, self.span.low), self.span.high)
 
+    def start(self, value: Decimal | None, target: Decimal) -> Decimal:
+        """Return where a move from a value to a target begins in its range. For None, that is the farther end."""
+        if value is None:
+            return max(self.span.low, self.span.high, key=lambda end: abs(end - target))
+        return self.nearest(value)
+
+    def towards(self, end: Decimal, value: Decimal, factor: Decimal) -> Decimal:
+        """Return a value scaled in the direction of an end and rounded to two digits, but not beyond that end."""
+        scaled = Decimal(f"{value * factor if end > value else value / factor:.2g}")
+        rounded = Decimal(round(scaled)) if self.span.is_whole else scaled
+        return min(max(rounded, min(value, end)), max(value, end))
+
+    def distance(self, value: Decimal) -> float:
+        """Return the size of the change to a value: 0 for none, and near 1 for a change by a large factor."""
+        own = self.start(self.own, value)
+        return float(abs(value - own) / (abs(value) + abs(own))) if value != own else 0
+
     def assignments(self, value: Decimal) -> Iterator[str]:
         """Yield what gives it a value."""
         yield from (f"{name}={self.span.text(value)}" for name in self.names)

@@ -18,7 +18,7 @@ _SETTING_HEADINGS = ("setting", "was", "set", "works", "too low breaks", "too hi
 _CHECK_HEADINGS = ("variant", "check", "limit", "was", "now")
 _LISTED_VARIANTS_MAX = 4
 _ANCHORS = {
-    "window": "a check has a fixed window",
+    "window": "a check's scope has fixed times",
     "client": "a client has starts or count",
     "set-up": "a step at 0s has a duration or a successor",
 }

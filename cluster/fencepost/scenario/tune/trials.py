@@ -30,6 +30,7 @@ REJECTED = "(rejected)"
 """The check that a configuration fails if the scenario, its brokers or its clients do not accept it."""
 CRASHED = "(crashed)"
 """The check that a run fails if the simulation ends with an error."""
+UNUSABLE = (REJECTED, CRASHED)
 
 _AIM = 0.75
 """The share of its limit at which a first guess aims a wait. Other seeds wait longer."""
@@ -97,10 +98,14 @@ class Trial:
     """For each timer that could by itself bring a wait within its limit, the share of its value that may remain."""
 
     @property
+    def wait_share(self) -> float:
+        """The largest share of its limit that a wait takes, or 0 without such limits."""
+        return max((each.figure / each.limit if each.limit else 1 for each in _wait_margins(self.checks)), default=0)
+
+    @property
     def has_short_waits(self) -> bool:
         """Whether it has limits on waits, and stays below half of each."""
-        margins = _wait_margins(self.checks)
-        return bool(margins) and all(2 * margin.figure < margin.limit for margin in margins)
+        return bool(_wait_margins(self.checks)) and 2 * self.wait_share < 1
 
     @property
     def failures(self) -> list[Checked]:

@@ -1,0 +1,217 @@
+"""Finds a configuration with which a few cases pass.
+
+It makes the moves that the failing runs suggest, by rank, each as far as it breaks no other check. If none helps, it
+tries in this order:
+
+1. All main timers at once, because shortening one of two that run side by side gains nothing.
+2. A *trade*: a move that breaks a check, which other settings then repair.
+3. Pairs of moves, as for a record that exceeds two size limits.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from itertools import combinations, groupby
+from math import inf
+from operator import attrgetter
+from typing import NamedTuple, Protocol
+
+from fencepost.scenario.tune.probing import Axis, CheckName, Penalties, Probe, in_parallel, penalties_of
+from fencepost.scenario.tune.settings import LEAST, MAIN, Configuration, Move, Number, Setting, changed
+from fencepost.scenario.tune.trials import UNUSABLE, Case, Trial
+
+_GAIN_SHARE_MIN = 0.1
+"""A move helps if it closes this share of the distance between a figure and its limit."""
+_GAIN_MIN = 0.01
+_TRADES_MAX = 3
+_PAIRS_MAX = 30
+
+
+class Advisor(Protocol):
+    """The source of moves."""
+
+    def moves(self, trial: Trial) -> Iterable[Move]:
+        """Return the moves that may help a run that failed."""
+
+    def dodges_fault(self, move: Move, before: Trial, after: Trial) -> bool:
+        """Whether a move only spared the run its fault."""
+
+
+class Trade(NamedTuple):
+    """A move that broke a check, and the best configuration that has it."""
+
+    move: Move
+    configuration: Configuration
+
+
+class Repaired(NamedTuple):
+    """The best configuration. If it fails, no `trades` improved on it, and the `unmoved` checks fail in all of them."""
+
+    configuration: Configuration
+    trades: Sequence[Trade] = ()
+    unmoved: Sequence[CheckName] = ()
+
+
+class Repair:
+    """`on_progress` gets each better configuration, and one with unmoved checks before pairs are tried."""
+
+    def __init__(
+        self, advisor: Advisor, probe: Probe, cases: Sequence[Case], on_progress: Callable[[Repaired], None]
+    ) -> None:
+        self._advisor, self._probe, self._cases, self._on_progress = advisor, probe, cases, on_progress
+        self._earlier_moves: dict[Case, list[Move]] = {case: [] for case in cases}
+
+    def repaired(self, configuration: Configuration) -> Repaired:
+        """Improve a configuration until all cases pass, or nothing helps."""
+        configuration, blocked = self._descended(configuration)
+        failing, trades = self._penalties(configuration).keys(), []
+        for move in blocked[:_TRADES_MAX]:
+            traded, _ = self._descended(changed(configuration, move.setting, move.value), fixed=move.setting)
+            if self._penalties(traded).keys() < failing:
+                return self.repaired(traded)
+            trades.append(Trade(move, traded))
+        unmoved = [name for name in failing if all(name in self._penalties(each.configuration) for each in trades)]
+        best = Repaired(configuration, trades, unmoved)
+        if not unmoved:
+            return best
+        self._on_progress(best)
+        stuck = next(trial for trial in self._failed(configuration) if unmoved[0] in penalties_of([trial]))
+        paired = self._paired(configuration, stuck)
+        return best if paired is None else self.repaired(paired)
+
+    def _penalties(self, configuration: Configuration) -> Penalties:
+        return self._probe.penalties(configuration, self._cases)
+
+    def _failed(self, configuration: Configuration) -> list[Trial]:
+        """Return the worst trial of each variant that fails."""
+        worst: dict[str | None, Trial] = {}
+        for trial in self._probe.failed(configuration, self._cases):
+            worst.setdefault(trial.run.case.variant, trial)
+        return list(worst.values())
+
+    def _moves(self, configuration: Configuration, trial: Trial, fixed: Setting | None = None) -> list[Move]:
+        """Return a trial's moves. A setting stays a candidate after its part of a wait has become small."""
+        earlier = self._earlier_moves[trial.run.case]
+        moves = list(dict.fromkeys([*earlier, *self._advisor.moves(trial)]))
+        earlier[:] = (move for move in moves if move.rank != LEAST)  # a prediction is for one configuration
+        changes = (move for move in moves if move.value != configuration.get(move.setting, move.setting.own))
+        return [move for move in changes if move.setting != fixed]
+
+    def _descended(
+        self, configuration: Configuration, fixed: Setting | None = None
+    ) -> tuple[Configuration, list[Move]]:
+        """Make moves until none helps. Also return each setting's best move that would help, but breaks a check."""
+        while self._penalties(configuration):
+            if fixed is None:
+                self._on_progress(Repaired(configuration))
+            moved, blocked = self._moved(configuration, fixed)
+            if moved is configuration:
+                moved = self._moved_together(configuration, fixed)
+            if not _helps(self._penalties(configuration), self._penalties(moved)):
+                return configuration, blocked
+            configuration = moved
+        return configuration, []
+
+    def _moved(self, configuration: Configuration, fixed: Setting | None) -> tuple[Configuration, list[Move]]:
+        """Make the moves of the lowest rank that helps, the best first. Each is tried where it was suggested."""
+        suggested = [
+            (move, each) for each in self._failed(configuration) for move in self._moves(configuration, each, fixed)
+        ]
+        suggested.sort(key=lambda pair: pair[0].rank)
+        moved = configuration
+        blocked: dict[Setting, Move] = {}
+        for _, group in groupby(suggested, lambda pair: pair[0].rank):
+            of_rank = list(group)
+            gains = in_parallel(lambda pair: self._gain(configuration, [pair[0]], pair[1]), of_rank)
+            helpful = [(gain, move, trial) for gain, (move, trial) in zip(gains, of_rank, strict=True) if gain]
+            for _, move, trial in sorted(helpful, key=lambda each: (-each[0], _severity(each[1]))):
+                if not self._probe.failed(moved, [trial.run.case]):
+                    continue
+                further = self._without_breaking(moved, move)
+                if _helps(self._penalties(moved), self._penalties(further)):
+                    moved = further
+                else:
+                    blocked.setdefault(move.setting, move)
+            if moved is not configuration:
+                break
+        return moved, list(blocked.values())
+
+    def _gain(self, configuration: Configuration, moves: Sequence[Move], trial: Trial) -> float:
+        """Return what some moves gain for the checks that fail in a trial, or 0 unless they help."""
+        for move in moves:
+            configuration = changed(configuration, move.setting, move.value)
+        (moved,) = self._probe.trials(configuration, [trial.run.case])
+        is_dodge = any(self._advisor.dodges_fault(move, trial, moved) for move in moves)
+        is_unusable = any(check.id in UNUSABLE for check in moved.failures)
+        before = penalties_of([trial])
+        after = {name: penalty for name, penalty in penalties_of([moved]).items() if name in before}
+        return _decrease(before, after) if _helps(before, after) and not (is_dodge or is_unusable) else 0
+
+    def _without_breaking(self, configuration: Configuration, move: Move) -> Configuration:
+        """Make a move as far as every check that passes still does."""
+        failing, setting, value = self._penalties(configuration).keys(), move.setting, move.value
+        if isinstance(setting, Number):
+            axis, start = Axis(self._probe, configuration, setting), configuration.get(setting, setting.own)
+            edge = axis.edge(setting.start(start, value), value, self._cases, counts=lambda name: name not in failing)
+            value = edge.value
+        moved = changed(configuration, setting, value)
+        return configuration if self._penalties(moved).keys() - failing else moved
+
+    def _moved_together(self, configuration: Configuration, fixed: Setting | None) -> Configuration:
+        """Shorten the main timers, and then those that the accounts name in their place."""
+        tried: list[Move] = []
+        while True:
+            moves = (move for trial in self._failed(configuration) for move in self._moves(configuration, trial, fixed))
+            shortening = (move for move in moves if move.rank == MAIN and _is_lowering(configuration, move))
+            if (move := next((move for move in shortening if move not in tried), None)) is None:
+                return configuration
+            tried.append(move)
+            configuration = self._without_breaking(configuration, move)
+
+    def _paired(self, configuration: Configuration, trial: Trial) -> Configuration | None:
+        pairs = self._pairs(configuration, trial)[:_PAIRS_MAX]
+        gains = in_parallel(lambda pair: self._gain(configuration, pair, trial), pairs)
+        for pair in (pair for pair, gain in zip(pairs, gains, strict=True) if gain):
+            for first, second in (pair, pair[::-1]):  # one of them may be valid only after the other
+                paired = self._without_breaking(self._without_breaking(configuration, first), second)
+                if _helps(self._penalties(configuration), self._penalties(paired)):
+                    return paired
+        return None
+
+    def _pairs(self, configuration: Configuration, trial: Trial) -> list[tuple[Move, Move]]:
+        """Return pairs of moves by rank. After one move, an account may name a setting that no earlier one did."""
+        known = sorted(self._moves(configuration, trial), key=attrgetter("rank"))
+        moves = list(filter(_is_extreme, known))
+        pairs = list(combinations(moves, 2))
+        for move in moves:
+            for after in self._probe.failed(changed(configuration, move.setting, move.value), [trial.run.case]):
+                pairs += ((move, new) for new in self._advisor.moves(after) if new.rank == MAIN and new not in known)
+        of_two_settings = dict.fromkeys((one, other) for one, other in pairs if one.setting != other.setting)
+        return sorted(of_two_settings, key=lambda pair: sorted(move.rank for move in pair))
+
+
+def _severity(move: Move) -> float:
+    """Of the predicted moves that gain as much, the mildest comes first."""
+    return move.setting.distance(move.value) if move.rank == LEAST and isinstance(move.setting, Number) else 0
+
+
+def _is_lowering(configuration: Configuration, move: Move) -> bool:
+    setting = move.setting
+    return isinstance(setting, Number) and move.value < configuration.get(setting, setting.own or inf)
+
+
+def _is_extreme(move: Move) -> bool:
+    """Whether a move is a main one, an option of a choice, or an end of a range."""
+    setting = move.setting
+    return move.rank == MAIN or not isinstance(setting, Number) or move.value in (setting.span.low, setting.span.high)
+
+
+def _decrease(before: Penalties, after: Penalties) -> float:
+    return sum(before.values()) - sum(after.values())
+
+
+def _helps(before: Penalties, after: Penalties) -> bool:
+    if after.keys() < before.keys():
+        return True
+    smallest_distance = min(before.values()) - 1
+    return _decrease(before, after) >= max(_GAIN_MIN, _GAIN_SHARE_MIN * smallest_distance)
