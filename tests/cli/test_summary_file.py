@@ -104,6 +104,8 @@ def summary_after(folder, command):
         "run demo --summary answer.md --seeds",
         "run demo --summary answer.md --report ''",
         "run --summary answer.md",
+        "--unknown run demo --summary answer.md",
+        "--summary answer.md run demo",
         "tune demo --jobs x --summary answer.md",
         "tune demo --jobs 1 --scheduler a --summary answer.md",
         "test --on nowhere --summary answer.md -- true",
@@ -123,6 +125,8 @@ def test_usage_error_withdraws_the_summary(tmp_path, command):
     "command",
     [
         "run --summary answer.md --help",
+        "--help run --summary answer.md",
+        "--unknown ps --summary answer.md",
         "test --summary answer.md --list",
         "test --on nowhere -- app --summary answer.md",
         "test --on nowhere --quick app --summary answer.md",

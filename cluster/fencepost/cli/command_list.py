@@ -154,6 +154,24 @@ def with_option_sections(
 class CommandList(TyperGroup):
     """The `fencepost` command, whose help groups the subcommands by use."""
 
+    def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
+        """Parse the options before the command's name. An unknown one must leave no old `--summary` behind either."""
+        try:
+            return super().parse_args(ctx, list(args))  # the parser empties its list
+        except Exception as error:
+            if _is_unknown_option(error):
+                self._withdraw_summary(args)
+            raise
+
+    def _withdraw_summary(self, args: list[str]) -> None:
+        from fencepost.cli.summary_file import SummaryCommand
+
+        name = next((word for word in args if word in self.commands), "")
+        if isinstance(command := self.commands.get(name), SummaryCommand):
+            context = command.context_class(command, **command.context_settings)
+            position = args.index(name)
+            command.withdraw_named_summary(context, args[:position] + args[position + 1 :])
+
     def resolve_command(self, ctx: Any, args: list[str]) -> Any:
         """Find the command, or suggest the one that another tool's name stands for."""
         if args and args[0] not in COMMANDS and (meant := meant_command(args[0], COMMANDS)):
@@ -169,8 +187,7 @@ class CommandList(TyperGroup):
         try:
             return super().invoke(ctx)
         except Exception as error:
-            # NoSuchOption is Click's class or Typer's own, depending on Typer's version.
-            if type(error).__name__ == "NoSuchOption":
+            if _is_unknown_option(error):
                 _improve_suggestions(error)
             raise
 
@@ -191,6 +208,11 @@ class CommandList(TyperGroup):
                     formatter.write_dl(rows)
                 if others:
                     _write_names(f"Also: {others}" if rows else others, formatter)
+
+
+def _is_unknown_option(error: Exception) -> bool:
+    """NoSuchOption is Click's class or Typer's own, depending on Typer's version."""
+    return type(error).__name__ == "NoSuchOption"
 
 
 def _write_names(text: str, formatter: Any) -> None:

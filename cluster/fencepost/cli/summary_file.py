@@ -43,14 +43,24 @@ class SummaryCommand(TyperCommand):
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
         """Withdraw the summary, and reject an empty path, which would otherwise stand for the current folder."""
         if not ctx.resilient_parsing:  # shell completion
-            parameters = {name: one for one in self.get_params(ctx) for name in (*one.opts, *one.secondary_opts)}
-            given = dict(_given_options(args, parameters, ends_at_argument=not ctx.allow_interspersed_args))
-            if (summary := given.get("--summary")) and _WITHOUT_VERDICT.isdisjoint(given):
-                withdraw_summary(Path(summary))
-            for name, value in given.items():
+            self.withdraw_named_summary(ctx, args)
+            parameters = self._parameters(ctx)
+            for name, value in self._options(ctx, args).items():
                 if value == "" and name in parameters and parameters[name].metavar in ("FILE", "DIR"):
                     raise typer.BadParameter("The value is empty. Give a path, or omit the option.", ctx, None, name)
         return super().parse_args(ctx, args)
+
+    def withdraw_named_summary(self, ctx: Any, args: list[str]) -> None:
+        """Withdraw the summary that a command line names, if the command would write one."""
+        given = self._options(ctx, args)
+        if (summary := given.get("--summary")) and _WITHOUT_VERDICT.isdisjoint(given):
+            withdraw_summary(Path(summary))
+
+    def _parameters(self, ctx: Any) -> dict[str, Any]:
+        return {name: one for one in self.get_params(ctx) for name in (*one.opts, *one.secondary_opts)}
+
+    def _options(self, ctx: Any, args: list[str]) -> dict[str, str | None]:
+        return dict(_given_options(args, self._parameters(ctx), ends_at_argument=not ctx.allow_interspersed_args))
 
 
 def _given_options(
