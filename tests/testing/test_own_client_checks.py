@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 from aiokafka import AIOKafkaProducer
 from confluent_kafka import Consumer, Producer, TopicPartition
+from tests.doubles.waiting import eventually
 
 from fencepost import CheckFailed, Cluster, FaultMissed, Inconclusive, LabError, Sim, simulated
 from fencepost.testing import expectations
@@ -164,6 +165,21 @@ class TestOnProcesses:
         assert cluster.check("brokers.size == 3")["warnings"]
         cluster.disk_error("b1", files=["*.none"])
         with pytest.raises(FaultMissed, match="hit no disk operation on b1"):
+            cluster.raise_if_missed()
+
+    def test_second_direction_of_a_cut_needs_no_hit_while_the_first_lasts(
+        self, fencepost_faults: Cluster, fencepost_topic: str
+    ) -> None:
+        cluster = fencepost_faults
+        requests = cluster.drop("visitor -> brokers", client_ids="visitor")
+        cluster.drop("brokers -> visitor", client_ids="visitor")
+        producer = Producer({"bootstrap.servers": cluster.bootstrap, "client.id": "visitor"})
+        producer.produce(fencepost_topic, b"tea")
+        eventually(lambda: requests.hits)
+        cluster.raise_if_missed()
+        producer.purge()
+        cluster.drop("brokers -> stranger", client_ids="stranger")
+        with pytest.raises(FaultMissed, match="hit nothing"):
             cluster.raise_if_missed()
 
     def test_a_rejected_step_does_not_affect_the_next_test(self, fencepost_cluster: Cluster, fencepost_topic) -> None:

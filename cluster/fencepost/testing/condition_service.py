@@ -19,11 +19,13 @@ from typing import TYPE_CHECKING, Any
 from fencepost.analysis.cluster import unnoticed
 from fencepost.analysis.cluster.fault_hits import describe_miss
 from fencepost.analysis.cluster.metrics.prometheus import prometheus_text
+from fencepost.analysis.cluster.steps import StepExecution
 from fencepost.base.ids import is_internal_topic
 from fencepost.base.trace.events import Traced
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab import LAB
 from fencepost.lab.errors import USAGE, LabError
+from fencepost.lab.faults.fault import FaultRecord
 from fencepost.lab.selectors import SelectorError
 from fencepost.lab.supervisor.manual_faults import require_bound
 from fencepost.lab.supervisor.server import Command, Supervisor
@@ -45,6 +47,10 @@ _DELAYED_TRACE_S = 2.0
 _LOG_BYTES_READ_MAX = 1 << 16
 _LOG_LINES_MAX = 15
 _LOG_LINE = re.compile(r"(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d{3}) ")
+
+
+def _execution_of(fault: FaultRecord) -> StepExecution:
+    return StepExecution(fault.order.fired(fault.fault_id), fault.began_us, fault.ended_us)
 
 
 class ConditionService:
@@ -197,10 +203,16 @@ class ConditionService:
         return {}
 
     async def _misses(self, request: dict[str, Any]) -> list[str]:
-        """Describe each of the given faults that has had no effect."""
+        """Describe each of the given faults that has had no effect, unless it is part of a cut that has."""
         await self._supervisor.faults.refresh()
-        faults = [entry.fault for entry in self._supervisor.faults.history if entry.fault_id in request["ids"]]
-        return [f"{fault.verb} {describe_miss(fault.report(final=True))}" for fault in faults if fault.has_missed]
+        faults = [entry.fault for entry in self._supervisor.faults.history]
+        with_hits = [_execution_of(fault) for fault in faults if fault.report().hits]
+        return [
+            f"{fault.verb} {describe_miss(fault.report(final=True))}"
+            for fault in faults
+            if fault.fault_id in request["ids"] and fault.has_missed
+            if not _execution_of(fault).is_covered_by(with_hits)
+        ]
 
     async def _unplanned_failovers(self, _request: dict[str, Any]) -> list[str]:
         """Describe the failovers since the mark that no fault caused."""

@@ -37,6 +37,19 @@ class StepExecution(Struct):
         end_us, other_end_us = (inf if one.ended_us is None else one.ended_us for one in (self, other))
         return self.fired_us <= other.fired_us + _SKEW_US and other_end_us <= end_us + _SKEW_US
 
+    def is_covered_by(self, others: Iterable[StepExecution]) -> bool:
+        """Whether it cuts links, and other faults stopped all calls on them throughout. It then needs no hit.
+
+        A cut can be written as one step for each direction. If no request passes, the second has no response to hit.
+        """
+        pairs = (pair for cut in whole_cuts(self.event) for pair in product(cut.sources, cut.targets))
+        if not (links := [(source, target) for source, target in pairs if source != target]):
+            return False
+        # Each name is compared as it is written, because it is not known here which ones are clients.
+        names = {name for link in links for name in link} - {ANY_CLIENT}
+        network = Network((other.event for other in others if other.spans(self)), names)
+        return not any(network.can_call(*link) for link in links)
+
 
 class Steps:
     """The steps so far."""
@@ -161,20 +174,6 @@ class Steps:
         return {step: total for step, total in totals.items() if not (total.hits or self._is_part_of_a_cut(step))}
 
     def _is_part_of_a_cut(self, step: str) -> bool:
-        """Whether other faults, which had hits, stopped all calls on the links that a step cuts.
-
-        A cut can be written as one step for each direction. If no request passes, the second has no response to hit.
-        """
-        effective = [one for name, one in self.executions.items() if self.hits.get(base_step(name))]
-
-        def is_covered(execution: StepExecution) -> bool:
-            pairs = (pair for cut in whole_cuts(execution.event) for pair in product(cut.sources, cut.targets))
-            if not (links := [(source, target) for source, target in pairs if source != target]):
-                return False
-            # Each name is compared as it is written, because it is not known here which ones are clients.
-            names = {name for link in links for name in link} - {ANY_CLIENT}
-            network = Network((one.event for one in effective if one.spans(execution)), names)
-            return not any(network.can_call(*link) for link in links)
-
+        with_hits = [one for name, one in self.executions.items() if self.hits.get(base_step(name))]
         executions = self._by_step.get(step, ())
-        return bool(executions) and all(map(is_covered, executions))
+        return bool(executions) and all(execution.is_covered_by(with_hits) for execution in executions)
