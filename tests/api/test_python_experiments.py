@@ -5,7 +5,7 @@ import sys
 
 import pytest
 from tests.doubles.manual import DOCS
-from tests.scenario.sweep.test_sweeps import DOCUMENT
+from tests.scenario.sweep.sweep_runs import DOCUMENT
 
 import fencepost
 

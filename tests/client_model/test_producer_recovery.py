@@ -4,12 +4,10 @@ import asyncio
 from itertools import groupby
 
 import pytest
+from tests.client_model.producers import new_producer
 
 import fencepost
 from fencepost.client.errors import ClientError
-from fencepost.client.producer.config import ProducerConfig
-from fencepost.client.producer.producer import Producer
-from fencepost.lab.client.kafka_client import split_address
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 
 simulated = fencepost.simulated(
@@ -29,11 +27,6 @@ cluster:
 clients:
   p1: {produce: orders, rate: 10/s, acks: ACKS, config: {retries: 0}}
 """
-
-
-def new_producer(sim, properties):
-    config = ProducerConfig.from_properties({"client.id": "app", **properties})
-    return Producer(config, [split_address(address) for address in sim.bootstrap.split(",")])
 
 
 @pytest.mark.thorough

@@ -5,16 +5,14 @@ import subprocess
 from dataclasses import asdict
 
 import pytest
-import typer
 from confluent_kafka import KafkaError
+from tests.course.learn_command import run_learn
 from tests.frontend.test_pure_functions import node  # noqa: F401
 from tests.pinned.run_errors import check_indexed_errors
 from tests.tidy import generate_glossary
-from typer.testing import CliRunner
 
 from fencepost.analysis.report.player import ASSETS
 from fencepost.base.errors import ErrorCode
-from fencepost.cli.learning import learn
 from fencepost.course.lookup.error_names import LIBRDKAFKA_LOCAL_NAMES
 from fencepost.course.lookup.glossary import glossary, plain
 from fencepost.course.lookup.index import RUN_ERRORS, build_index, course_index
@@ -60,12 +58,6 @@ def defined(query):
 
 def scenario_of(page):
     return page.link.lesson if page.link else page.name
-
-
-def run_learn(*arguments, piped=""):
-    app = typer.Typer()
-    learn.register(app)
-    return CliRunner().invoke(app, arguments, input=piped)
 
 
 @pytest.mark.parametrize(("query", "name"), NAMES.items())

@@ -3,7 +3,7 @@
 import re
 
 import pytest
-from tests.course.test_lookup import run_learn
+from tests.course.learn_command import run_learn
 from tests.tidy.generate_questions import bundled_questions
 
 from fencepost.course.lookup.index import course_index

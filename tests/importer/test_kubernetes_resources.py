@@ -2,10 +2,10 @@
 
 import pytest
 import yaml
+from tests.importer.kubernetes_samples import CONFLUENT, STRIMZI, racks
 
 from fencepost import LabError
 
-STRIMZI, CONFLUENT = "kafka.strimzi.io/v1", "platform.confluent.io/v1beta1"
 PERSISTENT = {"type": "persistent-claim"}
 
 
@@ -16,10 +16,6 @@ def resource(version, kind, title="shop", **spec):
 
 def pool(name, replicas, **spec):
     return resource(STRIMZI, "KafkaNodePool", name, replicas=replicas, roles=["broker"], storage=PERSISTENT, **spec)
-
-
-def racks(document):
-    return [broker.get("rack") for broker in document["cluster"]["brokers"]]
 
 
 def not_understood(document):

@@ -2,8 +2,8 @@
 
 import pytest
 import yaml
+from tests.importer.kubernetes_samples import CONFLUENT, racks
 from tests.importer.survival.generated_clusters import results_of
-from tests.importer.test_kubernetes_resources import CONFLUENT, racks
 
 from fencepost import LabError
 from fencepost.importer.survival.summary import summarize

@@ -6,6 +6,7 @@ import os
 from pathlib import Path
 
 import pytest
+from tests.parity.compared_releases import RELEASES
 
 from fencepost.analysis.report import terminal_text
 from fencepost.lab.targets.kafka.distribution import fetch_release
@@ -13,7 +14,6 @@ from fencepost.scenario import Plan, make_all_plans, read_document, run_in
 
 pytestmark = pytest.mark.thorough
 
-RELEASES = {"3.9": "3.9.2", "4.2": "4.2.0"}
 FILES = sorted((Path(__file__).parent / "releases").glob("*.yaml"))
 
 

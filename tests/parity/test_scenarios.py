@@ -16,7 +16,7 @@ import pytest
 import yaml
 from msgspec.structs import replace
 from scenario_table import row, save_row
-from tests.parity.test_releases import RELEASES
+from tests.parity.compared_releases import RELEASES
 
 from fencepost.analysis.report import comparison_text, differences
 from fencepost.lab.targets.kafka.distribution import KafkaDistribution, fetch_release

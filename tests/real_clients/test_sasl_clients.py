@@ -14,7 +14,7 @@ from secure_cluster import (
     produce_with_kafka_python,
     produce_with_librdkafka,
 )
-from tests.runtime.live.test_rpc_login import METHODS, admitted
+from tests.runtime.live.rpc_methods import METHODS, admitted
 
 from fencepost.cli import _run as command_line
 

@@ -2,7 +2,6 @@
 
 import asyncio
 import re
-import warnings
 from ast import literal_eval
 
 import pytest
@@ -15,10 +14,11 @@ from tests.testing.early_commits import (
     leaves_automatic_commits_on,
     new_consumer,
 )
-from tests.testing.test_random_faults import SMALL
+from tests.testing.pytest_messages import notes_of, warnings_of
+from tests.testing.small_producer import SMALL
 from tests.testing.unguided_bugs import batches, bill
 
-from fencepost import CheckFailed, Inconclusive, PartialPass, simulated
+from fencepost import CheckFailed, Inconclusive, simulated
 from fencepost.scenario.explore.application_faults import ApplicationFaultGenerator
 from fencepost.testing.random_faults import aimed_kills, shrinking
 
@@ -33,16 +33,6 @@ KILLS = ["clients", "kill"]
 def _only_aimed_kills(monkeypatch):
     monkeypatch.setattr(ApplicationFaultGenerator, "faults", lambda *_, **__: [])
     monkeypatch.setattr(aimed_kills, "_UNSEEN_NUMBER_MAX", 1)
-
-
-def warnings_of(test):
-    with warnings.catch_warnings(record=True, action="always", category=PartialPass) as caught:
-        test()
-    return "\n".join(str(one.message) for one in caught if one.category is PartialPass)
-
-
-def notes_of(error):
-    return "\n".join(error.__notes__)
 
 
 @pytest.mark.usefixtures("_only_aimed_kills")

@@ -8,7 +8,7 @@ from contextlib import suppress
 import pytest
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
 from aiokafka.errors import CommitFailedError, KafkaError
-from tests.testing.test_random_faults import SMALL
+from tests.testing.small_producer import SMALL
 from tests.testing.unguided_bugs import bill
 
 from fencepost import CheckFailed, Inconclusive, PartialPass, simulated

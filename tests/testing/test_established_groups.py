@@ -5,10 +5,10 @@ import time
 
 import pytest
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
+from tests.testing.chosen_schedules import only
+from tests.testing.pytest_messages import warnings_of
 from tests.testing.reported_bugs import after
 from tests.testing.scheduled_bugs import CONFIG, GROUP, copier, scheduled_test
-from tests.testing.test_aimed_kills import warnings_of
-from tests.testing.test_schedules import only
 from tests.testing.unguided_bugs import bill
 
 from fencepost import CheckFailed, Inconclusive, simulated

@@ -7,7 +7,7 @@ from contextlib import nullcontext
 
 import pytest
 from tests.testing.early_commits import ORDERS, new_consumer
-from tests.testing.test_random_faults import SMALL
+from tests.testing.small_producer import SMALL
 
 from fencepost import CheckFailed, Inconclusive, simulated
 from fencepost.base.input_shape import shape_of

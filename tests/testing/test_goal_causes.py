@@ -14,11 +14,11 @@ import pytest
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
 from aiokafka.errors import KafkaConnectionError, KafkaError
 from tests.service.suite.recorded_runs import RUNS
+from tests.testing.consumer_config import CONFIG
 from tests.testing.reported_bugs import FIRST, Shop, after, polls, source
 
 from fencepost import CheckFailed, Inconclusive, simulated
 
-CONFIG = {"offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1}
 CONSUMER = {
     "group_id": "billing",
     "auto_offset_reset": "earliest",

@@ -7,7 +7,7 @@ from contextlib import nullcontext
 import pytest
 from aiokafka import AIOKafkaProducer
 from tests.testing.reported_bugs import after
-from tests.testing.test_random_faults import SMALL
+from tests.testing.small_producer import SMALL
 from tests.testing.unguided_bugs import batches, bill, clients
 
 from fencepost import CheckFailed, simulated

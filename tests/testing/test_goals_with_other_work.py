@@ -5,7 +5,7 @@ import json
 
 import pytest
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
-from tests.testing.test_goals import BILLING, EXACTLY, GOAL, INVOICES, billing, feed, invoice, once, outcome
+from tests.testing.billing_application import BILLING, EXACTLY, GOAL, INVOICES, billing, feed, invoice, once, outcome
 
 pytestmark = pytest.mark.thorough
 

@@ -6,9 +6,9 @@ from contextlib import suppress
 import pytest
 from aiokafka import AIOKafkaProducer
 from aiokafka.errors import KafkaError
+from tests.testing.consumer_config import CONFIG
 from tests.testing.early_commits import new_consumer
 from tests.testing.reported_bugs import FIRST, Shop, after
-from tests.testing.test_goal_causes import CONFIG
 
 from fencepost import CheckFailed, Inconclusive, simulated
 

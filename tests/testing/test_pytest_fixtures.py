@@ -2,17 +2,14 @@
 
 from __future__ import annotations
 
-import os
 import re
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
+from tests.testing.inner_pytest import run_pytest
 
 pytestmark = pytest.mark.thorough
 
-ROOT = Path(__file__).resolve().parents[2]
 
 CONFTEST = """
 import pytest
@@ -62,20 +59,6 @@ def test_after_a_broken_one(fencepost_cluster, fencepost_topic):
 def test_of_another_kind(fencepost_cluster, fencepost_topic):
     assert fencepost_cluster.is_true(f"isr({fencepost_topic}-3) == b1")
 """
-
-
-def run_pytest(directory: Path, *arguments: str, **variables: str) -> subprocess.CompletedProcess[str]:
-    # kio imports Hypothesis if it can, which takes longer than most of these suites.
-    (directory / "hypothesis.py").write_text("raise ModuleNotFoundError(name='hypothesis')")
-    environment = {
-        **os.environ,
-        **variables,
-        "PYTHONPATH": str(ROOT / "cluster"),
-        "FENCEPOST_HOME": str(directory / "home"),
-        "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",  # whether or not this environment was installed with the plugin
-    }
-    words = [sys.executable, "-m", "pytest", "-p", "fencepost.testing.pytest_plugin", *arguments]
-    return subprocess.run(words, cwd=directory, env=environment, capture_output=True, text=True, check=False)
 
 
 @pytest.mark.live

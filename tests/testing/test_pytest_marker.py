@@ -3,7 +3,7 @@
 import re
 
 import pytest
-from tests.testing.test_pytest_fixtures import run_pytest
+from tests.testing.inner_pytest import run_pytest
 
 SUITE = """
 import pytest

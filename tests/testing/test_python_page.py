@@ -6,7 +6,7 @@ import re
 from pathlib import Path
 
 import pytest
-from tests.testing.test_pytest_fixtures import run_pytest
+from tests.testing.inner_pytest import run_pytest
 
 from fencepost import CheckFailed
 

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
-from tests.testing.test_random_faults import SMALL, produce
+from tests.testing.small_producer import SMALL, produce
 from tests.testing.unguided_bugs import bill, clients
 
 from fencepost import Inconclusive, PartialPass, simulated

@@ -1,13 +1,12 @@
 """`faults=` finds a failure without a named fault, shrinks it, and never passes a test whose faults hit nothing."""
 
-import asyncio
 import re
 from ast import literal_eval
 from random import Random
 
 import pytest
-from aiokafka import AIOKafkaProducer
-from tests.testing.test_pytest_fixtures import run_pytest
+from tests.testing.inner_pytest import run_pytest
+from tests.testing.small_producer import SMALL, produce
 from tests.testing.unguided_bugs import simulated_test
 
 from fencepost import CheckFailed, Inconclusive, simulated
@@ -17,8 +16,6 @@ from fencepost.testing.random_faults.argument import faults_text, read_faults
 from fencepost.testing.random_faults.error_faults import ErrorFaults
 
 pytestmark = pytest.mark.filterwarnings("ignore::fencepost.PartialPass")
-
-SMALL = {"config": {"offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1}}
 
 
 def billing_machine(can_crash=True):
@@ -135,13 +132,6 @@ def test_timer_that_commits_unfinished_work_is_found_with_the_tests_own_input(mo
     with pytest.raises(CheckFailed, match="although their output was not stored"):
         simulated_test(name, False, **SMALL)(fencepost_seed=seed)
     simulated_test(name, True, **SMALL)(fencepost_seed=seed)
-
-
-async def produce(sim):
-    async with AIOKafkaProducer(bootstrap_servers=sim.bootstrap, enable_idempotence=True) as producer:
-        for _ in range(30):
-            await producer.send_and_wait("orders", b"tea")
-            await asyncio.sleep(0.1)
 
 
 @pytest.mark.thorough

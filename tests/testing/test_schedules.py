@@ -9,9 +9,10 @@ from functools import cache
 import pytest
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, ConsumerRebalanceListener, TopicPartition
 from aiokafka.errors import KafkaError
+from tests.testing.chosen_schedules import only
+from tests.testing.pytest_messages import notes_of, warnings_of
 from tests.testing.reported_bugs import after
 from tests.testing.scheduled_bugs import CONFIG, GROUP, copier, counter, scheduled_test, transactional
-from tests.testing.test_aimed_kills import notes_of, warnings_of
 from tests.testing.unguided_bugs import batches, bill
 
 from fencepost import CheckFailed, Inconclusive, simulated
@@ -29,10 +30,6 @@ BY_NAME = {schedule.name: schedule for schedule in SCHEDULES}
 SCALES_OUT = {"scale_out": True}
 SIMILAR_SCHEDULES = {"sigterm-writing", "sigkill-working", "write-errors", "commit-errors", "group-coordinator-loss"}
 """Their kinds of steps all occur in other schedules."""
-
-
-def only(name):
-    return {"faults": [{"schedule": name}], "seeds": 1}
 
 
 def on_smallest_cluster(name):

@@ -9,7 +9,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from tests.testing.test_pytest_fixtures import run_pytest
+from tests.testing.inner_pytest import run_pytest
 
 from fencepost.runtime.sim import SimEscape
 from fencepost.testing.simulated import Sim, simulated

@@ -19,6 +19,7 @@ from tests.doubles.billing_clients import (
     run_successor,
     verdict,
 )
+from tests.testing.copying_application import copy
 
 import fencepost
 from fencepost.base.trace import histories
@@ -26,43 +27,6 @@ from fencepost.base.trace.clients import RequestFailed
 from fencepost.testing.simulated_histories import SimulatedHistories
 
 ONCE = "worked-at-least-once", "worked-at-most-once"
-
-
-async def copy(sim, reports, after_abort, *, sends_offsets=True, invoice=None):
-    """Copy three batches, and abort the second one once."""
-
-    async def transact(records, *, aborts, reports):
-        process(sim, records if reports == "before" else ())
-        await producer.begin_transaction()
-        for record in records:
-            await producer.send_and_wait("invoices", invoice or record.value)
-        process(sim, records if reports == "inside" else ())
-        if aborts:
-            await producer.abort_transaction()
-            return
-        if sends_offsets:
-            await producer.send_offsets_to_transaction(offsets_after(records), "billing")
-        await producer.commit_transaction()
-        process(sim, records if reports == "after" else ())
-        if not sends_offsets:
-            await consumer.commit()
-
-    await feed(sim)
-    async with consumer_of(sim) as consumer, producer_of(sim, transactional_id="billing") as producer:
-        await transact(await poll(consumer, 2), aborts=False, reports=reports)
-        await transact(aborted := await poll(consumer, 2), aborts=True, reports=reports)
-        if after_abort == "rewinds":
-            await consumer.seek_to_committed()
-        elif after_abort == "gives up":
-            await consumer.seek_to_committed()
-            await transact(await poll(consumer, 2), aborts=True, reports=reports)
-        elif after_abort == "carries over":
-            process(sim, later := await poll(consumer, 2))
-            await transact(aborted + later, aborts=False, reports="")
-        elif after_abort != "continues":
-            await transact(aborted, aborts=False, reports=reports if after_abort == "repeats" else "")
-        while records := await poll(consumer, 2):
-            await transact(records, aborts=False, reports=reports)
 
 
 @pytest.mark.thorough

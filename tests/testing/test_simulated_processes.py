@@ -11,7 +11,7 @@ from textwrap import dedent
 
 import pytest
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
-from tests.testing.test_random_faults import SMALL
+from tests.testing.small_producer import SMALL
 
 from fencepost import CheckFailed, Inconclusive, PartialPass, simulated
 from fencepost.testing.processes.assertions import may_assert

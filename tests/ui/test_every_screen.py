@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import expect
 from tests.course.assignments.assignment_answers import WRONG
-from tests.scenario.why.test_why_experiment import ONE_OF_TWO
+from tests.scenario.why.lossy_scenario import ONE_OF_TWO
 from tests.ui.experiment_page import Experimenter
 from tests.ui.legibility import illegible
 from tests.ui.live_cluster import running_cluster

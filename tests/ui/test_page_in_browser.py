@@ -19,7 +19,7 @@ from playwright.sync_api import Page, expect
 from tests.cli.in_process import run_in_process
 from tests.oracle import experiment
 from tests.oracle.designs import draw
-from tests.scenario.why.test_why_experiment import ONE_OF_TWO
+from tests.scenario.why.lossy_scenario import ONE_OF_TWO
 from tests.ui.exported_site import CHROMIUM
 from tests.ui.ui_server import served
 

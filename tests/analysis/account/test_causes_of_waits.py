@@ -1,7 +1,7 @@
 """An account follows a wait to its cause, and gives overlapping waits to the one that ends last."""
 
 import pytest
-from tests.analysis.account.test_kinds_of_waits import (
+from tests.analysis.account.waiting_runs import (
     COOPERATIVE,
     READER,
     SESSION,

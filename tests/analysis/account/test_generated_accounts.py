@@ -12,40 +12,35 @@ also remains if the named steps lead to it with other phases of the timers, whic
 import logging
 import sys
 from dataclasses import replace
-from math import inf
 from random import Random
 from typing import NamedTuple
 
 import pytest
 import yaml
+from tests.analysis.account.account_consistency import (
+    FOLLOWER,
+    LEADER,
+    NEIGHBORHOOD_S,
+    SHRINKAGE,
+    inconsistencies,
+    reported_waits,
+)
 
 from fencepost.analysis.report.account_text import account_lines
-from fencepost.analysis.report.run_clock import RunClock
 from fencepost.base.trace.events import (
-    RecordAcknowledged,
-    RecordConsumed,
-    RecordFailed,
-    RecordSent,
-    RecordUnknown,
     StepFired,
     base_step,
 )
 from fencepost.base.trace.selection import select
 from fencepost.scenario import make_plan, run_in_simulation
 
-ROUNDING_S = 0.02
-SHRINKAGE = 0.1
-"""The least share by which a wait shrinks without its steps."""
 PHASE_S = {"fast": 1.5, "kafka": 3.5}
 """Removing a step changes the phases of heartbeats and backoffs, and so a wait by up to this much."""
-NEIGHBORHOOD_S = 0.7
-"""Another run may put a record in another partition, so the records that are sent this soon after it count too."""
 
 OTHER_PHASES = 4
 
 RESTART_SHIFTS_A_COMMIT, SLOW_FOLLOWER_RETURNS, FORMER_LEADER_WITHOUT_QUORUM = 241, 250, 320
 
-LEADER, FOLLOWER = "leader(orders-0)", "one(followers(orders-0))"
 FAULTS = [
     *({verb: node} for verb in ("kill", "stop", "pause", "isolate") for node in (LEADER, LEADER, FOLLOWER)),
     *({verb: "majority(controllers)"} for verb in ("kill", "pause")),
@@ -95,35 +90,9 @@ def run_with(document, step_ids, seed):
     return run_in_simulation(make_plan({**document, "steps": steps}), seed, "", is_hashing=False)
 
 
-def reported_waits(run, harm):
-    """Return when each record was sent and how long it waited, by its value, as the clients reported that.
-
-    A record that no client finished has waited for ever.
-    """
-    clock, ends_s = RunClock.of(run.trace), {}
-    kinds = (RecordConsumed,) if harm.kind == "read-wait" else (RecordAcknowledged, RecordFailed, RecordUnknown)
-    for end in select(run.trace, *kinds):
-        if end.node.startswith(("shop", "w")):
-            ends_s.setdefault(end.event.value, clock.seconds(end.time_us))
-    sent_s = {send.event.value: clock.seconds(send.time_us) for send in select(run.trace, RecordSent)}
-    return {value: (at_s, ends_s.get(value, inf) - at_s) for value, at_s in sent_s.items()}
-
-
 def longest_wait_near(run, harm):
     waits = reported_waits(run, harm).values()
     return max((wait_s for at_s, wait_s in waits if abs(at_s - harm.start_s) <= NEIGHBORHOOD_S), default=0)
-
-
-def inconsistencies(run, account):
-    if abs((total_s := sum(part.wait_s for part in account.parts)) - account.wait_s) > ROUNDING_S:
-        yield f"sum: the parts add up to {total_s:.3f} s, and not to {account.wait_s} s"
-    _, reported_s = reported_waits(run, account.harm).get(account.harm.value, (0, 0))
-    if reported_s < inf and abs(reported_s - account.wait_s) > ROUNDING_S:
-        yield f"sum: the clients reported a wait of {reported_s:.3f} s, and not of {account.wait_s} s"
-    evidence = [event for link in account.links for event in link.events]
-    times_us = {event["t"] for event in evidence}
-    traced = [each.to_json() for each in run.trace if each.time_us in times_us]
-    yield from (f"evidence: the trace lacks {event}" for event in evidence if event not in traced)
 
 
 def with_same_targets(document, run):

@@ -16,7 +16,7 @@ from random import Random
 
 import pytest
 import yaml
-from tests.analysis.account.test_generated_accounts import (
+from tests.analysis.account.account_consistency import (
     FOLLOWER,
     LEADER,
     NEIGHBORHOOD_S,

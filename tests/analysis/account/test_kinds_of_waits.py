@@ -2,6 +2,15 @@
 
 import pytest
 from msgspec.structs import replace
+from tests.analysis.account.waiting_runs import (
+    COOPERATIVE,
+    READER,
+    SESSION,
+    SHOP,
+    main_parts,
+    members,
+    simulated,
+)
 
 from fencepost.analysis.account import wording
 from fencepost.analysis.account.link import Move
@@ -13,39 +22,7 @@ from fencepost.analysis.report.harm import harms
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import PhaseBegan, RecordAcknowledged, RecordSent, Traced
 from fencepost.base.trace.selection import select
-from fencepost.scenario import make_plan, read_document, run_in_simulation
 
-SHOP = "shop: {produce: orders, rate: 4/s}"
-READER = "r1: {consume: orders, config: {auto.offset.reset: earliest}}"
-ONE_PARTITION = "{replicas: [[b1, b2, b3]], config: {min.insync.replicas: 2}}"
-
-
-def simulated(clients, steps, topic=ONE_PARTITION, cluster="", **options):
-    scenario = f"""
-        lab: v2
-        name: account
-        duration: 20s
-        cluster: {{topics: {{orders: {topic}}}, {cluster}}}
-        clients: {{{clients}}}
-        steps: [{steps}]"""
-    plan = make_plan(read_document(scenario), None, ("cluster/config/offsets.topic.num.partitions=1",))
-    return run_in_simulation(plan, 1, "", is_hashing=False, **options)
-
-
-def members(config, count=2, last=""):
-    member = "consume: orders, group: g, commit: after, config: {auto.offset.reset: earliest, %s}"
-    clients = [f"w{number}: {{{member % config.replace('#', str(number))}" for number in range(1, count + 1)]
-    return f"{SHOP}, {'}, '.join(clients)}{last}}}"
-
-
-def main_parts(account):
-    """Return the kind and the configs of each part that is at least a twentieth of the wait."""
-    assert sum(part.wait_s for part in account.parts) == pytest.approx(account.wait_s)
-    parts = [part for part in account.parts if part.wait_s >= account.wait_s / 20]
-    return [" ".join((part.kind, *map(str, part.configs))) for part in parts]
-
-
-SESSION = "broker-session broker.session.timeout.ms=9000"
 OF_BROKERS = {
     "killed leader": (SHOP, "kill: b1", [SESSION]),
     "paused leader": (
@@ -80,7 +57,6 @@ def test_wait_for_brokers(clients, fault, parts):
 
 
 HEARTBEAT = "heartbeat heartbeat.interval.ms=3000"
-COOPERATIVE = "partition.assignment.strategy: cooperative-sticky"
 OF_GROUPS = {
     "classic": (members("session.timeout.ms: 7000"), "kill: w2", "member-session session.timeout.ms=7000", "w1"),
     "restarted": (

@@ -1,7 +1,7 @@
 """An account names a config as the client's library does, in the user's spelling."""
 
 import pytest
-from tests.analysis.account.test_limits_and_rebalances import PROMPT_READS, WORKER, simulated, story
+from tests.analysis.account.worker_runs import PROMPT_READS, WORKER, simulated, story
 
 from fencepost.analysis.account.run import IndexedRun
 from fencepost.base.trace.events import Traced

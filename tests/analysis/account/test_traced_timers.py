@@ -2,7 +2,8 @@
 
 import pytest
 from msgspec.structs import replace
-from tests.analysis.account.test_kinds_of_waits import main_parts, members, simulated
+from tests.analysis.account.account_links import links
+from tests.analysis.account.waiting_runs import main_parts, members, simulated
 
 from fencepost.analysis.account.of_group import GroupWait
 from fencepost.analysis.account.of_partition import Partition
@@ -23,10 +24,6 @@ SMALL = "controllers: 1"
 
 def shop(config, keys="rate: 1/s"):
     return f"shop: {{produce: orders, {keys}, config: {{{config}}}}}"
-
-
-def links(run, kind):
-    return [link for account in run.result.accounts for link in account.links if link.kind == kind]
 
 
 def limits(run):

@@ -13,7 +13,8 @@ from typing import NamedTuple
 import pytest
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, ConsumerRebalanceListener, TopicPartition
 from aiokafka.errors import KafkaError
-from tests.analysis.outcomes.test_ledger import evaluate, write
+from tests.analysis.causes.cause_runs import HEADER, reasons, simulate
+from tests.analysis.outcomes.group_events import evaluate, write
 from tests.analysis.outcomes.traced_partition import commit, consumed
 
 import fencepost
@@ -21,39 +22,13 @@ from fencepost.analysis.causes import contract
 from fencepost.analysis.report import terminal_text
 from fencepost.base.trace.clients import ProduceCompleted, RecordsFetched
 from fencepost.base.trace.events import RecordFailed, RecordSent
-from fencepost.scenario import make_plan, read_document, run_in_simulation, run_story
+from fencepost.scenario import make_plan, read_document, run_story
 from fencepost.testing.sim import Sim
 from fencepost.testing.simulated_histories import SimulatedHistories
 
-HEADER = """
-lab: v2
-name: causes
-duration: 8s
-cluster:
-  controllers: 1
-  profile: fast
-  config: {offsets.topic.num.partitions: 1, transaction.state.log.num.partitions: 1}
-  topics: {orders: {replicas: [[b1, b2, b3]], config: {min.insync.replicas: 1}}}
-"""
 TOPIC = "cluster/topics/orders/config/"
 SHOP = "clients:\n  shop: {produce: orders, rate: 10/s, config: {linger.ms: 0}}\n"
 NOT_IDEMPOTENT = "clients/shop/config/enable.idempotence=false"
-
-
-def simulate(text, *overrides):
-    plan = make_plan(read_document(HEADER + text), None, overrides)
-    return plan, run_in_simulation(plan, 1, "", is_hashing=False)
-
-
-def reasons(result, anomaly):
-    """Return the reasons for one anomaly in a result's JSON, after checking the references of all of them."""
-    for one in result["anomalies"]:
-        assert one["permitted"], one["sentence"]
-        assert one["proof"] or one["cause"] == "unknown", one["sentence"]
-        assert all(fact["events"] for fact in one["proof"]), one["proof"]
-        assert not any(fact["text"].startswith(" ") for fact in one["proof"]), "a fact lacks its node"
-        assert one["event"] == "; ".join(fact["text"] for fact in one["proof"])
-    return [one["reason"] for one in result["anomalies"] if one["name"] == anomaly]
 
 
 class Case(NamedTuple):

@@ -1,9 +1,9 @@
 """Each cause of a share group's anomaly is named where it is true, and not in a trace that only resembles it."""
 
 import pytest
-from tests.analysis.causes.test_proven_causes import reasons, simulate
-from tests.analysis.outcomes.test_ledger import evaluate, stored
-from tests.analysis.outcomes.test_share_outcomes import (
+from tests.analysis.causes.cause_runs import reasons, simulate
+from tests.analysis.outcomes.group_events import evaluate, stored
+from tests.analysis.outcomes.share_events import (
     BEGUN,
     DELETED,
     RELEASED,

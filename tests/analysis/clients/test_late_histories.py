@@ -1,7 +1,7 @@
 """On real brokers, a history is traced after the requests that it describes, and may lack names and checksums."""
 
 import pytest
-from tests.analysis.outcomes.test_ledger import committed, evaluate, fetch, join, lookup, processed, stored, write
+from tests.analysis.outcomes.group_events import committed, evaluate, fetch, join, lookup, processed, stored, write
 from tests.analysis.outcomes.traced_partition import append, commit, metadata, role
 
 from fencepost.base.trace.histories import LATEST, ClientOpened, RecordsPolled, SeekCalled, SendCalled, SendEnded

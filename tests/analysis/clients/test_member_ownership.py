@@ -1,7 +1,7 @@
 """`one-owner-at-a-time` follows a static member that leaves, and allows for stale and late responses."""
 
 import pytest
-from tests.scenario.run.test_evidence import document
+from tests.scenario.run.evidence_runs import document
 
 from fencepost.analysis.invariants.registry import INVARIANTS
 from fencepost.base.trace.events import CoordinatorUnloaded, Traced

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 from msgspec import structs
-from tests.analysis.invariants.test_white_box import BROKEN
+from tests.analysis.invariants.broken_node_traces import BROKEN
 from tests.analysis.outcomes.traced_partition import (
     BEGUN,
     SETTING,

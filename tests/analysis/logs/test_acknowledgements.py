@@ -1,7 +1,7 @@
 """The running count of lost records, in a ledger that is compacted like a supervisor's."""
 
 import pytest
-from tests.analysis.outcomes.test_ledger import FAILOVER, stored, transaction, write
+from tests.analysis.outcomes.group_events import FAILOVER, stored, transaction, write
 from tests.analysis.outcomes.traced_partition import BEGUN, append, commit, metadata, role
 
 from fencepost.analysis.clients.trace_model import TraceModel

@@ -1,7 +1,7 @@
 """The ledger's decision whether a batch is a client's retry, an application's resend, or new."""
 
 import pytest
-from tests.analysis.outcomes.test_ledger import FAILOVER, write
+from tests.analysis.outcomes.group_events import FAILOVER, write
 from tests.analysis.outcomes.traced_partition import BEGUN
 
 from fencepost.analysis.cluster.retries import Match, compare

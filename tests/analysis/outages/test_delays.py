@@ -9,9 +9,9 @@ from random import Random
 import pytest
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, TopicPartition
 from aiokafka.errors import KafkaError
-from tests.analysis.outages.test_outages import ONE_REPLICA, SHOP, WORKER, expecting, outage_of
-from tests.scenario.run.test_what_a_result_says import run
-from tests.testing.test_goals import outcome
+from tests.analysis.outages.outage_runs import ONE_REPLICA, SHOP, WORKER, expecting, outage_of
+from tests.scenario.run.result_runs import run
+from tests.testing.billing_application import outcome
 
 from fencepost import PartialPass, simulated
 from fencepost.analysis.outages.delay import Lane

@@ -5,9 +5,9 @@ from dataclasses import replace
 
 import pytest
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, TopicPartition
-from tests.analysis.outages.test_outages import SHOP, WORKER, expecting, outage_of, text_of
-from tests.scenario.run.test_what_a_result_says import run
-from tests.testing.test_goals import outcome
+from tests.analysis.outages.outage_runs import SHOP, WORKER, expecting, outage_of, text_of
+from tests.scenario.run.result_runs import run
+from tests.testing.billing_application import outcome
 
 from fencepost import simulated
 from fencepost.analysis.report import harm, terminal_text

@@ -5,28 +5,13 @@ import json
 
 import pytest
 from aiokafka import AIOKafkaProducer
-from tests.scenario.run.test_what_a_result_says import HEADER, run
+from tests.analysis.outages.outage_runs import ONE_REPLICA, SHOP, WORKER, expecting, outage_of, text_of
+from tests.scenario.run.result_runs import HEADER, run
 
 from fencepost.analysis.outages.periods import Period, simultaneous
 from fencepost.analysis.report import terminal_text
 from fencepost.analysis.report.terminal import closing_line
 from fencepost.scenario import ScenarioError, read_document, run_story
-
-SHOP = "clients:\n  shop: {produce: orders, rate: 5/s}\n"
-WORKER = "  worker: {consume: orders, group: billing, commit: after, config: {auto.offset.reset: earliest}}\n"
-ONE_REPLICA = "cluster/topics/orders={replicas: [[b1]], replication-factor: 1}"
-
-
-def outage_of(result, name):
-    return next(one for one in result.outages if one.name == name)
-
-
-def text_of(result):
-    return " ".join(terminal_text(result).split())
-
-
-def expecting(*conditions, kind="finally"):
-    return f"\nexpect: {json.dumps([{'id': f'c{index}', kind: one} for index, one in enumerate(conditions)])}"
 
 
 @pytest.mark.extended

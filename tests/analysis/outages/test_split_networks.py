@@ -1,8 +1,8 @@
 """Figures and causes go by a record's identity, and by what clients can reach, however the network is split."""
 
 import pytest
-from tests.analysis.outages.test_outages import SHOP, expecting, outage_of
-from tests.scenario.run.test_what_a_result_says import run
+from tests.analysis.outages.outage_runs import SHOP, expecting, outage_of
+from tests.scenario.run.result_runs import run
 
 from fencepost.analysis.cluster.cluster_view import ClusterView
 from fencepost.analysis.cluster.observed_clients import ObservedClient

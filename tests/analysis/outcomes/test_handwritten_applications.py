@@ -6,7 +6,7 @@ from contextlib import suppress
 import pytest
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, ConsumerRebalanceListener, TopicPartition
 from aiokafka.errors import KafkaError
-from tests.scenario.run.test_evidence import document, run
+from tests.scenario.run.evidence_runs import document, run
 
 from fencepost.analysis.report import terminal_text
 from fencepost.scenario import run_story

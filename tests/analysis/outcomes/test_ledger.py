@@ -4,8 +4,21 @@ import dataclasses
 
 import pytest
 from msgspec.structs import replace
+from tests.analysis.outcomes.group_events import (
+    FAILOVER,
+    REUSED,
+    committed,
+    evaluate,
+    fetch,
+    join,
+    lookup,
+    processed,
+    stored,
+    transaction,
+    write,
+)
 from tests.analysis.outcomes.traced_partition import BEGUN, SETTING, append, check_invariant, commit, metadata, role
-from tests.scenario.run.test_evidence import document
+from tests.scenario.run.evidence_runs import document
 
 from fencepost.analysis.cluster.event_text import phrase
 from fencepost.analysis.cluster.setting import ClientSetting, Setting
@@ -13,7 +26,6 @@ from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.outcomes.accounting.groups import account_for_workloads
 from fencepost.analysis.outcomes.checker import check_history, history_of
 from fencepost.analysis.outcomes.evidence import Evidence
-from fencepost.analysis.outcomes.scope import CheckScope
 from fencepost.analysis.report import terminal_text
 from fencepost.analysis.views.frames import Frames
 from fencepost.base.own_clients import PROBE
@@ -35,52 +47,6 @@ from fencepost.base.trace.events import (
 from fencepost.base.trace.faults import ClientFaulted, OffsetsReset
 from fencepost.scenario import ScenarioError, make_plan, run_in_simulation
 from fencepost.scenario.explore.trial import Trial, missing_evidence
-from fencepost.scenario.language.planning.plan import PlannedCheck
-from fencepost.scenario.run.checks.evaluation import evaluate_trace
-
-
-def evaluate(name, steps, step_us=1, **scope):
-    trace = [Traced(index * step_us, node, event) for index, (node, event) in enumerate([*BEGUN, *steps])]
-    check = PlannedCheck(name, "finally", name, name, None, None, None, None, "holds", scope=CheckScope(**scope))
-    return evaluate_trace(make_plan(document("")).cluster, trace, [check])
-
-
-def write(first, end, client="shop", *, acks=1, node="b1", epoch=0, checksum=0, **appended):
-    batch = client, "orders", 0, first, end - first, epoch, acks, checksum or first + 100 * epoch + 1
-    return [
-        append(node, "leader", first, end - 1, epoch),
-        (node, clients.ProduceAppended(*batch, **appended)),
-        (node, clients.ProduceCompleted(*batch, responded=acks != 0, producer_id=appended.get("producer_id", -1))),
-    ]
-
-
-def stored(first, end):
-    return [*write(first, end), commit("b1", end)]
-
-
-def fetch(first, end, connection=1, node="b1", epoch=0):
-    offsets = first, end - 1, end - first
-    return node, clients.RecordsFetched("app", "orders", 0, *offsets, epoch, end, end, connection=connection)
-
-
-def lookup(timestamp, offset, connection=1, node="b1"):
-    return node, clients.OffsetListed("app", "orders", 0, timestamp, offset, connection)
-
-
-def join(committed, member="m1"):
-    return [
-        ("b1", groups.GroupAssigned("billing", 1, member, ("orders-0",), "app")),
-        ("b1", groups.OffsetFetched("billing", "orders", 0, committed, 0, "app")),
-    ]
-
-
-def committed(offset):
-    return "b1", groups.OffsetCommitted("billing", 1, "orders", 0, offset, 0, "app")
-
-
-def processed(*offsets):
-    return [("lab", clients.RecordProcessed("billing", "orders", 0, offset)) for offset in offsets]
-
 
 STARTED = [*join(-1), lookup(-2, 0), *stored(0, 10), fetch(0, 4), *processed(0, 1, 2, 3), committed(4)]
 CLOSED = ("b1", clients.ClientDisconnected("app", 1))
@@ -179,7 +145,6 @@ def test_fetch_of_a_dropped_buffer_at_a_new_leader_is_not_a_seek():
     assert [(one.count, one.cause) for one in result.anomalies] == [(4, "offset-expired")]
 
 
-REUSED = [append("b2", "follower", 0, 1), metadata("b2", 2, 1, (2,), at=2), role("b2", "leader", 1, 2)]
 REUSED += [*write(2, 4, node="b2", epoch=1), commit("b2", 4, 1), fetch(2, 4, node="b2", epoch=1)]
 
 
@@ -239,9 +204,6 @@ def test_reports_decide_whether_a_replaced_member_finished_its_records(reports, 
     check = evaluate("worked-at-least-once", steps).checks[0]
     assert check.outcome == outcome
     assert ("cluster.processed(" in check.detail) == (not reports)
-
-
-FAILOVER = [metadata("b2", 2, 1, (2,), at=2), role("b2", "leader", 1, 0)]
 
 
 @pytest.mark.parametrize(
@@ -362,10 +324,6 @@ def test_member_that_resumes_beyond_the_log_end_has_skipped_nothing_yet(end, out
     steps += [metadata("b2", 2, 1, (2,), at=2), role("b2", "leader", 1, 8), *write(8, end, node="b2", epoch=1)]
     steps += [commit("b2", end, 1), *join(8, "m2"), *join(10, "m3")]
     assert evaluate("worked-at-least-once", steps).checks[0].outcome == outcome
-
-
-def transaction(state):
-    return "b2", transactions.TransactionStateChanged("shop", state, 0, 0)
 
 
 def marker(offset, *, is_commit):

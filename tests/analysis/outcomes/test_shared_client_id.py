@@ -1,7 +1,7 @@
 """A member that stops fetching, or never starts, does not pass on the fetches of a reader with its client ID."""
 
 import pytest
-from tests.analysis.outcomes.test_ledger import committed, evaluate, fetch, lookup, stored, write
+from tests.analysis.outcomes.group_events import committed, evaluate, fetch, lookup, stored, write
 from tests.analysis.outcomes.traced_partition import BEGUN, append, commit, metadata, role
 
 from fencepost.analysis.clients.trace_model import TraceModel

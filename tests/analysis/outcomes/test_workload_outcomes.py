@@ -1,7 +1,7 @@
 """What a result says about the records of built-in clients."""
 
 import pytest
-from tests.scenario.run.test_evidence import document
+from tests.scenario.run.evidence_runs import document
 
 from fencepost.scenario import make_plan, run_in_simulation
 

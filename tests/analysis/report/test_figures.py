@@ -3,7 +3,7 @@
 from collections import Counter
 
 import pytest
-from tests.pinned.agreement import assert_outputs_agree
+from tests.analysis.report.figure_runs import run
 
 from fencepost.analysis.report import terminal_text
 from fencepost.analysis.report.figures.definitions import Figure
@@ -13,7 +13,6 @@ from fencepost.analysis.report.figures.table import Row, table_of
 from fencepost.analysis.report.figures.text import table_lines, time_legend
 from fencepost.analysis.report.harm import harms
 from fencepost.base.trace.events import RecordAcknowledged, RecordSent, Traced
-from fencepost.scenario import make_plan, read_document, run_in_simulation
 from fencepost.scenario.run.output.records import records_of
 
 FENCED = """
@@ -69,12 +68,6 @@ clients:
 steps:
   - {id: gc, at: 1s, pause: b2, for: 2s}
 """
-
-
-def run(text, *overrides):
-    done = run_in_simulation(make_plan(read_document(text), None, overrides), 1, "")
-    assert_outputs_agree(done.result)
-    return done
 
 
 def test_latency_is_measured_from_send_to_acknowledgement():

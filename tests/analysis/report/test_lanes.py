@@ -3,13 +3,11 @@
 import io
 import re
 from dataclasses import replace
-from functools import cache
 
 import pytest
-from tests.scenario.run.test_what_a_result_says import run
+from tests.analysis.report.lane_runs import REPLAY, crash, delay, row
 
 from fencepost.analysis.account.link import Account, Link
-from fencepost.analysis.outages.delay import Lane
 from fencepost.analysis.report import terminal_text
 from fencepost.analysis.report.figures.definitions import LOST
 from fencepost.analysis.report.harm import harms
@@ -21,29 +19,9 @@ from fencepost.analysis.report.variants import compare, variants_text
 from fencepost.base.columns import columns_of
 from fencepost.cli.runs.screen import shown
 
-REPLAY = "fencepost run a.yaml --on sim --seed 1"
-
-
-@cache
-def crash():
-    text = """clients: {shop: {produce: orders, rate: 10/s}}
-steps: [{id: crash, at: 2s, kill: leader(orders-0), for: 3s}]"""
-    return replace(run(text), replay=REPLAY)
-
-
-def delay(name="shop", waits=(0.1,) * 10, failed=(0,) * 10, **fields):
-    longest_s = max(filter(None, waits), default=None)
-    fields = {"unusual_s": longest_s if (longest_s or 0) >= 1 else 0.0, "pending": 0, "is_overdue": True, **fields}
-    lane = Lane(1.0, tuple(waits), tuple(failed))
-    return replace(crash().delays[0], name=name, longest_s=longest_s, failed=sum(failed), lane=lane, **fields)
-
 
 def result_with(*delays, steps=(), states=(), **fields):
     return replace(crash(), delays=delays, timeline=Timeline(10.0, tuple(steps), tuple(states)), **fields)
-
-
-def row(result, label):
-    return next(line for line in lane_lines(result) if line.startswith(f"  {label} "))
 
 
 @pytest.mark.thorough

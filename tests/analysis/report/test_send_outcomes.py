@@ -3,7 +3,7 @@
 from collections import Counter
 
 import pytest
-from tests.analysis.report.test_figures import run
+from tests.analysis.report.figure_runs import run
 
 from fencepost.analysis.clients.client_values import count, result_totals
 from fencepost.analysis.cluster.state import ClusterState

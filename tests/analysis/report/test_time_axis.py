@@ -4,8 +4,8 @@ import re
 from dataclasses import replace
 
 import pytest
-from tests.analysis.report.test_lanes import crash, delay, row
-from tests.scenario.run.test_what_a_result_says import run
+from tests.analysis.report.lane_runs import crash, delay, row
+from tests.scenario.run.result_runs import run
 
 from fencepost.analysis.outages.delay import Lane
 from fencepost.analysis.report.html.lane_chart import lane_chart, time_ticks

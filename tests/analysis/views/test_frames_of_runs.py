@@ -5,7 +5,7 @@ import yaml
 from tests.doubles.billing_clients import verdict
 from tests.oracle import experiment
 from tests.oracle.designs import draw
-from tests.testing.test_simulated_histories import copy
+from tests.testing.copying_application import copy
 
 from fencepost.analysis.views.frames import Frames, model_for_frames
 from fencepost.base.trace.events import RecordConsumed, Traced

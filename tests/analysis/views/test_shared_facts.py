@@ -1,7 +1,7 @@
 """What is on disk, and whether a client's error is current."""
 
 import pytest
-from tests.analysis.cluster.test_steps import Story
+from tests.analysis.cluster.frame_story import Story
 
 from fencepost.base.trace.clients import ProduceCompleted, RecordsFetched, RequestFailed
 from fencepost.base.trace.events import LogFlushed, LogTruncated, NodeFaulted, NodeReady, WritebackConfigured

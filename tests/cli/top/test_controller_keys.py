@@ -3,7 +3,7 @@
 import asyncio
 
 import pytest
-from tests.cli.top.test_top_screen import Story
+from tests.cli.top.screen_story import Story
 
 from fencepost.base.trace import events
 from fencepost.cli.top.keys import DOWN, Keys

@@ -1,7 +1,7 @@
 """The screen of `fencepost top` that shows the controllers."""
 
 import pytest
-from tests.cli.top.test_top_screen import Story
+from tests.cli.top.screen_story import Story
 
 from fencepost.base.trace import events
 from fencepost.cli.top.controller_screen import controller_frame

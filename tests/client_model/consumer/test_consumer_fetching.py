@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 from consumer_apps import CONFIG, ORDERS, new_consumer, offsets, produce, read, simulated
-from tests.client_model.test_producer_recovery import new_producer
+from tests.client_model.producers import new_producer
 
 from fencepost.base.errors import ErrorCode
 from fencepost.client.connection import Connection

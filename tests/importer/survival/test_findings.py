@@ -7,7 +7,7 @@ import pytest
 import yaml
 from playwright.sync_api import expect, sync_playwright
 from tests.importer.survival.generated_clusters import document_of, results_of
-from tests.scenario.run.test_run_command import fencepost
+from tests.scenario.run.command_runs import fencepost
 from tests.ui.exported_site import CHROMIUM
 
 from fencepost.analysis.report.player import saved_messages

@@ -4,7 +4,7 @@ import pickle
 
 import pytest
 from tests.analysis.outcomes.traced_partition import BEGUN, append, commit, metadata, role
-from tests.scenario.saving.test_saved_experiment import KILL, save
+from tests.scenario.saving.saved_experiments import KILL, save
 
 from fencepost.analysis.clients.trace_model import TraceModel
 from fencepost.analysis.cluster.state import ClusterState

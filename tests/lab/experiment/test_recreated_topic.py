@@ -4,7 +4,7 @@ from functools import cache
 
 import pytest
 from aiokafka import AIOKafkaConsumer, TopicPartition
-from tests.lab.supervisor.test_deleted_names import observed, reachable
+from tests.lab.supervisor.observed_cluster import observed, reachable
 
 from fencepost.analysis.cluster import deleted_names
 from fencepost.analysis.views.frames import Frames

@@ -1,16 +1,14 @@
 """A supervisor and a live view forget deleted topics, groups and transactional IDs, and no result changes."""
 
-import asyncio
-import gc
 import re
 from functools import cache
-from types import FunctionType, ModuleType, SimpleNamespace
+from types import SimpleNamespace
 
 import pytest
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
-from msgspec import Struct
-from msgspec.structs import astuple, replace
-from tests.lab.supervisor.test_trace_snapshot import SHARED_CLUSTER, brokers_view
+from msgspec.structs import replace
+from tests.lab.supervisor.observed_cluster import follow, observed, reachable
+from tests.lab.supervisor.snapshot_views import SHARED_CLUSTER, brokers_view
 
 from fencepost.analysis.clients.trace_model import TraceModel
 from fencepost.analysis.cluster import deleted_names
@@ -90,46 +88,15 @@ def _keep_two(monkeypatch):
     monkeypatch.setattr(deleted_names, "DELETED_NAMES_KEPT", 2)
 
 
-def follow(log, trace, after_event=lambda: None):
-    async def add():
-        for traced in trace:
-            log.on_event(traced)
-            await asyncio.sleep(0)
-            after_event()
-
-    asyncio.run(add())
-    return log
-
-
 def forget_all(log):
     for ages in (2, 4):
         log.model.forget_deleted(log.state.now_us + ages * deleted_names.DELETED_NAME_AGE_US_MAX)
-
-
-def reachable(root):
-    """Yield everything in an object's data."""
-    seen, pending = set(), [root]
-    while pending:
-        value = pending.pop()
-        if id(value) not in seen and not isinstance(value, type | FunctionType | ModuleType):
-            seen.add(id(value))
-            yield value
-            pending += [*value, *value.values()] if isinstance(value, dict) else gc.get_referents(value)
-            pending += astuple(value) if isinstance(value, Struct) else ()  # the collector does not track them all
 
 
 def scratch_names(root):
     """Return the names that occur anywhere in an object's data, except in sentences."""
     words = (value for value in reachable(root) if isinstance(value, str) and " " not in value)
     return set(re.findall(r"scratch-\d+", " ".join(words)))
-
-
-def observed(spec, trace, folder, origin_s=0.0):
-    """Return a supervisor's log and recording, and their observer, as they are while a page is open."""
-    log, recording = TraceLog(spec, folder, 1 << 30), ExperimentRecording()
-    observer = ExperimentObserver(log.model, [], recording, 0, origin_s)
-    follow(log, trace, lambda: observer.update(log.state.now_us))
-    return log, recording, observer
 
 
 def test_supervisor_keeps_only_the_newest_names_and_all_totals(tmp_path):

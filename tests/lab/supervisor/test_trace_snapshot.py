@@ -1,36 +1,19 @@
 """A check or a view that starts from a snapshot sees what it would see after replaying the whole trace."""
 
 import asyncio
-from functools import cache
 from pathlib import Path
 
 import pytest
+from tests.lab.supervisor.snapshot_views import SHARED_CLUSTER, brokers_view
 
 from fencepost.analysis.invariants.registry import INVARIANTS
 from fencepost.analysis.views.frames import Frames
-from fencepost.base.trace.events import PhaseBegan, Traced
+from fencepost.base.trace.events import Traced
 from fencepost.lab import LAB
 from fencepost.lab.supervisor.trace_log import MARK, TraceLog
-from fencepost.scenario import make_plan, read_document, run_in_simulation
 from fencepost.scenario.run.checks.evaluation import evaluate_trace
 
 SCENARIOS = Path(__file__).parents[3] / "scenarios"
-SHARED_CLUSTER = """
-lab: v1
-name: shared
-duration: 5s
-cluster:
-  brokers: 3
-  controllers: 1
-  profile: fast
-  config: {offsets.topic.num.partitions: 1}
-  topics: {orders: {partitions: 1, replication-factor: 3}}
-clients:
-  p1: {produce: orders, rate: 20/s, acks: 1}
-  r1: {consume: orders, group: billing}
-steps:
-  - {id: split, at: 2s, partition: {old: ["leader(orders-0)", clients], new: [rest]}, for: 2s}
-"""
 REUSED_NAME = """
 lab: v2
 name: reused
@@ -44,17 +27,6 @@ steps:
   - {id: create, at: 2s, create-topic: {topic: orders, replicas: [[b1, b2]]}}
   - {id: replays-metadata, at: 3s, restart: b2}
 """
-
-
-@cache
-def brokers_view(text, variant=None):
-    """Return a cluster and its trace without the workloads' own events, and the span of the faults."""
-    plan = make_plan(read_document(text), variant)
-    trace = list(run_in_simulation(plan, 1, "again").trace)
-    phases = {one.event.phase: one.time_us for one in trace if isinstance(one.event, PhaseBegan)}
-    nodes = (*plan.cluster.node_names, LAB)
-    seen = [one for one in trace if one.node in nodes and not isinstance(one.event, PhaseBegan)]
-    return plan.cluster, seen, phases["faults"], phases["heal"]
 
 
 def marked(spec, trace, mark_us, directory):

@@ -2,18 +2,15 @@
 
 from __future__ import annotations
 
-import importlib
-import pkgutil
 from dataclasses import replace
 from functools import partial
 
-import grpc
 import pytest
 from grpc_health.v1.health_pb2 import HealthCheckRequest
 from grpc_health.v1.health_pb2_grpc import HealthStub
-from tests.lab.targets.attached.test_watching_a_node import HOST, StubNode, in_event_loop
+from tests.lab.targets.attached.stub_node import HOST, StubNode, in_event_loop
+from tests.runtime.live.rpc_methods import FOR_BROKERS, FOR_CONTROLLERS, METHODS, SAMPLE, admitted
 
-from fencepost import rpc
 from fencepost.base.security.rpc_login import NO_LOGIN, RpcLogin, password_token
 from fencepost.lab.errors import LabError
 from fencepost.lab.security.certificates import make_authority, make_keystore
@@ -28,24 +25,6 @@ pytestmark = pytest.mark.live
 
 LOGIN = RpcLogin.of_users({"admin": "teapot"})
 OTHER_LOGIN = RpcLogin.of_users({"admin": "kettle"})
-METHODS = {
-    f"{service.name}.{method.name}": f"/{service.full_name}/{method.name}"
-    for module in pkgutil.iter_modules(rpc.__path__, f"{rpc.__name__}.")
-    if module.name.endswith("_pb2")
-    for service in importlib.import_module(module.name).DESCRIPTOR.services_by_name.values()
-    for method in service.methods
-}
-FOR_CONTROLLERS = {"Raft.Deliver", "Controller.RegisterBroker", "Watch.Identify", "Inspect.Describe"}
-FOR_BROKERS = {"Replication.Fetch", "Transactions.WriteMarkers", "ShareStates.ReadState"}
-SAMPLE = FOR_CONTROLLERS | FOR_BROKERS | {"Watch.ReadLog", "Lab.SetLinkRules", "Inspect.DescribeActivity"}
-
-
-async def admitted(port, token="", names=SAMPLE):
-    """Return the methods that get past the login. The request is malformed, so that none has an effect."""
-    async with open_lab_channel("", HOST, port, token) as channel:
-        codes = {name: await channel.unary_unary(METHODS[name])(b"\xff", timeout=30).code() for name in names}
-    assert grpc.StatusCode.UNAVAILABLE not in codes.values()
-    return {name for name, code in codes.items() if code is not grpc.StatusCode.UNAUTHENTICATED}
 
 
 def node_beside(peer, folder, *, is_broker=True, login=LOGIN):

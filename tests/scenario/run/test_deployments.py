@@ -1,7 +1,7 @@
 """The keys that stand for the fields of a Kubernetes Deployment: rollout limits, grace, back-off and zones."""
 
 import pytest
-from tests.scenario.run.test_instances import SHOP, WORKER, changes, events, plan_of, run_of
+from tests.scenario.run.instance_runs import SHOP, WORKER, changes, events, plan_of, run_of
 
 from fencepost.base.trace.faults import ClientFaulted, ShutdownTimedOut
 from fencepost.base.trace.waits import WorkloadBackedOff

@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, TopicPartition
 from tests.analysis.outcomes.traced_partition import BEGUN, Step, append, check_invariant, commit, down
+from tests.scenario.run.evidence_runs import document, run
 
 from fencepost.analysis.invariants.registry import INVARIANTS
 from fencepost.analysis.outcomes.evidence import Evidence
@@ -17,29 +18,10 @@ from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted, Reco
 from fencepost.base.trace.events import RecordConsumed, RecordSent, Traced
 from fencepost.base.trace.faults import ClientFaulted
 from fencepost.base.trace.groups import OffsetCommitted
-from fencepost.scenario import Document, Lab, make_plan, read_document, run_in_simulation, run_story
+from fencepost.scenario import Lab, make_plan, run_story
 from fencepost.scenario.run.checks.evaluation import evaluate_trace
 
-HEAD = """
-lab: v1
-name: evidence
-duration: 2s
-cluster:
-  brokers: 3
-  controllers: 1
-  profile: fast
-  config: {min.insync.replicas: 2, offsets.topic.num.partitions: 1, transaction.state.log.num.partitions: 1}
-  topics: {orders: {partitions: 1, replication-factor: 3}}
-"""
 PRODUCER = "clients: {p1: {produce: orders, rate: 5/s}}\n"
-
-
-def document(text: str, *checks: str) -> Document:
-    return {**read_document(HEAD + text), "expect": [{"id": f"c{n}", "finally": one} for n, one in enumerate(checks)]}
-
-
-def run(text: str, *checks: str, overrides: tuple[str, ...] = ()) -> RunResult:
-    return run_in_simulation(make_plan(document(text, *checks), None, overrides), 1, "again").result
 
 
 def run_story_with(story: Callable[[Lab], Awaitable[None]], *checks: str) -> RunResult:

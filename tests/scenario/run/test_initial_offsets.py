@@ -1,7 +1,7 @@
 """`committed`, with which a scenario starts from a group that has been running."""
 
 import pytest
-from tests.scenario.run.test_instances import SHOP, plan_of, run_of
+from tests.scenario.run.instance_runs import SHOP, plan_of, run_of
 
 from fencepost.base.own_clients import SET_UP
 from fencepost.base.trace.events import RecordConsumed

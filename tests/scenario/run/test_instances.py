@@ -1,6 +1,7 @@
 """Clients with `instances`, and the steps that scale and replace them."""
 
 import pytest
+from tests.scenario.run.instance_runs import CLIENTS, HEAD, SHOP, WORKER, changes, events, plan_of, run_of
 
 from fencepost.analysis.report.figures.measurement import figures_of
 from fencepost.analysis.report.lanes import lane_lines
@@ -8,45 +9,13 @@ from fencepost.analysis.report.player import workloads_of
 from fencepost.analysis.report.variants import compare
 from fencepost.api.results import ScenarioRun
 from fencepost.base.trace.events import StepFired
-from fencepost.base.trace.faults import ClientFaulted
 from fencepost.base.trace.waits import WorkloadStarted
 from fencepost.lab.faults.instances import Application, Instances
-from fencepost.scenario import ScenarioError, make_plan, read_document, run_in_simulation
+from fencepost.scenario import ScenarioError, make_plan, read_document
 from fencepost.scenario.sweep.combinations import stated_sweep
 from fencepost.scenario.why.changes import runnable
 from fencepost.scenario.why.harm import harm_of
 from fencepost.scenario.why.omissions import default_settings, omitted_clients
-
-HEAD = """
-lab: v2
-name: instances
-duration: 12s
-cluster:
-  brokers: 1
-  controllers: 1
-  config: {offsets.topic.num.partitions: 1, group.initial.rebalance.delay.ms: 0}
-  topics: {orders: {partitions: 4}}
-"""
-SHOP = "produce: orders, rate: 2/s"
-WORKER = "consume: orders, group: g, config: {auto.offset.reset: earliest, heartbeat.interval.ms: 500}"
-CLIENTS = f"shop: {{{SHOP}, instances: 2}}, worker: {{{WORKER}, instances: 2}}"
-
-
-def plan_of(steps="", expect="", clients=CLIENTS, overrides=()):
-    text = f"{HEAD}clients: {{{clients}}}\nsteps: [{steps}]\nexpect: [{expect}]"
-    return make_plan(read_document(text), None, overrides)
-
-
-def run_of(*arguments, **keywords):
-    return run_in_simulation(plan_of(*arguments, **keywords), 1, "")
-
-
-def events(run, kind):
-    return [traced.event for traced in run.trace if isinstance(traced.event, kind)]
-
-
-def changes(run):
-    return [f"{event.client} {event.state}" for event in events(run, ClientFaulted)]
 
 
 def test_each_instance_has_its_own_name_and_ids():

@@ -7,7 +7,7 @@ import subprocess
 from unittest.mock import MagicMock
 
 import pytest
-from tests.scenario.run.test_run_command import COMMAND, SHORT, fencepost
+from tests.scenario.run.command_runs import COMMAND, SHORT, fencepost
 
 from fencepost.cli.runs import variant_pool
 

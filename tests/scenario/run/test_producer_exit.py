@@ -3,7 +3,7 @@
 import asyncio
 
 import pytest
-from tests.scenario.run.test_what_a_result_says import run
+from tests.scenario.run.result_runs import run
 
 from fencepost.scenario.workloads.producers import ProducerWorkload
 

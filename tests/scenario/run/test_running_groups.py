@@ -1,7 +1,7 @@
 """A group with `committed` has been running: its members join during set-up, and it has no start-up."""
 
 import pytest
-from tests.scenario.run.test_instances import SHOP, plan_of, run_of
+from tests.scenario.run.instance_runs import SHOP, plan_of, run_of
 
 from fencepost.analysis.report.variants import brief_table
 from fencepost.base.trace.clients import RecordsFetched

@@ -1,7 +1,7 @@
 """A rolling restart that outlasts the duration makes a run inconclusive, and the result says to raise `duration`."""
 
 import pytest
-from tests.scenario.run.test_instances import run_of
+from tests.scenario.run.instance_runs import run_of
 
 pytestmark = pytest.mark.thorough
 

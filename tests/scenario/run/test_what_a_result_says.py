@@ -3,27 +3,13 @@
 from __future__ import annotations
 
 import pytest
+from tests.scenario.run.result_runs import HEADER, run
 
 from fencepost.analysis.report import terminal_text
-from fencepost.scenario import make_plan, read_document, run_in_simulation
+from fencepost.scenario import make_plan, read_document
 from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.run.backends.launch import run_in
 from fencepost.scenario.run.phases.stalls import ReceivedError, Stall, intended_cause
-
-HEADER = """
-lab: v2
-name: result
-duration: 6s
-cluster:
-  controllers: 1
-  profile: fast
-  config: {offsets.topic.num.partitions: 1, transaction.state.log.num.partitions: 1}
-  topics: {orders: {replication-factor: 3}}
-"""
-
-
-def run(text, *overrides):
-    return run_in_simulation(make_plan(read_document(HEADER + text), None, overrides), 1, "").result
 
 
 @pytest.mark.thorough

@@ -3,37 +3,19 @@
 from dataclasses import replace
 
 import pytest
+from tests.scenario.saving.saved_experiments import KILL, LAYOUT, NODES, fault, save
 
 from fencepost.analysis.outages.observed_waits import ObservedWaits, SecondOfWaits
 from fencepost.lab.experiment.recording import (
-    ClusterLayout,
-    ExperimentRecording,
     GroupRestart,
     ObservedOperation,
     ObservedReader,
     ObservedWriter,
     TopicLayout,
 )
-from fencepost.scenario import make_plan, read_document, run_in_simulation
-from fencepost.scenario.saving.document import saved_experiment
+from fencepost.scenario import run_in_simulation
 from fencepost.scenario.saving.outcome import comparison_lines, not_simulated, simulated
 from fencepost.scenario.saving.period import saved_period
-
-NODES = [{"name": "c1", "roles": ["controller"]}, *({"name": f"b{number}", "roles": ["broker"]} for number in (1, 2))]
-LAYOUT = ClusterLayout(100, {"orders": TopicLayout({}, [["b1", "b2"]], ["b2"], 0)}, {}, "c1")
-
-
-def fault(step, targets=(), at_s=100, until_s=None):
-    row = {"verb": next(iter(step)), "step": step, "targets": targets, "options": {}}
-    return row | {"since_ms": 1000 * at_s, "ended_ms": until_s and 1000 * until_s}
-
-
-def save(*faults, nodes=NODES, layout=LAYOUT, now_s=120, **recorded):
-    """Return the experiment, and the plan of its file."""
-    history = [{"id": f"f{number}", **row} for number, row in enumerate(faults, 1)]
-    recording = ExperimentRecording(now_s, [layout], **recorded)
-    experiment = saved_experiment("saved", {"nodes": nodes, "profile": "fast"}, history, recording)
-    return experiment, make_plan(read_document(not_simulated(experiment, "").text))
 
 
 def writer(counts, client="app", acks=1, waits_s=None, stalls=(), **fields):
@@ -50,9 +32,6 @@ def writer(counts, client="app", acks=1, waits_s=None, stalls=(), **fields):
 
 def sample(acks, rate=2):
     return [{"name": "shop", "topic": "orders", "acks": acks, "rate": rate, "group": None}]
-
-
-KILL = fault({"kill": "b2"}, ["b2"])
 
 
 def test_client_that_was_never_seen_gets_a_workload():

@@ -1,7 +1,7 @@
 """A range over several variants also finds the window in which all of them pass."""
 
 import pytest
-from tests.scenario.sweep.test_sweeps import planned
+from tests.scenario.sweep.sweep_runs import planned
 
 from fencepost.scenario.sweep.results import SweepResults
 from fencepost.scenario.sweep.rounds import run_all

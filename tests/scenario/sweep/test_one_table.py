@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 import pytest
-from tests.scenario.sweep.test_sweeps import OF_P1, WAIT, measured, planned, results_with
+from tests.scenario.sweep.sweep_runs import OF_P1, WAIT, measured, planned, results_with
 
 from fencepost.analysis.report.figures.definitions import LOST, READ_WAIT, WRITE_WAIT, Figure
 from fencepost.analysis.report.figures.measurement import Figures

@@ -7,7 +7,7 @@ from decimal import Decimal
 from itertools import islice, pairwise
 
 import pytest
-from tests.scenario.sweep.test_sweeps import DOCUMENT, command, planned  # noqa: F401 - a fixture
+from tests.scenario.sweep.sweep_runs import DOCUMENT, planned
 
 from fencepost.analysis.report.figures.definitions import LOST, Figure
 from fencepost.analysis.report.figures.measurement import Figures
@@ -293,13 +293,13 @@ def test_proposed_check_is_valid_and_limits_the_harm(harm, condition):
 
 
 @pytest.mark.thorough
-def test_range_without_a_check_is_rejected_with_one_to_add(command):  # noqa: F811
+def test_range_without_a_check_is_rejected_with_one_to_add(command):
     done = command("--vary=latency=1ms..2s", "--no-report")
     assert done.exit_code == 2 and "delay(client:" in done.stderr and not done.stdout
 
 
 @pytest.mark.thorough
-def test_command_finds_the_threshold_and_replays_the_nearest_failure(command, tmp_path):  # noqa: F811
+def test_command_finds_the_threshold_and_replays_the_nearest_failure(command, tmp_path):
     done = command("--vary=latency=10ms..400ms", f"--set={CHECK}", "--set=clients/r1=null", "--report=saved")
     rows = list(csv.DictReader((tmp_path / "saved/sweep.csv").read_text().splitlines()))
     failure = next(row for row in rows if row["verdict"] == "different")

@@ -7,8 +7,7 @@ from dataclasses import replace
 from xml.etree import ElementTree
 
 import pytest
-import typer
-from typer.testing import CliRunner
+from tests.scenario.sweep.sweep_runs import DOCUMENT, OF_P1, OF_R1, STEADY, WAIT, measured, planned, results_with
 
 from fencepost.analysis.report.csv_rows import write_csv
 from fencepost.analysis.report.figures.definitions import LOST, READ_WAIT, WRITE_WAIT, Figure
@@ -16,56 +15,17 @@ from fencepost.analysis.report.figures.measurement import Figures
 from fencepost.analysis.report.figures.text import table_lines
 from fencepost.analysis.report.remarks import remarks_of
 from fencepost.api.results import Sweep
-from fencepost.cli.experiments import run as run_command
 from fencepost.cli.runs import sweep_output
 from fencepost.cli.runs.single_run import run_and_save
-from fencepost.scenario import ScenarioError, make_plan, read_document
-from fencepost.scenario.explore import process_pool
+from fencepost.scenario import ScenarioError, make_plan
 from fencepost.scenario.language.setting_names import full_paths
 from fencepost.scenario.sweep import plots
-from fencepost.scenario.sweep.combinations import Combination, plan_sweep
+from fencepost.scenario.sweep.combinations import Combination
 from fencepost.scenario.sweep.page import notebook_html, save_sweep
-from fencepost.scenario.sweep.results import SweepResults
 from fencepost.scenario.sweep.runs import MeasuredRun, simulate
 from fencepost.scenario.sweep.variations import parse_variation
 
-SHORT = """
-lab: v2
-name: short
-duration: 1s
-cluster: {brokers: 1, controllers: 1, profile: fast, topics: {t: {partitions: 1, replication-factor: 1}}}
-clients: {p1: {produce: t, rate: 20/s}, r1: {consume: t}}
-steps: [{id: lag, at: 100ms, slow: p1 -> brokers, latency: 5ms}]
-variants: {slower: {patch: {clients: {p1: {rate: 10/s}}}}}
-sweep: {vary: {rate: [5/s, 10/s]}, seeds: 2}
-"""
-DOCUMENT = read_document(SHORT)
 RELEASED_COLUMNS = "variant,seed,verdict,acked,failed,unknown,lost,duplicates,leaderless_s,p50_ms,p99_ms,"
-
-
-def planned(*vary, seeds=1, **options):
-    return plan_sweep(DOCUMENT, list(map(parse_variation, vary)), range(1, seeds + 1), **options)
-
-
-def results_with(sweep, outcomes, figure=LOST):
-    """Give each run a verdict and a value, seed by seed."""
-    results = SweepResults(sweep, "sim", lambda combination, seed: f"replay {combination.overrides} {seed}")
-    for (combination, seed), (verdict, value) in zip(sweep.runs(), outcomes, strict=False):
-        figures = Figures() if value is None else Figures({figure: value}, frozenset([figure] if value else []))
-        results.add(MeasuredRun(combination, seed, verdict, figures, is_untried=verdict == "inconclusive"))
-    return results
-
-
-@pytest.fixture
-def command(tmp_path, monkeypatch):
-    monkeypatch.setattr(process_pool, "_IS_IN_PROCESS", True)
-    monkeypatch.setattr(run_command, "prepare", lambda: None)
-    monkeypatch.setattr(run_command, "keep_existing_objects", lambda: None)
-    monkeypatch.chdir(tmp_path)
-    (tmp_path / "short.yaml").write_text(SHORT)
-    app = typer.Typer(add_completion=False)
-    run_command.register(app)
-    return lambda *options: CliRunner().invoke(app, ["short.yaml", *options], catch_exceptions=False)
 
 
 def test_comma_in_brackets_or_quotes_belongs_to_its_value():
@@ -214,21 +174,6 @@ def test_headline_names_what_the_affected_runs_share(vary, seeds, lost, headline
 def test_difference_between_few_seeds_can_be_chance(lost, is_doubtful):
     results = results_with(planned("acks=1,all", seeds=len(lost) // 2), [("as-expected", value) for value in lost])
     assert results.headline().endswith("a difference can be chance.") == is_doubtful
-
-
-WAIT, STEADY = Figure("wait"), Figure("steady_p50")
-OF_P1, OF_R1 = Figure("wait", "p1", "producer"), Figure("wait", "r1", "consumer")
-
-
-def measured(sweep, values_by_run, harmful=(LOST, WAIT), lower_bounds=()):
-    results = results_with(sweep, [])
-    for (combination, seed), values in zip(sweep.runs(), values_by_run, strict=True):
-        harms = frozenset(filter(values.get, harmful))
-        figures = Figures({LOST: 0} | values, harms, lower_bounds=frozenset(lower_bounds))
-        if WAIT in values and OF_P1 not in values:
-            figures = figures.with_greatest(OF_P1, [WAIT])
-        results.add(MeasuredRun(combination, seed, "as-expected", figures))
-    return results
 
 
 @pytest.mark.parametrize(

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 from tests.cli.in_process import run_in_process
+from tests.scenario.why.lossy_scenario import CLUSTER, ONE_OF_TWO
 
 from fencepost.analysis.report.figures.measurement import Figures
 from fencepost.cli.runs.why_output import findings_text
@@ -20,24 +21,6 @@ from fencepost.scenario.why.findings import findings_of
 from fencepost.scenario.why.variants import variants_text
 from fencepost.ui.jobs.why_job import explain
 
-CLUSTER = """
-lab: v2
-name: small
-duration: 6s
-cluster:
-  controllers: 1
-  profile: fast
-  config: {offsets.topic.num.partitions: 1}
-  topics: {orders: {replicas: [[b1, b2]]}}
-clients:
-  shop: {produce: orders, rate: 5/s}
-"""
-ONE_OF_TWO = f"""{CLUSTER}
-steps:
-  - {{id: blip, at: 500ms, slow: shop -> brokers, latency: 20ms, for: 500ms}}
-  - {{id: cut, at: 2s, isolate: shop, for: 2s}}
-expect: [{{id: prompt, finally: outage(shop) < 1s, verdict: violated}}]
-"""
 EITHER = f"{ONE_OF_TWO.partition('expect')[0]}  - {{id: stall, at: 2s, hold: shop -> brokers, for: 2s}}"
 LAST_REPLICA = f"""{CLUSTER}
 steps:

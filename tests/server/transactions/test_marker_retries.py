@@ -3,7 +3,7 @@
 import asyncio
 
 import pytest
-from tests.client_model.test_producer_recovery import new_producer
+from tests.client_model.producers import new_producer
 
 import fencepost
 

@@ -5,7 +5,7 @@ The results are `pass`, `undecided` (exit code 3) and `fail`.
 
 import json
 
-from tests.service.verdict.test_deletes_windows_and_fields import COUNT, FIRST_ID
+from tests.service.verdict.input_ids import COUNT, FIRST_ID
 
 from fencepost.service.recording.records import ServiceRecord
 

@@ -5,39 +5,10 @@ from collections import Counter
 from dataclasses import replace
 
 import pytest
+from tests.service.verdict.input_ids import COUNT, FIRST_ID
 
 from fencepost.lab.errors import LabError
-from fencepost.scenario.language.programs.program import Verify
-from fencepost.service.recording.recording import Ending, Recording
-from fencepost.service.recording.records import RecordFormat, ServiceRecord, choose_first_id, iso_time
-from fencepost.service.recording.tracker import TrackedInput
-from fencepost.service.suite.options import make_service
-from fencepost.service.suite.program_keys import program_keys
-from fencepost.service.suite.settings_file import read_settings
-from fencepost.service.verdict.checks.input_checks import check_input
-from fencepost.service.verdict.evaluation import evaluate
-
-FIRST_ID, FIRST_TIME_MS, COUNT = choose_first_id(0), 1_800_000_000_000, 36
-
-
-@pytest.fixture
-def check(tmp_path):
-    """Return the result for a service, which is a function from all inputs to all outputs."""
-
-    def run(settings, service, required=COUNT, topics="in", healed_us=0, *, partitions=1, **verify_keys):
-        (tmp_path / "settings.yaml").write_text(f"run: [app]\ninput: {topics}\n{settings}")
-        client = make_service(program_keys(read_settings(tmp_path / "settings.yaml")), []).client
-        verify = Verify.model_validate(client["verify"] | verify_keys)
-        records = RecordFormat(verify, FIRST_ID, first_time_ms=FIRST_TIME_MS)
-        check_input(verify, records)
-        inputs = [TrackedInput(n, records.make(n), 1, None, n % partitions, [n // partitions]) for n in range(COUNT)]
-        outputs = [replace(one, offset=at) for at, one in enumerate(service([entry.record for entry in inputs]))]
-        ending = Ending(healed_us, 9, has_awaited_state=True)
-        return evaluate(
-            Recording(FIRST_ID, 60, inputs, required, outputs, ending, stopped_us=9, sees_inside=False), verify
-        )
-
-    return run
+from fencepost.service.recording.records import ServiceRecord, iso_time
 
 
 def record(document, key=None):

@@ -4,15 +4,9 @@ import base64
 import json
 
 import pytest
+from tests.service.verdict.input_ids import COUNT, FIRST_ID
 from tests.service.verdict.output_shapes import BROKEN, COPIES, CORRECT, DEAD_LETTERS, DROPPED, IDS, output
-from tests.service.verdict.test_deletes_windows_and_fields import COUNT, FIRST_ID, check  # noqa: F401
-
-# ruff: noqa: F811
-ROWS = "results: [rows]\nexpect: {results: 1}\n"
-
-
-def verdict(result):
-    return "undecided" if result.status == "inconclusive" or result.possible_failure else result.status
+from tests.service.verdict.row_verdicts import ROWS, verdict
 
 
 @pytest.mark.parametrize("name", CORRECT)

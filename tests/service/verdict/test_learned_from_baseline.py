@@ -2,13 +2,10 @@
 
 import pytest
 from tests.service.verdict.output_shapes import COPIES, CORRECT, DEAD_LETTERS, DROPPED, IDS, KEPT, each_of, output
-from tests.service.verdict.test_deletes_windows_and_fields import check  # noqa: F401
-from tests.service.verdict.test_id_locations import ROWS, verdict
+from tests.service.verdict.row_verdicts import ROWS, verdict
 
 from fencepost.service.recording.records import ServiceRecord
 from fencepost.service.suite.schedules import learned_keys
-
-# ruff: noqa: F811
 
 
 @pytest.fixture

@@ -6,7 +6,7 @@ import json
 from pathlib import Path
 
 import pytest
-from tests.cli.servers.kafka_image.test_described_node import COMBINED, MAP, MODULE, container, planned  # noqa: F401
+from tests.cli.servers.kafka_image.container_variables import COMBINED, MAP, MODULE, planned
 
 from fencepost.base.security.rpc_login import NO_LOGIN, RpcLogin, password_token
 from fencepost.lab.errors import LabError
@@ -14,6 +14,8 @@ from fencepost.lab.security.certificates import make_authority, make_keystore
 from fencepost.runtime.live.peers.certificate_token import is_trusted_token
 from fencepost.runtime.live.processes.launch_spec import LaunchSpec
 from fencepost.runtime.live.processes.node_record import RECORD_VARIABLE, write_record
+
+pytestmark = pytest.mark.usefixtures("container")
 
 SASL = COMBINED | {
     MAP: "OUT:SASL_PLAINTEXT,IN:SASL_PLAINTEXT",

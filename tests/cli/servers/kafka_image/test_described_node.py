@@ -9,43 +9,21 @@ import subprocess
 from pathlib import Path
 
 import pytest
+from tests.cli.servers.kafka_image.container_variables import COMBINED, MAP, MODULE, VOTERS, planned
 
 from fencepost.cli.servers.kafka_image import settings, storage, tls
 from fencepost.cli.servers.kafka_image.keystores import to_pem
 from fencepost.cli.servers.kafka_image.listeners import take_listeners
-from fencepost.cli.servers.kafka_image.node import plan
 from fencepost.importer.images import APACHE, BITNAMI
 from fencepost.lab.errors import LabError
 from fencepost.lab.security.certificates import make_authority
 
-MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule required"
-MAP = "LISTENER_SECURITY_PROTOCOL_MAP"
-VOTERS = "CONTROLLER_QUORUM_VOTERS"
-COMBINED = {
-    "NODE_ID": "7",
-    "PROCESS_ROLES": "broker,controller",
-    VOTERS: "7@127.0.0.1:7003",
-    "LISTENERS": "OUT://:7001,in://127.0.0.1:7002,CONTROLLER://127.0.0.1:7003",
-    "ADVERTISED_LISTENERS": "OUT://localhost:17001",
-    MAP: "OUT:PLAINTEXT,IN:PLAINTEXT,UNUSED:SSL",
-    "INTER_BROKER_LISTENER_NAME": "IN",
-}
+pytestmark = pytest.mark.usefixtures("container")
+
 SASL = {MAP: "OUT:SASL_PLAINTEXT,IN:PLAINTEXT", "SASL_ENABLED_MECHANISMS": "PLAIN"}
 TLS = {MAP: "OUT:SSL,IN:PLAINTEXT"}
 TWO_VOTERS = {VOTERS: "7@127.0.0.1:7003,8@127.0.0.1:8003"}
 SECURED_CONTROLLER = {MAP: "OUT:PLAINTEXT,IN:PLAINTEXT,CONTROLLER:SSL"}
-
-
-@pytest.fixture(autouse=True)
-def container(tmp_path, monkeypatch):
-    monkeypatch.setenv("FENCEPOST_HOME", str(tmp_path))
-    monkeypatch.setattr(socket, "gethostname", lambda: "localhost")
-    monkeypatch.setattr(storage, "LOG_DIRS", ())
-
-
-def planned(variables, prefix="KAFKA_", **others):
-    spec, _ = plan(settings.of_container({prefix + name: value for name, value in variables.items()} | others))
-    return spec
 
 
 @pytest.mark.parametrize(

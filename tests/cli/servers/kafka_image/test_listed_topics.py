@@ -5,7 +5,6 @@ from types import SimpleNamespace
 from unittest.mock import AsyncMock
 
 import pytest
-from tests.cli.servers.kafka_image.test_running_nodes import project as project  # noqa: PLC0414 - a fixture
 from tests.doubles.waiting import SOON_S, eventually
 
 from fencepost.cli.servers.kafka_image.settings import of_container

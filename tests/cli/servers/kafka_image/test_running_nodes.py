@@ -2,95 +2,20 @@
 
 from __future__ import annotations
 
-import os
 import shutil
 import subprocess
 
 import pytest
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
-from tests.cli.command_line import COMMAND, ROOT
 from tests.cli.servers.kafka_image.zookeeper_server import zookeeper
 from tests.doubles.waiting import SOON_S, eventually
 
 from fencepost.cli.servers.container_health import READY_VARIABLE, check_health
 from fencepost.cli.servers.kafka_image.zookeeper import _CONNECT_S
 from fencepost.lab.security.certificates import make_authority, make_keystore
-from fencepost.lab.spec import numbered_cluster
-from reserved_ports import reserved_addresses
 
 pytestmark = [pytest.mark.thorough, pytest.mark.live]
-
-
-class Project:
-    """Up to four nodes, numbered from 0."""
-
-    def __init__(self, folder):
-        self.folder = folder
-        self.addresses = list(reserved_addresses(numbered_cluster(4, 1, combined=True)).values())
-        self.processes = {}
-        self.own_variables = {}
-
-    def kafka(self, node):
-        return f"127.0.0.1:{self.addresses[node].kafka_port}"
-
-    def rpc(self, node):
-        return f"127.0.0.1:{self.addresses[node].rpc_port}"
-
-    def start(self, node, roles="", protocol="PLAINTEXT", **variables):
-        listeners = [] if roles == "controller" else [f"{protocol}://{self.kafka(node)}"]
-        listeners += [f"CONTROLLER://{self.rpc(node)}"] if "controller" in roles else []
-        variables = {"NODE_ID": node, "PROCESS_ROLES": roles, "LISTENERS": ",".join(listeners), **variables}
-        variables["LOG_DIRS"] = self.folder / f"data{node}"
-        environment = {
-            name: value for name, value in os.environ.items() if not name.startswith(("KAFKA_", "FENCEPOST_"))
-        }
-        environment |= {f"KAFKA_{name}": str(value) for name, value in variables.items()}
-        environment |= {
-            **self.own_variables,
-            "PYTHONPATH": str(ROOT / "cluster"),
-            "FENCEPOST_HOME": str(self.folder / f"home{node}"),
-            "FENCEPOST_READY_FILE": str(self.folder / f"ready{node}"),
-            "FENCEPOST_RPC_PORT": str(self.addresses[node].rpc_port),
-        }
-        with (self.folder / f"log{node}").open("w") as log:
-            self.processes[node] = subprocess.Popen([*COMMAND, "container"], env=environment, stdout=log, stderr=log)
-
-    def kill(self, node):
-        self.processes[node].kill()
-        self.processes[node].wait()
-
-    def log(self, node):
-        return (self.folder / f"log{node}").read_text()
-
-    def client(self, *nodes):
-        return {"bootstrap.servers": ",".join(map(self.kafka, nodes)), "log_level": 0, "reconnect.backoff.max.ms": 200}
-
-    def wait_for_brokers(self, *nodes, login=None):
-        admin = AdminClient(self.client(*nodes) | (login or {}))
-
-        def brokers():
-            try:
-                return sorted(admin.list_topics(timeout=1).brokers)
-            except KafkaException:  # none is listening yet
-                return []
-
-        eventually(lambda: brokers() == sorted(nodes))
-        return admin
-
-    def wait_for_rejection(self, node, login):
-        errors = []
-        producer = Producer(self.client(node) | login | {"error_cb": lambda error: errors.append(error.code())})
-        eventually(lambda: producer.poll(0.1) and KafkaError._AUTHENTICATION in errors)
-
-
-@pytest.fixture
-def project(tmp_path):
-    project = Project(tmp_path)
-    yield project
-    for node in project.processes:
-        project.kill(node)
-        print(project.log(node))
 
 
 def login(user, password, mechanism="PLAIN"):

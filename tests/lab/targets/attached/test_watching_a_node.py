@@ -8,8 +8,6 @@ import os
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import replace
-from functools import partial, wraps
-from pathlib import Path
 from typing import Any
 
 import grpc
@@ -20,13 +18,13 @@ from grpc_health.v1.health_pb2_grpc import HealthStub
 from grpc_reflection.v1alpha.reflection_pb2 import ServerReflectionRequest
 from grpc_reflection.v1alpha.reflection_pb2_grpc import ServerReflectionStub
 from tests.doubles.waiting import until
+from tests.lab.targets.attached.stub_node import HOST, StubNode, in_event_loop
 
-from fencepost.base.ids import NodeId, TopicPartition
+from fencepost.base.ids import TopicPartition
 from fencepost.base.key_hash import key_hash
 from fencepost.base.limits import NODE_LOG_LINES_KEPT, TRACE_FEED_BYTES_MAX
-from fencepost.base.security.rpc_login import NO_LOGIN, RpcLogin
 from fencepost.base.security.tls import NODES_NAME
-from fencepost.base.trace.events import NodeConfigured, NodeReady, NodeStarted, Traced
+from fencepost.base.trace.events import NodeConfigured, NodeReady, Traced
 from fencepost.lab.errors import LabError
 from fencepost.lab.security.credentials import prepare_access
 from fencepost.lab.supervisor.manual_faults import BreakRequest, ManualFaults
@@ -37,68 +35,14 @@ from fencepost.lab.targets.attachment import find_target
 from fencepost.lab.targets.local.rpc import open_lab_channel
 from fencepost.lab.targets.trace_recording import TraceRecording
 from fencepost.rpc import lab_pb2, lab_pb2_grpc, watch_pb2, watch_pb2_grpc
-from fencepost.rpc.inspect_pb2 import DescribeReply
-from fencepost.rpc.inspect_pb2_grpc import InspectServicer, add_InspectServicer_to_server
-from fencepost.runtime.live.runtime import LiveRuntime
 from fencepost.runtime.live.tracing import logical_clocks, trace_feeds, trace_sender, watch_service
 from fencepost.runtime.live.tracing.trace_file import monotonic_us
 from fencepost.scenario import make_plan
 from fencepost.scenario.run.backends.attached_plan import adapted_plan, step_problems
-from fencepost.server.metadata import MetadataImage
-from fencepost.server.node.config import NodeConfig, Voter
-from reserved_ports import reserved_port
 
 pytestmark = pytest.mark.live
 
-HOST = "127.0.0.1"
 ISOLATE = BreakRequest("isolate", ("n0",))
-
-
-def in_event_loop(test: Any) -> Any:
-    @wraps(test)
-    def run(**fixtures: Any) -> None:
-        asyncio.run(asyncio.wait_for(test(**fixtures), 60))
-
-    return run
-
-
-class StubNode(InspectServicer):
-    """A combined node that has only the runtime's services."""
-
-    has_joined = False
-
-    def __init__(
-        self,
-        directory: Path,
-        number: int = 0,
-        *,
-        name: str = "",
-        cluster: str = "one",
-        key: str = "",
-        peer: Any = None,
-        login: RpcLogin = NO_LOGIN,
-    ) -> None:
-        self.port = reserved_port()
-        self.address = f"{HOST}:{self.port}"
-        voters = (Voter(NodeId(number), HOST, self.port), *(peer.config.voters if peer else ()))
-        self.config = NodeConfig(cluster, NodeId(number), name or f"n{number}", True, True, HOST, self.port, voters, 1)
-        self.image = MetadataImage.empty(cluster)
-        self.runtime = LiveRuntime(self.config.name, directory / str(number), names={}, identity=key, login=login)
-        self.runtime.watch.node = self
-        self.tracer = self.runtime.tracer
-
-    def trace_state(self) -> None:
-        self.tracer.emit(NodeStarted(self.config.node_id, self.config.roles))
-
-    async def Describe(self, _request: object, _context: object) -> DescribeReply:
-        return DescribeReply(node_id=self.config.node_id, active_controller=-1)
-
-    async def __aenter__(self) -> StubNode:
-        self._server = await self.runtime.serve_rpc(HOST, self.port, partial(add_InspectServicer_to_server, self))
-        return self
-
-    async def __aexit__(self, *_error: object) -> None:
-        await self._server.stop(None)
 
 
 @asynccontextmanager

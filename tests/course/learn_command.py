@@ -1,0 +1,13 @@
+"""Runs `fencepost learn` in the test's process."""
+
+import typer
+from tests.frontend.test_pure_functions import node  # noqa: F401
+from typer.testing import CliRunner
+
+from fencepost.cli.learning import learn
+
+
+def run_learn(*arguments, piped=""):
+    app = typer.Typer()
+    learn.register(app)
+    return CliRunner().invoke(app, arguments, input=piped)
