@@ -212,6 +212,11 @@ class Connection(asyncio.Protocol):
                 response.set_exception(self._error())
         self.on_close()
 
+    @property
+    def was_reset(self) -> bool:
+        """Whether a TCP reset closed the connection."""
+        return isinstance(self._closed_by, ConnectionResetError)
+
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         """Store the transport for later writes."""
         self._transport = transport  # type: ignore[assignment]  # uvloop's transports do not inherit from asyncio's

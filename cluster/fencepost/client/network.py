@@ -17,7 +17,7 @@ from msgspec import Struct
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.trace.event import TraceEvent
-from fencepost.base.trace.waits import CONNECT, HANDSHAKE, REQUEST, ConnectionFailed
+from fencepost.base.trace.waits import CONNECT, HANDSHAKE, REQUEST, ConnectionFailed, ConnectionReset
 from fencepost.base.units import NEVER
 from fencepost.client.config import ClientConfig, exponential_backoff
 from fencepost.client.connection import NEWEST, Connection, Expiry
@@ -304,11 +304,11 @@ class NetworkClient:
             if connection.features_epoch > self._features_epoch:
                 self.features, self._features_epoch = connection.features, connection.features_epoch
             connection.on_timeout = partial(self.report_timeout, node)
-            connection.on_close = partial(self._on_close, link)
+            connection.on_close = partial(self._on_close, node, link, connection)
             if connection.is_open:
                 self._retry.set_now()
             else:  # it closed directly after its last response
-                self._on_close(link)
+                connection.on_close()
 
     def _is_setup_timed(self) -> bool:
         """Return whether the timeout for connecting covers the handshake. Java's channel is ready after any login."""
@@ -355,7 +355,9 @@ class NetworkClient:
             link.attempt.cancel()
             self._on_disconnect(link, Disconnect(ConnectionAbortedError("the client closed the connection")))
 
-    def _on_close(self, link: NodeConnectionState) -> None:
+    def _on_close(self, node: BrokerEndpoint, link: NodeConnectionState, connection: Connection) -> None:
+        if connection.was_reset:
+            self.emit(ConnectionReset(broker_id(node.id)))
         self._on_disconnect(link, Disconnect(EOFError("the connection closed")))
 
     def _on_disconnect(self, link: NodeConnectionState, error: ClientError) -> None:

@@ -9,6 +9,7 @@ from typing import Any
 
 from fencepost.analysis.sequence.conversation import Conversation
 from fencepost.analysis.sequence.diagram import draw
+from fencepost.analysis.sequence.episodes.everything import CONNECTION_EVENTS
 from fencepost.analysis.sequence.exports import row_json
 from fencepost.analysis.sequence.folding import folded
 from fencepost.analysis.sequence.query import QueryError, parse_query
@@ -23,7 +24,7 @@ _ROWS_MAX = 8
 
 @dataclass(frozen=True, slots=True)
 class MessageExcerpt:
-    """The last messages that a query selects. It has no state changes, because the logs show those."""
+    """The last messages and failed connections that a query selects. The logs beside it show the other changes."""
 
     conversation: Conversation
     lanes: Sequence[str]
@@ -45,9 +46,12 @@ def excerpt_of(conversation: Conversation, query: str) -> MessageExcerpt | None:
         diagram = draw(conversation, parse_query(query))
     except QueryError:
         return None
-    messages = (row for row in diagram.all_rows() if row.message is not None)
-    rows = list(deque(folded(messages), _ROWS_MAX))
+    rows = list(deque(folded(filter(_is_about_network, diagram.all_rows())), _ROWS_MAX))
     return MessageExcerpt(conversation, diagram.lanes(rows), rows)
+
+
+def _is_about_network(row: SequenceRow) -> bool:
+    return row.event is None or isinstance(row.event.event, CONNECTION_EVENTS)
 
 
 class LessonMessages:

@@ -43,9 +43,12 @@ def _partition_state(event: events.PartitionMetadataApplied, name: Name) -> Phra
     return Phrase(f"records {partition_of(event)}: {leader}, ISR [{', '.join(map(name, event.isr))}]", tone="control")
 
 
+def _broker_name(broker: int, name: Name) -> str:
+    return name(broker) if broker >= 0 else "a bootstrap server"
+
+
 def _connection(event: waits.ConnectionFailed, name: Name) -> Phrase:
-    broker = name(event.broker) if event.broker >= 0 else "a bootstrap server"
-    return Phrase(f"has no connection to {broker}: {event.reason}", tone="bad")
+    return Phrase(f"has no connection to {_broker_name(event.broker, name)}: {event.reason}", tone="bad")
 
 
 _TEXTS: Mapping[type[TraceEvent], Callable[[Any, Name], Phrase | None]] = {
@@ -70,6 +73,9 @@ _TEXTS: Mapping[type[TraceEvent], Callable[[Any, Name], Phrase | None]] = {
         f"removes the committed offset of {event.group}: {event.reason}", tone="bad"
     ),
     waits.ConnectionFailed: _connection,
+    waits.ConnectionReset: lambda event, name: Phrase(
+        f"loses its connection to {_broker_name(event.broker, name)}: it was reset", tone="bad"
+    ),
     waits.WorkloadFailed: lambda event, _: Phrase(event.problem, tone="bad"),
     messages.CaptureInterrupted: lambda *_: Phrase(
         "was interrupted, so messages are missing", tone="bad", subject="the capture"

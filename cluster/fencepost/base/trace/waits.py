@@ -104,6 +104,12 @@ class ConnectionFailed(TraceEvent, frozen=True):
     """Whether it is a consumer's separate connection to its group's coordinator."""
 
 
+class ConnectionReset(TraceEvent, frozen=True):
+    """A workload received a TCP reset on an established connection, as when the broker's process has died."""
+
+    broker: int
+
+
 class OperationRequested(TraceEvent, frozen=True):
     """The arguments of an operator step. `subjects` are the topics, partitions, nodes, groups and users among them."""
 

@@ -7,9 +7,12 @@ from math import inf
 from fencepost.analysis.sequence.conversation import Conversation
 from fencepost.analysis.sequence.episodes.episode import FAULT_EVENTS, Episode
 from fencepost.analysis.sequence.query import Query
-from fencepost.base.trace import events, groups, transactions
+from fencepost.base.trace import events, groups, transactions, waits
 from fencepost.base.trace.event import TraceEvent
 from fencepost.protocol.capture.rpc_types import RAFT_APIS
+
+CONNECTION_EVENTS = (waits.ConnectionReset, waits.ConnectionFailed)
+"""Each of them makes its client request metadata."""
 
 _CHANGES: dict[type[TraceEvent], tuple[str, ...]] = {
     events.RaftRoleChanged: (*RAFT_APIS,),
@@ -24,6 +27,7 @@ _CHANGES: dict[type[TraceEvent], tuple[str, ...]] = {
     groups.GroupStateChanged: ("JoinGroup", "SyncGroup", "ConsumerGroupHeartbeat", "ShareGroupHeartbeat"),
     transactions.TransactionStateChanged: ("EndTxn", "WriteMarkers"),
     transactions.TransactionEnded: ("WriteMarkers",),
+    **dict.fromkeys(CONNECTION_EVENTS, ("Metadata",)),
 }
 """The state changes that are drawn, each with the APIs whose filter keeps it."""
 
