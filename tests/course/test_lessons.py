@@ -212,7 +212,7 @@ def test_no_picture_has_a_detail_before_its_term_is_defined() -> None:
 
 def test_course_starts_with_basics_and_lesson_numbers_are_stable() -> None:
     numbers = [entry.number for chapter in chapters() for entry in chapter.entries if entry.is_lesson]
-    assert sorted(numbers) == list(range(1, 54))
+    assert sorted(numbers) == list(range(1, 55))
     assert numbers == [known.number for known in known_scenarios() if known.is_lesson]
     assert [known_scenario(name).position for name in ("topics-and-offsets", "leader-crash", "acks-1-loses")] == [
         "1.1",

@@ -7,6 +7,8 @@ import sys
 import pytest
 from tests.pinned.bundled_runs import about
 
+from fencepost.base.trace.selection import select
+from fencepost.base.trace.waits import ConnectionReset
 from fencepost.cli.learning import lesson_pages
 from fencepost.cli.learning.pictures.views import pictures
 from fencepost.course.chapters import chapters
@@ -82,6 +84,22 @@ def test_unchanged_picture_is_not_repeated(run_of):
     pages = lesson_pages.outcome(plan.scenario.lesson, steps, run.result, None)
     drawn = [line.strip() for page in pages for line in page if "picture" in line]
     assert drawn == ["first picture", "(The picture has not changed.)", "second picture"]
+
+
+@about("silent-broker")
+def test_crash_shows_a_reset_and_cut_cable_shows_requests_without_a_response(run_of):
+    run = run_of()
+    plan, moments = run.plan, run.moments()
+    drawn = pictures(plan, run.trace, moments, lesson_pages.picture_width(), run.conversation())
+    crash, _, silence, timeout = map("\n".join, drawn)
+    assert "p1 loses its connection to b1: it was reset" in crash and "Metadata → orders-0: leader b1" in crash
+    assert silence.count("(dropped by cut)") == 5
+    assert [word for word in ("→", "Metadata", "connection") if word in silence] == []
+    assert "b2: Produce timed out" in timeout and "Metadata → orders-0: leader b1" in timeout
+    resets = [traced.event for traced in select(run.trace, ConnectionReset) if traced.node == "p1"]
+    assert resets == [ConnectionReset(1)], "a connection that the client closes after a timeout is not reset"
+    pages = lesson_pages.outcome(plan.scenario.lesson, list(zip(moments, drawn, strict=True)), run.result, None)
+    assert max(map(len, pages)) < 24
 
 
 RAFT_SHOWS = {
