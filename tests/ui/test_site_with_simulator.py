@@ -13,11 +13,13 @@ import pytest
 from playwright.sync_api import expect
 from tests.ui.experiment_page import Experimenter
 from tests.ui.exported_site import CHROMIUM, TIMEOUT_MS, browser_page, run_job, served
+from tests.ui.small_failures import SMALL_FAILURES
 from tests.ui.test_experiment_jobs import csv_of_command
 
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 from fencepost.scenario.library import known_scenario
 from fencepost.ui.browser.loader import BUNDLE
+from fencepost.ui.runs.sources import pack_text
 
 pytestmark = [
     pytest.mark.live,
@@ -107,6 +109,15 @@ def test_experiment_has_the_figures_of_its_command(page, tmp_path):
     user.run_sweep()
     assert "30/s" in user.download("scenario", tmp_path)
     assert user.download("CSV", tmp_path) == csv_of_command(user.command, tmp_path)
+
+
+@pytest.mark.extended
+def test_standard_failures_fill_their_table_in_the_browser(page):
+    script = "async (source) => (await import('app/url.js')).navigate(source)"
+    page.evaluate(script, {"text": pack_text(SMALL_FAILURES), "seeds": "1"})
+    expect(page.locator("#results tbody td:last-child")).to_have_text(["PASS", "FAIL: reads"])
+    expect(page.locator("#selected-run #account")).to_contain_text("session.timeout.ms=14000")
+    expect(page.get_by_role("button", name="Find settings")).to_be_visible()
 
 
 def test_archive_has_no_solutions(site):

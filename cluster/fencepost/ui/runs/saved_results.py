@@ -55,7 +55,7 @@ def saved_comparison(folder: Path) -> dict[str, Any] | None:
 
 
 def _starts_with_incident(comparison: dict[str, Any]) -> bool:
-    first = comparison["rows"][0]["runs"][0]["source"]["run"]
+    first = next(run for row in comparison["rows"] for run in row["runs"])["source"]["run"]
     return bool(_saved(Path(first)).get("summary", {}).get("incident"))
 
 

@@ -70,13 +70,13 @@ def render_page(
 ) -> str:
     """Return the report for the runs of one scenario.
 
-    `findings` are those of an imported cluster. `table` replaces the comparison of the runs.
+    `findings` are those of an imported cluster. `table` replaces the comparison, and names each run's folder and seed.
     """
     embedded: dict[str, Any] = {
         "source": {"run": runs[0].folder},
         "runs": [
             {
-                "source": {"run": run.folder},
+                "source": {"run": run.folder} | ({"seed": str(run.result.seed)} if table else {}),
                 "packed": run.packed,
                 "diagram": run.diagram,
                 "why": run.why and run.why.data,

@@ -52,6 +52,7 @@ function openTune(draft, form) {
         "div.row",
         {},
         h("p.grow", { role: "status" }, isRunning && progress),
+        h("span", {}, isRunning && h("progress", { "aria-label": "Searching" })),
         h("span", {}, isRunning && button("Stop", stop, "outline")),
         canApply && button("Apply and run", apply, "primary"),
       ),
@@ -75,10 +76,12 @@ export function tuneButton(session, { tone, failed_checks: failed }) {
   const draft = hasFailed && canSimulate && !isExercise ? draftOf(session) : null;
   const form = draft?.ran;
   if (!form || form.has_programs || !draft) return null;
+  // Saved runs are separate scenarios, so the search has only the selected one.
+  const isOneOfSeveral = session.origin.run && session.comparison && !session.comparison.experiment;
   return h(
     "p",
     { id: "tune" },
     button("Find settings", () => openTune(draft, form), "outline"),
-    h("span.soft", {}, " with which every check holds"),
+    h("span.soft", {}, " with which every check holds", isOneOfSeveral && " in the selected run"),
   );
 }

@@ -1,0 +1,77 @@
+"""The standard failures in the jobs of the column, and their table while it fills."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any
+
+import pytest
+from tests.ui.small_failures import SMALL_FAILURES
+
+from fencepost.analysis.report.check_findings import CheckFindings, checks_sentence
+from fencepost.scenario import read_document, run_in_simulation
+from fencepost.scenario.sweep.failure_cases import choose_failures
+from fencepost.scenario.sweep.failure_results import FailureResults
+from fencepost.scenario.sweep.failure_summary import failure_summary
+from fencepost.ui.experiment.jobs import describe
+from fencepost.ui.runs.sources import Source
+
+pytestmark = pytest.mark.thorough
+
+HOLDS = CheckFindings((), all_hold=True, has_limit=True)
+FAILS = CheckFindings(("reads",), all_hold=False, has_limit=True)
+
+
+def after(source: Source, *edits: dict[str, Any]) -> dict[str, Any]:
+    form = {"query": source.query}
+    for edit in edits or [None]:
+        form = describe({"query": form["query"], "edit": edit}, print)
+    assert form["problems"] == []
+    return form
+
+
+def test_failures_are_added_to_any_scenario_and_removed_again() -> None:
+    starter, add = Source(scenario="starter"), {"failures": True}
+    assert after(starter, add)["command"] == "fencepost run starter --set failures=all"
+    assert after(starter, add, {"seeds": "1"})["command"] == "fencepost run starter --set failures=all --seeds 1"
+    assert after(starter, add, {"failures": False})["command"] == "fencepost run starter"
+
+
+def test_case_of_added_failures_opens_as_an_experiment_with_that_step() -> None:
+    form = after(Source(scenario="starter", changes=("failures=all",), variant="controller-crash"))
+    assert not form["failures"] and "steps/failure" in [group["path"] for group in form["groups"]]
+
+
+def test_found_settings_and_varied_values_keep_the_failures() -> None:
+    tuned = after(Source(text=SMALL_FAILURES), {"tuned": ["session.timeout.ms=5000"]})
+    assert (tuned["failures"], tuned["seeds"]) == ("Standard failures: broker-pause, consumer-crash", 3)
+    varied = after(Source(text=SMALL_FAILURES, vary=("session.timeout.ms=5000,6000",)))
+    assert varied["combinations"] == 2 * tuned["combinations"]
+
+
+def test_kind_has_its_row_from_the_start_and_passes_only_with_all_its_runs() -> None:
+    results = FailureResults(choose_failures(read_document(SMALL_FAILURES), None, (), ["sim"]), 2)
+    result = run_in_simulation(results.chosen.plans[0], 1, "").result
+
+    def verdicts() -> list[str]:
+        return [row["verdict"] for row in failure_summary(results, lambda _: None)["rows"]]
+
+    results.results.append(result)
+    assert verdicts() == ["1 of 2 runs passed", "not run"]
+    results.results.append(replace(result, seed=2))
+    assert verdicts() == ["PASS", "not run"]
+    assert failure_summary(results, lambda _: None)["sentences"] == ["Only 2 of 4 runs finished."]
+
+
+@pytest.mark.parametrize(
+    ("runs", "sentence"),
+    [
+        ([HOLDS, HOLDS], "Every check holds in all 2 runs."),
+        ([HOLDS, FAILS], "Check reads failed in 1 of 2 runs (b)."),
+        ([FAILS, FAILS], "Check reads failed in 2 of 2 runs."),
+        ([HOLDS, CheckFindings()], ""),  # one crashed
+        ([HOLDS._replace(has_limit=False)] * 2, ""),
+    ],
+)
+def test_headline_says_that_checks_hold_only_if_all_did(runs: list[CheckFindings], sentence: str) -> None:
+    assert checks_sentence([(label, [run]) for label, run in zip("ab", runs, strict=True)]) == sentence
