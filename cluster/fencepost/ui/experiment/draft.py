@@ -24,7 +24,7 @@ from fencepost.scenario import Document, Plan, ScenarioError, check_schema, make
 from fencepost.scenario.language.document import patched
 from fencepost.scenario.language.keys.failures import FAILURES
 from fencepost.scenario.language.keys.field_types import IDENTIFIER
-from fencepost.scenario.language.planning.failure_documents import sets_failures
+from fencepost.scenario.language.planning.failure_documents import sets_failures, with_long_form
 from fencepost.scenario.language.planning.standard_failures import SEEDS as FAILURE_SEEDS
 from fencepost.scenario.language.setting_names import full_paths, with_setting
 from fencepost.scenario.sweep.combinations import (
@@ -258,6 +258,16 @@ class ExperimentDraft:
 
 def open_draft(source: Source) -> ExperimentDraft:
     """Return the experiment of a source. Raises LabError and ScenarioError."""
+    draft = _stated_draft(source)
+    added = tuple(filter(sets_failures, source.changes))
+    if not (added and draft.source.variant) or draft.source.variant in draft.written.get("variants", ()):
+        return draft
+    # The variant is a case that only an option generates, but the form also reads a draft without its options.
+    text = rewritten(draft.text, reduce(with_setting, added, with_long_form(draft.written)))
+    return draft.with_text(text).changed(changes=tuple(filterfalse(sets_failures, source.changes)))
+
+
+def _stated_draft(source: Source) -> ExperimentDraft:
     if source.cluster or source.answer or source.grade:
         raise LabError("An experiment needs a scenario.", "Choose one on the home page.", USAGE)
     if source.is_sweep and (source.steps or (source.variant and source.variants)):
