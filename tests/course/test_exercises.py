@@ -6,6 +6,7 @@ LESSON_SEEDS raises the number of runs that a solution must pass.
 from __future__ import annotations
 
 import os
+import re
 from pathlib import Path
 
 import pytest
@@ -76,7 +77,29 @@ def test_grading_stops_at_the_first_counterexample():
     runs = []
     graded = grade(*exercise_of(3), runs.append)
     assert (graded.solved, graded.seed, runs) == (False, 1, [1])
-    assert graded.unmet == ["no order is lost", "no order is stored twice"]
+    assert graded.unmet == [
+        f"no order is lost. {graded.result.lost} of 20 acknowledged records were lost.",
+        f"no order is stored twice. The log has {graded.result.duplicates} duplicates.",
+    ]
+
+
+@pytest.mark.thorough
+@pytest.mark.extended_except("never-retry")
+@pytest.mark.parametrize(
+    ("number", "wrong", "text"),
+    [
+        (2, "kill-everything", r"is lost\. The goal needs lost > 0, but lost was 0\."),
+        (3, "never-retry", r"is acknowledged\. \d+ of 20 sends of p1 had an unknown outcome\.$"),
+        (6, "unclean-election", r"The goal rules out \S+ > 0, but at [\d.]+ s \S+ was 1\."),
+        (8, "only-keys", r"The goal needs \S+ < 30, but at [\d.]+ s lag\(group:shop\) was \d+\."),
+        (8, "no-keys", r"The run cannot show it: 0 keyed records checked\.$"),
+        (9, "both-policies", r"The run has \d+ violations\. The first: salt-000000"),
+    ],
+)
+def test_feedback_says_what_happened_for_each_kind_of_goal(number, wrong, text):
+    document, exercise = exercise_of(number)
+    graded = grade(patched(document, exercise.wrong[wrong]), exercise.model_copy(update={"runs": 1}))
+    assert re.search(text, graded.unmet[0]), graded.unmet
 
 
 @pytest.mark.thorough

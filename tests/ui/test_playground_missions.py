@@ -1,5 +1,6 @@
 """Missions can be solved from their hints, not by accident, and their answers pass grading."""
 
+import re
 from contextlib import closing
 from itertools import groupby
 
@@ -129,13 +130,20 @@ def test_hints_lead_out_of_a_setting_that_the_mission_does_not_show():
 
 
 @pytest.mark.thorough
+def test_grade_says_what_the_open_goal_lacked():
+    document, exercise = exercise_of("fall-behind")
+    [unmet] = grade(patched(document, exercise.wrong["never-catches-up"]), exercise).unmet
+    assert re.match(r"w1 has caught up again\. The goal needs lag\(w1\) == 0, but lag\(w1\) was \d\d+\.", unmet), unmet
+
+
+@pytest.mark.thorough
 def test_loss_opens_the_goals_again_and_a_second_attempt_counts():
     with closing(Page("mission", "lose-no-order")) as page:
         page.play([(1, "acks p1 all"), (2, "split b1 p1")], 5)
         assert page.state["mission"]["reached"] == 1
         page.play([(5, "heal split-2"), (6, "acks p1 1"), (8, "split b1 p1"), (19, "heal split-5")], 22)
     assert page.lost() > 0
-    assert "were lost" in page.state["mission"]["setback"]
+    assert re.match(r"\d+ acknowledged records were lost", page.state["mission"]["setback"])
     assert (page.state["mission"]["reached"], page.state["mission"]["hint"]["action"]) == (0, ["acks", "p1", "all"])
 
 

@@ -7,8 +7,8 @@ from collections.abc import Callable, Sequence
 from msgspec import Struct
 
 from fencepost.analysis.report import RunResult
-from fencepost.analysis.report.result import CheckResult
 from fencepost.base.trace.events import Traced
+from fencepost.course.feedback import feedback
 from fencepost.course.missions import unmet_goals
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document
@@ -36,8 +36,8 @@ class Grade(Struct, frozen=True):
 
     @property
     def unmet(self) -> list[str]:
-        """The checks that did not end as expected in that run, and the steps that had no effect."""
-        checks = [_described(check) for check in self.result.checks if not check.is_as_expected]
+        """The goals that this run missed, each with what happened instead, and the steps that had no effect."""
+        checks = [feedback(check, self.result) for check in self.result.checks if not check.is_as_expected]
         return [*self.goals, *checks, *self.result.unfired]
 
 
@@ -64,11 +64,6 @@ def grade(document: Document, exercise: Exercise, on_run: Callable[[int], object
         first = first or run
     assert first is not None, "an exercise has at least one run"
     return Grade(not exercise.breaks, exercise.runs, first.result, first.trace)
-
-
-def _described(check: CheckResult) -> str:
-    name = check.id.replace("-", " ")
-    return f"{name} ({check.observed})" if check.observed else name
 
 
 def simulation_problems(plan: Plan) -> list[str]:

@@ -18,6 +18,7 @@ from fencepost.analysis.report.player import workloads_of
 from fencepost.analysis.views.frames import Frame, Frames, model_for_frames
 from fencepost.base.trace.events import StepFired, Traced
 from fencepost.course.mission_values import MissionValues
+from fencepost.lab.quantities import seconds_text
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.conditions.comparisons import Value
 from fencepost.scenario.language.conditions.expressions import Expression, Scope, parse_expression
@@ -25,6 +26,7 @@ from fencepost.scenario.language.keys.lesson import Mission, MissionGoal
 from fencepost.scenario.language.keys.reconfiguration import Reconfiguration
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import step_planner
+from fencepost.scenario.run.checks.watches import current_values
 
 _PLACEHOLDER = re.compile(r"\{([^{}]+)\}")
 _LINK_WORD = re.compile(r"[a-z0-9-]+")
@@ -63,6 +65,21 @@ class MissionProgress:
     def unmet(self) -> list[MissionGoal]:
         """The goals that have not been reached."""
         return self._mission.goals[len(self._baselines) - 1 :]
+
+    def shortfall(self) -> str:
+        """Describe what keeps the open goal from being reached now."""
+        goal = self.unmet[0]
+        grown = {text: value for text, value in self._kept.items() if value}
+        sentences = [f"{_growth_text(grown)}."] if grown else []
+        for text in goal.when:
+            if not self._holds([text]):
+                sentences.append(f"The goal needs {text}, but {current_values(self._expressions[text], self._scope)}.")
+        for text, needed in goal.grows.items():
+            if (growth := self._growth(text)) < needed:
+                sentences.append(f"The goal needs {text} to grow by {needed:g}, but it grew by {growth:g}.")
+        if self._true_since_us is not None and (lasted_us := self._scope.now_us - self._true_since_us) < goal.lasts:
+            sentences.append(f"That must last for {seconds_text(goal.lasts)}, but lasted {seconds_text(lasted_us)}.")
+        return " ".join(sentences)
 
     def frames(self, events: Iterable[Traced], until_us: int = 0) -> Iterator[Frame]:
         """Fold events into frames. Their key `mission` has the number of goals `reached`, and the `hint`.
@@ -121,8 +138,7 @@ class MissionProgress:
         would_reopen = len(self.unmet) > 1 and not self._holds(self.unmet[1].requires)
         if grown:
             self._kept |= grown
-            what = "Acknowledged records were lost" if "lost" in grown else f"{listed(list(grown))} grew"
-            self._setback = f"{what}, so that attempt has failed. You can try again from here."
+            self._setback = f"{_growth_text(grown)}, so that attempt has failed. You can try again from here."
             self._open_goal(0)
         elif self._is_reached(goal) and not is_undecided and not would_reopen:
             self._setback = ""
@@ -148,10 +164,13 @@ class MissionProgress:
             return False
         if self._true_since_us is None:
             self._true_since_us = self._scope.now_us
-        baselines = self._baselines[-1]
         has_lasted = self._scope.now_us - self._true_since_us >= goal.lasts
-        has_grown = all((self._number(text) or 0) - baselines.get(text, 0) >= by for text, by in goal.grows.items())
+        has_grown = all(self._growth(text) >= by for text, by in goal.grows.items())
         return has_lasted and has_grown
+
+    def _growth(self, text: str) -> float:
+        """Return by how much a value has grown since its goal became the open one."""
+        return (self._number(text) or 0) - self._baselines[-1].get(text, 0)
 
     def _hint(self) -> dict[str, Any]:
         """Return the open goal's first hint that applies. If none does, an unforeseen fault may be in the way."""
@@ -185,6 +204,13 @@ class MissionProgress:
         if value is None or value == ():
             return ["none"]
         return list(value) if isinstance(value, tuple) else [str(value)]
+
+
+def _growth_text(values: Mapping[str, float]) -> str:
+    """Describe the values of a mission's `keeps` that have grown."""
+    if lost := int(values.get("lost", 0)):
+        return f"{lost:,} acknowledged {'record was' if lost == 1 else 'records were'} lost"
+    return listed([f"{text} grew to {value:g}" for text, value in values.items()])
 
 
 def _parsed(plan: Plan, mission: Mission, values: MissionValues) -> Mapping[str, Expression]:
@@ -225,7 +251,15 @@ def layout_problems(plan: Plan) -> list[str]:
 
 
 def unmet_goals(plan: Plan, mission: Mission, trace: Iterable[Traced]) -> list[str]:
-    """Return the texts of the goals that a finished run did not reach."""
+    """Return the texts of the goals that a finished run did not reach. The first says what it lacked at the end."""
     progress = MissionProgress(plan, mission)
-    deque(progress.frames(trace), maxlen=0)
-    return [goal.text for goal in progress.unmet]
+    has_begun = False
+    for frame in progress.frames(trace):
+        if phase := frame.changes.get("phase"):
+            if has_begun:
+                break  # the final healing would change the values
+            has_begun = phase == "faults"
+    texts = [goal.text for goal in progress.unmet]
+    if texts and (shortfall := progress.shortfall()):
+        texts[0] = f"{texts[0].removesuffix('.')}. {shortfall}"
+    return texts

@@ -30,7 +30,7 @@ from fencepost.scenario.run.backends.launch import run_in_simulation
 from fencepost.scenario.run.output.capture import MessageStore
 
 _EDITABLE = ("cluster", "clients", "steps", "duration")
-_LANDMARKS = ("leader", "high-watermark", "last-stable-offset", "log-start", "page-cache", "split")
+_LANDMARKS = ("leader", "high-watermark", "last-stable-offset", "log-start", "page-cache", "unreplicated", "split")
 _FOCUS_KINDS = {"overview": "topic", "records": "topic", "topic": "topic", "group": "group", "metrics": "metric"}
 """What each view focuses on, unless it is a partition."""
 
@@ -231,7 +231,7 @@ def _solution_problems(document: Document, exercise: Exercise) -> Iterator[Lesso
         yield LessonProblem(f"lesson/exercise/solution: students cannot give this answer: {error.problems[0]}")
         return
     if not graded.solved:
-        unmet = ", ".join(graded.unmet) or graded.result.verdict
+        unmet = " ".join(graded.unmet) or graded.result.verdict
         yield LessonProblem(
             f"lesson/exercise/solution: it does not solve the exercise; with seed {graded.seed}: {unmet}"
         )

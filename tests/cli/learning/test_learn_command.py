@@ -278,7 +278,9 @@ def test_exercise_is_shown_and_graded(tmp_path: Path) -> None:
     assert "Hint 1: " in hinted and "Hint 2" not in hinted and "--hint 2" in hinted
     unsolved = learn(tmp_path, "task.yaml", "--answer", "task.yaml")
     assert unsolved.returncode == 1 and "✖ Not yet: this run did not meet the goal." in unsolved.stdout
-    assert "  ✖ durable\nReport: runs/own-lesson/" in unsolved.stdout
+    assert re.search(
+        r"✖ durable\. \d+ of \d+ acknowledged records were lost\.\nReport: runs/own-lesson/", unsolved.stdout
+    )
     solved = learn(tmp_path, "task.yaml", "--answer", "mine.yaml", "--no-report")
     assert solved.returncode == 0, solved.stdout + solved.stderr
     assert "✔ Solved: every run passed." in solved.stdout and "The followers were late." in solved.stdout

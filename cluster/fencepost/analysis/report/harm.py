@@ -22,7 +22,7 @@ from fencepost.analysis.report.figures.measurement import (
     figures_of,
     worst_downtime,
 )
-from fencepost.analysis.report.result import Anomaly, Overtime, RunResult
+from fencepost.analysis.report.result import Anomaly, CheckResult, Overtime, RunResult
 from fencepost.base.plain_text import shown
 
 LOSSES = ("vanished", "unseen")
@@ -68,6 +68,21 @@ def harms(result: RunResult) -> list[str]:
     )
     sentences = list(dict.fromkeys(sentence for describe in kinds for sentence in describe(result, figures)))
     return sentences or [client.sentence for client in result.clients if client.is_degraded][:1]
+
+
+def harms_found_by(check: CheckResult, result: RunResult) -> list[str]:
+    """Return the sentences of `harms` that state the figures which a check limits."""
+    figures = figures_of(result)
+    by_kind = {
+        _losses: ("lost", "skipped"),
+        _disorder: ("aborted", "reordered"),
+        _failures: ("failed", "unknown"),
+        _longest_waits: ("wait",),
+        _repeats: ("duplicates", "repeated"),
+    }
+    found = {figure.kind for figure in figures.harmful if check.is_about(figure)}
+    describers = [describe for describe, kinds in by_kind.items() if found.intersection(kinds)]
+    return [sentence for describe in describers for sentence in describe(result, figures)]
 
 
 def summary(result: RunResult) -> list[str]:
