@@ -135,6 +135,7 @@ def test_wrong_answer_opens_where_its_check_fails(page, visit):
     page.locator("#answer textarea").fill("min.insync.replicas=3")
     click(page, "Check answer")
     expect(page.locator("#grade")).to_contain_text("Not met: the producer keeps writing")
+    expect(page.locator("#grade")).to_contain_text("but rate(acked(p1)) was 0.")
     page.wait_for_function("() => session.player.isComplete")
     expect(page.locator("#clock")).to_contain_text("14.0")
     expect(page.locator("#headline")).to_contain_text("rejects acks=all writes")
@@ -228,9 +229,17 @@ def test_headline_and_picture_give_one_number_of_lost_records(page, visit):
     page.once("console", lambda message: errors.append(message.text))
     page.click(".cm-content")
     page.keyboard.press("ControlOrMeta+a")
-    page.keyboard.press("Delete")  # with the marked line
+    page.keyboard.type("pass")  # over the marked line, whose style the browser must not copy
+    expect(page.locator(".cm-content")).to_have_text("pass")
     expect(page.locator("#verdict")).to_contain_text("Before your changes")
     assert errors == []
+
+
+def test_feedback_says_how_many_records_were_lost_and_repeated(page, visit):
+    visit("scenario=each-order-once&predict=1")
+    click(page, "Check answer")
+    expect(page.locator("#grade")).to_contain_text(re.compile(r"is lost\. \d+ of 20 acknowledged records were lost\."))
+    expect(page.locator("#grade")).to_contain_text(re.compile(r"stored twice\. The log has \d+ duplicates\."))
 
 
 def test_progress_is_not_exported_without_a_name(page, visit):

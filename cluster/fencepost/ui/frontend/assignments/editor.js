@@ -25,6 +25,17 @@ function appearance(cm) {
   return [theme, cm.syntaxHighlighting(colors), cm.lineNumbers(), cm.EditorView.lineWrapping];
 }
 
+/**
+ * Chromium would give text that is typed over a selection that selection's style, in a style attribute, which the
+ * content security policy forbids. So the editor makes that edit itself.
+ * @param {InputEvent} event @param {Json} view
+ */
+function typeOverSelection({ inputType, data }, view) {
+  if (inputType !== "insertText" || data === null || view.state.selection.main.empty) return false;
+  view.dispatch(view.state.replaceSelection(data), { userEvent: "input.type", scrollIntoView: true });
+  return true;
+}
+
 /** Its `line` attribute marks a line, and a change of `revision` loads the model's source again. */
 export class RuleEditor extends HTMLElement {
   static observedAttributes = ["line", "revision"];
@@ -63,6 +74,7 @@ export class RuleEditor extends HTMLElement {
       cm.indentOnInput(),
       cm.bracketMatching(),
       cm.history(),
+      cm.EditorView.domEventHandlers({ beforeinput: typeOverSelection }),
       appearance(cm),
       this.#marked.of([]),
       cm.EditorView.contentAttributes.of({ "aria-label": "Your Python code. To leave, press Escape and then Tab." }),
