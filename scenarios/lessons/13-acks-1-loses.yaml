@@ -21,7 +21,7 @@ lesson:
       when: lag(orders-0) > 5
       view: partition
       focus: orders-0
-      point: high-watermark
+      point: unreplicated
       text: The leader has acknowledged records that the followers have not fetched yet.
       check: [acked(p1) > hw(orders-0)]
     - after: elected

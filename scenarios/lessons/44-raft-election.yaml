@@ -51,7 +51,7 @@ lesson:
     after: crash
     when: raft-leaders != none
     view: quorum
-    messages: nodes=c2,c3 apis=RequestVote from=3.05s to=3.2s
+    messages: nodes=c2,c3 apis=RequestVote from=3.05s
     text: Let both timers expire at the same moment.
     result: Each votes for itself, so term 2 has no leader. After a random wait, one wins a later term.
     check: [view(c2).term > 2]

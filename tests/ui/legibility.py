@@ -77,6 +77,37 @@ _PROBLEMS = "() => {{ {} return [{}].flatMap((find) => find()); }}".format(
     _TEXTS, ", ".join(f"() => {{ {body} }}" for body in (_BROKEN_WORDS, _OVERLAPS, _MISSING_VALUES))
 )
 
+_LESSON_PROBLEMS = """() => {
+  const all = (selector) => [...document.querySelectorAll(selector)];
+  const distance = ({ x, y }, { left, right, top, bottom }) =>
+    Math.hypot(Math.max(left - x, 0, x - right), Math.max(top - y, 0, y - bottom));
+  const markers = all("#stage path.callout").flatMap((marker) => {
+    const [x, y] = marker.getAttribute("d").split("M").at(-1).split("L")[0].split(" ").map(Number);
+    const tip = new DOMPoint(x, y).matrixTransform(marker.getScreenCTM());
+    const things = all("#stage :is(text, circle, rect, path):not(.wash, .faulted, .hit, .link, .callout, .callout + *)");
+    return things.some((thing) => distance(tip, thing.getBoundingClientRect()) <= 6) ? [] : "a marker / points at nothing";
+  });
+  const covered = all("#stage text.halo.inert").filter((label) =>
+    all("#stage path.message").some((message) => {
+      const { x, y, width, height } = message.getBoundingClientRect();
+      return distance({ x: x + width / 2, y: y + height / 2 }, label.getBoundingClientRect()) < 7;
+    }));
+  const shortened = all(".details .sequence-picture text").filter((label) => label.textContent.endsWith("…"));
+  const edge = document.querySelector("main").getBoundingClientRect().bottom;
+  const cutOff = all("#differences svg").filter((chart) => chart.getBoundingClientRect().bottom > edge + 1);
+  return [
+    ...markers,
+    ...covered.map((label) => `${label.textContent} / touches a message`),
+    ...shortened.map((label) => `${label.textContent} / shortened`),
+    ...cutOff.map((chart) => `${chart.ariaLabel} / cut off by the footer`),
+  ];
+}"""
+
+
+def lesson_problems(page):
+    """Return the markers that point at nothing, and the labels of messages and the charts that are not shown whole."""
+    return page.evaluate(_LESSON_PROBLEMS)
+
 
 def illegible(page):
     """Return the problems of the open dialog or menu, or else of the whole page."""

@@ -5,7 +5,7 @@ A reload changes nothing at any step.
 
 import pytest
 from playwright.sync_api import expect
-from tests.ui.legibility import illegible
+from tests.ui.legibility import illegible, lesson_problems
 from tests.ui.test_lesson_views import advance, open_lesson, pytestmark, rendered  # noqa: F401
 
 from fencepost.scenario.library import known_scenarios
@@ -71,7 +71,8 @@ def changed_by_reload(page):
 def problems_of(page):
     """The last step shows all controls and figures, so it may scroll."""
     is_guided = page.locator("#next").count() > 0
-    return illegible(page) + page.evaluate(WRONG_SIZES) + (page.evaluate(CLIPPED) if is_guided else [])
+    problems = illegible(page) + lesson_problems(page) + page.evaluate(WRONG_SIZES)
+    return problems + (page.evaluate(CLIPPED) if is_guided else [])
 
 
 @pytest.mark.extended

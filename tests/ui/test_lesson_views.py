@@ -5,13 +5,15 @@ import re
 import pytest
 from playwright.sync_api import expect
 from tests.ui.exported_site import CHROMIUM
-from tests.ui.legibility import illegible
+from tests.ui.legibility import illegible, lesson_problems
 
 pytestmark = [
     pytest.mark.live,
     pytest.mark.thorough,
     pytest.mark.skipif(CHROMIUM is None, reason="no Chromium on PATH"),
 ]
+
+LAPTOP = {"width": 1280, "height": 800}
 
 
 @pytest.fixture
@@ -50,6 +52,45 @@ def run_change(page):
 
 def labels(page):
     return page.locator("#stage text").all_text_contents()
+
+
+def test_comparison_shows_the_lost_records_in_both_runs_and_its_charts_whole(open_lesson):
+    page = open_lesson("acks-1-loses", 0)
+    page.set_viewport_size(LAPTOP)
+    advance(page)
+    expect(page.locator("#stage .callout")).to_have_count(1)
+    assert lesson_problems(page) == []
+    run_change(page)
+    original, changed = page.locator("#stage .panel").all()
+    lost = original.locator("text.cell-label.danger").all_text_contents()
+    expect(original.locator(".caption")).to_contain_text(f"{len(lost)} acknowledged records are lost")
+    assert changed.locator("text.cell-label.saved").all_text_contents() == lost * 2, "on both live replicas"
+    expect(original.locator(".saved")).to_have_count(0)
+    expect(page.locator("#legend")).to_contain_text("lost in the other run")
+    advance(page)
+    expect(page.locator("#differences svg")).to_have_count(2)
+    assert lesson_problems(page) + illegible(page) == []
+
+
+def test_split_vote_is_followed_by_the_next_election_with_whole_labels(open_lesson):
+    page = open_lesson("raft-election", 0)
+    page.set_viewport_size(LAPTOP)
+    run_change(page)
+    for label in ("vote, term 2", "vote rejected: voted for itself", "RequestVote vote, term 3"):
+        expect(page.locator(".sequence-picture text", has_text=label).first).to_be_in_viewport(ratio=0.99)
+    assert lesson_problems(page) + illegible(page) == []
+
+
+@pytest.mark.extended_except("keys-and-ordering")
+@pytest.mark.parametrize(
+    ("lesson", "moment", "label"), [("keys-and-ordering", 3, "Partition 1"), ("isr-of-one", 2, "in page cache")]
+)
+def test_marker_stands_beside_its_label(open_lesson, lesson, moment, label):
+    page = open_lesson(lesson, moment)
+    marker, text = (page.locator(one).first.bounding_box() for one in (".callout", f"text:has-text('{label}')"))
+    gap = max(marker["x"] - text["x"] - text["width"], text["x"] - marker["x"] - marker["width"])
+    assert 0 < gap < 6 and abs(marker["y"] - text["y"]) < 6
+    assert illegible(page) == []
 
 
 @pytest.mark.extended

@@ -77,6 +77,15 @@ test("an axis fits its cells and shows the most important offset", () => {
   }
 });
 
+test("an axis shows its required ranges only if all of them fit", () => {
+  const required = [
+    { first: 61, end: 68 },
+    { first: 170, end: 171 },
+  ];
+  assert.deepEqual(offsetWindows([171, 20], 9, required), required);
+  assert.deepEqual(offsetWindows([171, 20], 8, required), offsetWindows([171, 20], 8));
+});
+
 test("a record is lost only once, although the lost range grows", () => {
   const records = new Records();
   records.add(["t-0", 0, 1, 0, "", "store"], 1, 0, "b1");

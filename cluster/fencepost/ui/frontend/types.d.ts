@@ -201,6 +201,8 @@ type Scene = {
   narrow: boolean;
   /** The focus of the lesson's step, for a view that has no subjects of its own. */
   lessonFocus?: string;
+  /** A lesson shows only the controls that it needs. */
+  isGuided?: boolean;
   /** The details of replicas that the lesson has introduced. Without a list, all are shown. */
   lessonDetails?: string[];
   /** The Partition view draws no other client of its kind. */

@@ -181,5 +181,5 @@ export function differences(session, width) {
     drawChart(d, player, { x: 0, y: 0, width: d.width, height: 100 }, title, series);
     return h("section", {}, d.svg(100, { role: "img", "aria-label": title }));
   });
-  return h("div.columns", {}, figuresTable(session), charts);
+  return h("div.columns", { id: "differences" }, figuresTable(session), charts);
 }

@@ -266,6 +266,7 @@ export function runScreen(session, space, actions = runLinks(session)) {
     rate,
     lessonDetails: lesson?.details,
     lessonFocus: lesson?.focus,
+    isGuided,
     marker: (run === runs.at(-1) && lesson?.marker) || null,
     narrow: width < NARROW,
   }));

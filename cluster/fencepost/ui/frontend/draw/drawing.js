@@ -3,7 +3,10 @@
 import { shorten } from "../format.js";
 import { clamp, listAt } from "../model/arrays.js";
 import { h } from "./dom.js";
+import { markerPlaces } from "./marker.js";
 import { offsetAxis } from "./offset-axis.js";
+
+/** @typedef {import("./marker.js").Side} Side */
 
 /** An estimate that needs no layout. @param {string} text */
 export const textWidth = (text, size = 14) => text.length * size * 0.54;
@@ -23,11 +26,24 @@ export const cleanupLegend = (logs) => ({
   ...(logs.some((log) => (log.compacted?.from ?? 0) > log.start) && { "possibly removed": "uncertain" }),
 });
 
-/** An estimate of the space that a text element takes. @param {VNode} text @returns {Box} */
-function boxOf({ props, children }) {
+/** @param {string} text @param {number} size @param {boolean} isBold */
+const estimatedWidth = (text, size, isBold) => textWidth(text, isBold ? size * 1.1 : size);
+
+/** @type {CanvasRenderingContext2D | null} */ let ruler = null;
+
+/** The width in the reader's font. It is too slow for every label of every frame. @type {typeof estimatedWidth} */
+function measuredWidth(text, size, isBold) {
+  ruler ??= document.createElement("canvas").getContext("2d");
+  if (!ruler) return estimatedWidth(text, size, isBold);
+  ruler.font = `${isBold ? 700 : 400} ${size}px ${getComputedStyle(document.body).fontFamily}`;
+  return ruler.measureText(text).width;
+}
+
+/** The space that a text element takes. @param {VNode} text @returns {Box} */
+function boxOf({ props, children }, widthOf = estimatedWidth) {
   const styles = String(props.class).split(" ");
   const size = styles.some((style) => ["small", "cell-label"].includes(style)) ? 12 : styles.includes("big") ? 18 : 14;
-  const width = textWidth(children.join(""), styles.includes("bold") ? size * 1.1 : size);
+  const width = widthOf(children.filter((child) => typeof child === "string").join(""), size, styles.includes("bold"));
   const isCentered = styles.some((style) => ["middle", "name", "cell-label"].includes(style));
   const x = Number(props.x) - (isCentered ? width / 2 : styles.includes("end") ? width : 0);
   return { x, y: Number(props.y) - size * 0.9, width, height: size * 1.2 };
@@ -39,7 +55,7 @@ const intersect = (a, b) => a.x < b.x + b.width && b.x < a.x + a.width && a.y < 
 export class Drawing {
   /** Later layers are on top. @type {Record<string, VNode[]>} */
   layers = { back: [], links: [], cells: [], marks: [], messages: [], nodes: [], text: [], top: [] };
-  /** Named places that the lesson guide can point at. The marker goes above, unless a `side` is given. @type {Map<string, Point & {side?: "below" | "right"}>} */
+  /** Named places that the lesson guide can point at. The marker goes above, unless a `side` is given. @type {Map<string, (Point | {label: VNode}) & {side?: Side}>} */
   anchors = new Map();
   /** In a comparison, collects the entries of the one legend below both panels. @type {Record<string, string> | null} */
   sharedLegend = null;
@@ -160,17 +176,23 @@ export class Drawing {
     else this.rect(x, y, width, height, `sample ${style}`);
   }
 
-  /** Names a small shape, on a side of it that has no text yet. @param {Point} at @param {string} text @param {string} style */
-  labelNear({ x, y }, text, style) {
-    const labels = this.layers.text.map(boxOf);
+  /**
+   * Names one of some small `shapes`, on a side of it that has neither text nor another of them.
+   * @param {Point} at @param {string} text @param {string} style @param {Point[]} shapes
+   */
+  labelNear({ x, y }, text, style, shapes) {
+    const taken = [
+      ...this.layers.text.map((label) => boxOf(label)),
+      ...shapes.map((shape) => ({ x: shape.x - 8, y: shape.y - 8, width: 16, height: 16 })),
+    ];
     const width = textWidth(text, 12);
     const corners = [
       { x: x - width / 2, y: y - 24 },
-      { x: x - width - 9, y: y - 7 },
       { x: x - width / 2, y: y + 10 },
+      { x: x - width - 9, y: y - 7 },
       { x: x + 9, y: y - 7 },
     ];
-    const free = corners.find((at) => at.x >= 0 && !labels.some((box) => intersect(box, { ...at, width, height: 14 })));
+    const free = corners.find((at) => at.x >= 0 && !taken.some((box) => intersect(box, { ...at, width, height: 14 })));
     if (free) this.text(free.x + width / 2, free.y + 11, text, `${style} middle`);
   }
 
@@ -207,7 +229,9 @@ export class Drawing {
 
   #verticalPaths() {
     if (!this.#verticals.length) return [];
-    const labels = this.layers.text.filter(({ props }) => !String(props.class).includes("cell-label")).map(boxOf);
+    const labels = this.layers.text
+      .filter(({ props }) => !String(props.class).includes("cell-label"))
+      .map((label) => boxOf(label));
     return this.#verticals.flatMap(({ x, top, bottom, style }) => {
       const line = { x: x - 1.5, y: top, width: 3, height: bottom - top };
       const gaps = labels.filter((box) => intersect(box, line)).sort((a, b) => a.y - b.y);
@@ -220,34 +244,27 @@ export class Drawing {
     });
   }
 
-  /** The lesson guide's marker. It takes another side of its anchor if it would cover text. @param {string} anchor @param {string} text */
-  callout(anchor, text) {
-    const at = this.anchors.get(anchor);
-    if (!at) return;
-    const labels = [...this.layers.text, ...this.layers.nodes].filter(({ tag }) => tag === "text").map(boxOf);
-    const centered = clamp(at.x, 26, this.width - 26);
-    const centers = {
-      above: { x: centered, y: at.y - 16 },
-      below: { x: centered, y: at.y + 16 },
-      right: { x: at.x + 34, y: at.y },
-      left: { x: at.x - 34, y: at.y },
-    };
-    /** @param {Point} center */
-    const isFree = ({ x, y }) =>
-      x >= 26 &&
-      x <= this.width - 12 &&
-      !labels.some((box) => intersect(box, { x: x - 26, y: y - 9, width: 52, height: 18 }));
-    const usual = centers[at.side ?? "above"];
-    const nearby = (at.side === "below" ? [16, 32] : [16, -16, 32, -32]).flatMap((down) =>
-      [centers.right, centers.left].map(({ x, y }) => ({ x, y: y + down })),
-    );
-    const { x, y } = [usual, ...Object.values(centers), ...nearby].find(isFree) ?? usual;
-    const isBeside = Math.abs(x - at.x) > 26;
-    const edge = isBeside
-      ? `${x - 26 * Math.sign(x - at.x)} ${y - 5}v10`
-      : `${at.x - 5} ${y - 9 * Math.sign(y - at.y)}h10`;
-    this.path(`${boxPath(x - 26, y - 9, 52, 18)}M${at.x} ${at.y}L${edge}Z`, "callout", "top");
-    this.add("top", "text", { x, y: y + 4, class: "name leads small" }, text);
+  /** Makes the text that was drawn last an anchor. @param {string} name @param {Side} side */
+  anchorAtText(name, side) {
+    const label = this.layers.text.at(-1);
+    if (label) this.anchors.set(name, { label, side });
+  }
+
+  /** The lesson guide's marker. @param {string} name An anchor. @param {string} text */
+  callout(name, text) {
+    const anchor = this.anchors.get(name);
+    if (!anchor) return;
+    /** @param {VNode} label */
+    const measured = (label) => boxOf(label, measuredWidth);
+    const labels = [...this.layers.text, ...this.layers.nodes].filter(({ tag }) => tag === "text").map(measured);
+    const target = "label" in anchor ? measured(anchor.label) : { ...anchor, width: 0, height: 0 };
+    const places = markerPlaces(target, anchor.side ?? "above", this.width);
+    /** @param {{box: Box}} place */
+    const isFree = ({ box }) =>
+      box.x >= 0 && box.x + box.width <= this.width + 14 && !labels.some((label) => intersect(label, box));
+    const { box, path } = places.find(isFree) ?? places[0];
+    this.path(boxPath(box.x, box.y, box.width, box.height) + path, "callout", "top");
+    this.add("top", "text", { x: box.x + box.width / 2, y: box.y + 13, class: "name leads small" }, text);
   }
 
   group() {

@@ -20,17 +20,21 @@ function merge(windows) {
   return merged;
 }
 
-/** Chooses the ranges to draw in `cells` cells. @param {number[]} points Most important first. @param {number} cells */
-export function offsetWindows(points, cells) {
+/**
+ * Chooses the ranges to draw in `cells` cells.
+ * @param {number[]} points Most important first. @param {number} cells
+ * @param {Offsets[]} required These come before the points, if all of them fit.
+ */
+export function offsetWindows(points, cells, required = []) {
   const high = Math.max(...points);
-  const low = Math.max(0, Math.min(...points) - 2);
+  const low = Math.max(0, Math.min(Math.min(...points) - 2, ...required.map(({ first }) => first)));
   if (high - low <= cells) {
     // Turn pages instead of scrolling, so that records stand still while the log grows.
     const page = Math.ceil(cells / 4);
     const first = clamp(Math.ceil((high - cells) / page) * page, 0, low);
     return [{ first, end: first + cells }];
   }
-  /** @type {Offsets[]} */ let windows = [];
+  let windows = cost(merge(required)) <= cells ? merge(required) : [];
   /** @param {number} first @param {number} end */
   const include = (first, end) => {
     const wider = merge([...windows, { first: Math.max(0, first), end: Math.min(high, end) }]);
@@ -48,10 +52,10 @@ export function offsetWindows(points, cells) {
   return windows;
 }
 
-/** @param {number[]} points @param {number} left @param {number} width @param {number} size The width of a cell. */
-export function offsetAxis(points, left, width, size) {
+/** @param {number[]} points @param {number} left @param {number} width @param {number} size The width of a cell. @param {Offsets[]} required */
+export function offsetAxis(points, left, width, size, required = []) {
   let next = left;
-  const windows = offsetWindows(points, Math.max(4, Math.floor(width / size))).map((window) => {
+  const windows = offsetWindows(points, Math.max(4, Math.floor(width / size)), required).map((window) => {
     const x = next;
     next += (window.end - window.first + FOLD) * size;
     return { ...window, x };

@@ -3,7 +3,7 @@
 import { h } from "../draw/dom.js";
 import { textWidth } from "../draw/drawing.js";
 import { shorten } from "../format.js";
-import { clamp } from "../model/arrays.js";
+import { clamp, sum } from "../model/arrays.js";
 
 /**
  * A message has `api`, a state change has `event`, and a count of folded messages has neither.
@@ -20,6 +20,8 @@ const TIME_WIDTH = 58;
 const HEADER_HEIGHT = 30;
 const FONT = 12;
 const PAUSE_S = 0.1;
+const LINE = 13;
+const PITCH = { compact: 21, full: 30 };
 
 /** @param {string} text @param {number} width */
 function fitted(text, width) {
@@ -27,15 +29,35 @@ function fitted(text, width) {
   return needed <= width ? text : shorten(text, Math.max(3, Math.floor((text.length * width) / needed)));
 }
 
+/** The width that a row's text can take. @param {number} width */
+const roomIn = (width) => width - TIME_WIDTH - 16;
+
+/** A message's text, wrapped between words. A remark in parentheses starts a line if it has to wrap. @param {Row} row @param {number} width */
+function wrapped({ api, text }, width) {
+  /** @param {string} line */
+  const fits = (line) => textWidth(line, FONT) <= roomIn(width);
+  if (!api || fits(text)) return [text];
+  /** @type {string[]} */ const lines = [];
+  for (const piece of text.split(/ (?=\()/).flatMap((part) => (fits(part) ? part : part.split(/ +/)))) {
+    const isContinued = lines.length > 0 && fits(`${lines.at(-1)} ${piece}`);
+    lines.push(isContinued ? `${lines.pop()} ${piece}` : piece);
+  }
+  return lines;
+}
+
+/** The height of a compact diagram's rows. @param {Diagram} diagram @param {number} width */
+export const compactHeight = ({ rows }, width) =>
+  sum(rows.map((row) => PITCH.compact + (wrapped(row, width).length - 1) * LINE));
+
 /** A text that is centered as near to `x` as the edges allow. @param {Layout} layout @param {string} full @param {number} x */
 function placed({ width }, full, x) {
-  const text = fitted(full, width - TIME_WIDTH - 16);
+  const text = fitted(full, roomIn(width));
   const half = textWidth(text, FONT) / 2 + 8;
   return { text, half, x: clamp(x, TIME_WIDTH + half, width - half) };
 }
 
-/** @param {Layout} layout @param {Row} row @param {number} y */
-function arrow(layout, row, y) {
+/** @param {Layout} layout @param {Row} row @param {number} y @param {string[]} lines */
+function arrow(layout, row, y, lines) {
   const from = layout.xOf(row.source ?? "");
   const to = layout.xOf(row.target ?? "");
   const sign = to > from ? 1 : -1;
@@ -43,11 +65,11 @@ function arrow(layout, row, y) {
   const shaft = from === to ? `M${from} ${y - 5}h24v5H${tip}` : `M${from} ${y}H${tip}`;
   /** @type {Record<string, string>} */
   const heads = { delivered: `l${-sign * 8} -4v8z`, held: `m0 -5v10m${sign * 4} 0v-10` };
-  const label = placed(layout, row.text, (from + to) / 2);
+  const labels = lines.map((line) => placed(layout, line, (from + to) / 2));
   return [
     h(`path.shaft.${row.is_response ? "response" : ""}`, { d: shaft }),
     h("path.tip", { d: `M${tip} ${y}${heads[row.outcome ?? ""] ?? "m-4 -4l8 8m0 -8l-8 8"}` }),
-    h("text.small.middle.halo", { x: label.x, y: y - 7 }, label.text),
+    labels.map(({ x, text }, i) => h("text.small.middle.halo", { x, y: y - 7 - (labels.length - 1 - i) * LINE }, text)),
   ];
 }
 
@@ -77,20 +99,23 @@ function header({ width, xOf }, lanes) {
 }
 
 /**
- * With `onSelect`, messages are buttons. The row `difference` is outlined.
+ * With `onSelect`, messages are buttons. The row `difference` is outlined. A `compact` diagram has no panel that would
+ * show the rest of a shortened text, so its texts wrap.
  * @param {Diagram} diagram
  * @param {{width: number, compact?: boolean, selected?: Row, difference?: Row, onSelect?: (row: Row) => void}} options
  */
 export function sequencePicture({ lanes, rows }, { width, compact = false, selected, difference, onSelect }) {
-  const pitch = compact ? 22 : 30;
-  const height = rows.length * pitch + 4;
   /** @type {Layout} */
   const layout = {
     width,
     xOf: (lane) => TIME_WIDTH + ((lanes.indexOf(lane) + 0.5) * (width - TIME_WIDTH)) / lanes.length,
   };
+  let bottom = 0;
   const drawn = rows.map((row, index) => {
-    const y = (index + 1) * pitch - 6;
+    const lines = compact ? wrapped(row, width) : [row.text];
+    const pitch = (compact ? PITCH.compact : PITCH.full) + (lines.length - 1) * LINE;
+    bottom += pitch;
+    const y = bottom - 6;
     const description = row.api ? `${row.source} to ${row.target}: ${row.text}` : row.text;
     const followsPause = index > 0 && row.time_s - rows[index - 1].time_s >= PAUSE_S;
     const button = { role: "button", tabindex: 0, "aria-pressed": String(row === selected) };
@@ -98,11 +123,12 @@ export function sequencePicture({ lanes, rows }, { width, compact = false, selec
       `g.${{ bad: "loss", lab: "fault" }[row.tone] ?? ""}`,
       row.api && onSelect ? { ...button, onclick: () => onSelect(row) } : {},
       h("title", {}, description),
-      h(`rect.backdrop.${row === difference ? "difference" : ""}`, { y: index * pitch, width, height: pitch, rx: 5 }),
+      h(`rect.backdrop.${row === difference ? "difference" : ""}`, { y: bottom - pitch, width, height: pitch, rx: 5 }),
       (row.api || row.event) && h(`text.small.${followsPause ? "bold" : "soft"}`, { x: 4, y }, row.time_s.toFixed(4)),
-      row.api ? arrow(layout, row, y) : note(layout, row, y),
+      row.api ? arrow(layout, row, y, lines) : note(layout, row, y),
     );
   });
+  const height = bottom + 4;
   return h(
     "div.sequence-picture",
     {},

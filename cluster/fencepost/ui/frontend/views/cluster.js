@@ -564,7 +564,7 @@ function selection({ get, focus, session }) {
   ];
 }
 
-/** The matrix changes only with the metadata, so it is not rebuilt in every frame. @type {WeakMap<Player, {key: string, cluster: Cluster, height: number, group: VNode, anchors: Map<string, Point>}>} */
+/** The matrix changes only with the metadata, so it is not rebuilt in every frame. @type {WeakMap<Player, {key: string, cluster: Cluster, height: number, group: VNode, anchors: Drawing["anchors"]}>} */
 const cache = new WeakMap();
 
 /** @type {View} */

@@ -2,7 +2,7 @@
 
 import { resetButton } from "../console/groups.js";
 import { h, table } from "../draw/dom.js";
-import { cleanupLegend, crossPath, epochStyle, textWidth } from "../draw/drawing.js";
+import { cleanupLegend, crossPath, textWidth } from "../draw/drawing.js";
 import {
   are,
   capitalize,
@@ -22,7 +22,6 @@ import {
   blockingFault,
   clientOf,
   clientsOf,
-  epochAt,
   faultsOf,
   finalEnd,
   isRunning,
@@ -272,7 +271,7 @@ function cellStyle({ log, committed, position, gap, repeated, redone, skipped },
   if (gap && contains({ first: Math.min(...bounds), end: Math.max(...bounds) })) return "danger";
   if (repeated.ranges.some(contains)) return repeatStyle(external);
   if (redone.ranges.some(contains)) return "refetched";
-  return `${epochStyle(epochAt(log, offset))} ${offset < (committed ?? 0) ? "dim" : ""}`;
+  return offset < (committed ?? 0) ? "e0 dim" : "e0";
 }
 
 /** @param {Drawing} d @param {Scene} scene @param {Row} row @param {Box} box @param {Group} group */
@@ -300,7 +299,7 @@ function drawLog(d, { player, narrow }, row, { x: left, y, width, height }, { ex
     d.path(`M${axis.x(committed) - 1} ${bottom + 2}V${y - 16}l12 5l-10 5V${bottom + 2}Z`, "solid");
     const fits = axis.x(committed) > left + 60;
     d.text(axis.x(committed) + (fits ? -6 : 16), y - 4, `committed ${committed}`, `small bold ${fits ? "end" : ""}`);
-    if (!fits) d.anchors.set(row.name, { x: axis.x(committed) + 104, y: y - 11, side: "right" });
+    if (!fits) d.anchorAtText(row.name, "right");
   }
   if (position === null) return;
   const x = axis.x(position);
@@ -431,7 +430,7 @@ export const groupView = {
       .filter(Boolean)
       .join(" · ");
     d.text(0, 14, title, "soft");
-    d.anchors.set(group.name, { x: textWidth(title, 13), y: 10, side: "right" });
+    d.anchorAtText(group.name, "right");
     const clients = [...group.members.map((member) => member.client), ...group.former];
     const subjects = [
       `group:${group.name}`,
@@ -469,11 +468,9 @@ export const groupView = {
     }
     const extent = 36 + Math.max(1, drawn.length) * pitch;
     const bottom = Math.max(extent, drawMembers(d, scene, group, logs, extent));
-    const log = d.sharedLegend ? undefined : drawn[0]?.log;
-    const newest = epochStyle(log ? epochAt(log, log.end - 1) : 0);
     const height = d.legend(bottom, {
-      "before the committed offset": `${newest} dim`,
-      "not committed by the group yet": newest,
+      "before the committed offset": "e0 dim",
+      "not committed by the group yet": "e0",
       [group.external ? "fetched twice" : "processed twice"]: repeatStyle(group.external),
       ...(drawn.some((row) => row.redone.total) && { "processed again after an abort": "refetched" }),
       skipped: "removed",

@@ -17,6 +17,8 @@ import { fullRole, Labels, plainRole, removalText, roleTexts, storageText, tailO
 /**
  * @typedef {object} CloseUp
  * @property {number[]} [keep] More offsets to keep in view.
+ * @property {boolean} [isCompared] It has half the width, so its records are narrower.
+ * @property {Offsets} [whole] Offsets to show without a fold, if they fit.
  * @property {number} [finalEnd] A log that stays short gets wider records.
  * @property {number} [captionLength] Of the longest caption of a record.
  * @property {(place: Place) => {style: string, caption: string, props: Props}} [decorate]
@@ -84,7 +86,7 @@ function drawTitle({ d, partition, replica, x, y, width, shows, closeUp, isPlain
 }
 
 /** Writes the log's end and its page cache after its title, or below the log if they do not fit. @param {Log} log @param {number} titleEnd */
-function drawFigures({ d, replica, labels, x, y, width, shows, closeUp }, titleEnd) {
+function drawFigures({ d, partition, replica, labels, x, y, width, shows, closeUp }, titleEnd) {
   const { start, end, durable } = replica;
   const state = hasLostPower(replica) ? "may be lost" : closeUp?.knowsWriteback ? "in page cache" : "not flushed";
   const cache = durable < end ? `${number(end - Math.max(start, durable))} ${state}` : "all on disk";
@@ -93,6 +95,7 @@ function drawFigures({ d, replica, labels, x, y, width, shows, closeUp }, titleE
   for (const text of texts.filter(Boolean)) {
     if (right - textWidth(text, 12) < titleEnd) labels.write("", text, x + width);
     else d.text(right, y - 8, text, "small end");
+    if (text === cache && replica === partition.log) d.anchorAtText("page-cache", "left");
     right -= textWidth(text, 12) + 12;
   }
 }
@@ -172,7 +175,7 @@ function drawWatermark({ d, partition, replica, axis, labels, readers, y, height
 }
 
 /** Returns the styles of its marks. @param {Log} log */
-function drawPageCache({ d, partition, replica, axis, x, y, width, height }) {
+function drawPageCache({ d, replica, axis, y, height }) {
   const { start, end } = replica;
   if (end <= start) return [];
   const durable = Math.max(start, replica.durable);
@@ -180,7 +183,6 @@ function drawPageCache({ d, partition, replica, axis, x, y, width, height }) {
     const [from, to] = [Math.max(start, window.first), Math.min(durable, window.end)];
     if (to > from) d.path(`M${axis.x(from) + 1} ${y + height - 2}H${axis.x(to) - 1}`, "synced");
   }
-  if (replica === partition.log) d.anchors.set("page-cache", { x: x + width - 118, y: y - 12 });
   return durable > start ? ["synced"] : [];
 }
 
@@ -202,6 +204,7 @@ function drawNotes({ d, partition, replica, axis, labels, x, y, height, shows })
   }
   const tail = tailOf(partition, replica);
   if (tail) labels.write(tail.isLoss ? "bold loss" : "bold", tail.text, (axis.x(tail.first) + axis.x(tail.end)) / 2);
+  if (tail && replica === partition.log) d.anchorAtText("unreplicated", "left");
   const earlier = !replica.removed && replica.lastRemoval;
   if (earlier) labels.write("loss", `earlier: ${removalText(earlier)}`, axis.x(earlier.first));
   if (replica.storage.directory)
@@ -279,9 +282,14 @@ export function drawLogs(d, column, look) {
   const characters = Math.max(String(Math.max(...points)).length, closeUp?.captionLength ?? 0);
   const least = isPlain || (closeUp && width > 500) ? 28 : 21;
   const roomy = Math.min(CELL_MAX, Math.floor((width - MARGIN) / ((closeUp?.finalEnd ?? Infinity) + 1)));
-  const size = Math.max(least, roomy, Math.ceil(textWidth("0", 12) * characters) + 8);
+  const whole = d.shared(`${name} whole`, closeUp?.whole ? [closeUp.whole.first, closeUp.whole.end] : []);
+  const padding = closeUp?.isCompared ? 6 : 8;
+  const size = Math.max(least, roomy, Math.ceil(textWidth("0", 12) * characters) + padding);
   // The panels of a comparison share the axis, so its cells must fit the labels of both.
-  const axis = offsetAxis(d.shared(name, points), x, width - MARGIN, Math.max(...d.shared(`${name} size`, [size])));
+  const sharedSize = Math.max(...d.shared(`${name} size`, [size]));
+  const ends = d.shared(`${name} end`, [log.end]).map((end) => ({ first: Math.max(0, end - 1), end }));
+  const required = whole.length ? [{ first: Math.min(...whole), end: Math.max(...whole) }, ...ends] : [];
+  const axis = offsetAxis(d.shared(name, points), x, width - MARGIN, sharedSize, required);
   const styles = rows.flatMap((row) => {
     const replica = replicas.find((one) => one.node === row.name);
     return replica ? drawReplica(d, column, row, replica, axis, look) : [];
@@ -341,10 +349,12 @@ export function legendOf(partitions, styles, shows) {
   const drawn = new Set([...new Set(styles)].flatMap((style) => style.split(" ")));
   const all = partitions.flatMap(({ replicas }) => replicas.flatMap((replica) => replica.epochs));
   const newest = [...new Set(all.map((run) => run.epoch))].sort((a, b) => a - b).slice(-6);
-  const epochs = newest.filter((epoch) => drawn.has(epochStyle(epoch))).slice(-4);
+  const colored = new Set(styles.filter((style) => !style.includes("danger")).map((style) => style.split(" ")[0]));
+  const epochs = newest.filter((epoch) => colored.has(epochStyle(epoch))).slice(-4);
   const open = `${colorOf(shows, epochs.at(-1) ?? 0)} open`;
   const marks = {
     [drawn.has("at-risk") ? "acknowledged, at risk" : "acknowledged, will be lost"]: "danger",
+    "kept here, lost in the other run": "saved",
     "sent with acks=0, lost": "unnoticed",
     "just removed": "removed",
     "duplicate (same #)": "duplicate",

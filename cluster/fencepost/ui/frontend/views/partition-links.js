@@ -82,7 +82,9 @@ function drawMessages(picture, partition) {
   const visible = player
     .inFlight()
     .filter(({ left, arrived }) => isSlowMotion(scene) || arrived - left >= travelTime(scene));
-  const labelled = new Set();
+  /** @type {Point[]} */ const shapes = [];
+  /** The first message of each kind. @type {Map<string, {at: Point, isDropped: boolean}>} */
+  const labelled = new Map();
   for (const message of [...visible.slice(0, MESSAGES_MAX), ...dropped]) {
     const { from, to, kind, left, arrived, epoch } = message;
     const link = routeOf(picture, message);
@@ -101,10 +103,11 @@ function drawMessages(picture, partition) {
     });
     if (isDropped) d.path(crossPath(x, y, 8), "cross loss", "top");
     const label = (isPlain ? "response" : MESSAGES[kind].label) + (isDropped ? " dropped" : "");
-    if (labelled.has(label) || !(isDropped || isSlowMotion(scene))) continue;
-    labelled.add(label);
-    d.labelNear({ x, y }, label, `small halo inert ${isDropped ? "loss" : ""}`);
+    shapes.push({ x, y });
+    if (!labelled.has(label) && (isDropped || isSlowMotion(scene))) labelled.set(label, { at: { x, y }, isDropped });
   }
+  for (const [label, { at, isDropped }] of labelled)
+    d.labelNear(at, label, `small halo inert ${isDropped ? "loss" : ""}`, shapes);
 }
 
 /** @param {Picture} picture @param {Partition} partition */

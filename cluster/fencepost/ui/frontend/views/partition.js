@@ -6,12 +6,12 @@ import { sum } from "../model/arrays.js";
 import { duplicatesIn, firstLost, isLostUnnoticed } from "../model/history.js";
 import { producerNoun } from "../model/parties.js";
 import { placeKey } from "../model/records.js";
-import { assignmentOf, finalEnd, partitionNames, partitionOf, progressName, topicOf } from "../model/state.js";
+import { assignmentOf, finalEnd, holds, partitionNames, partitionOf, progressName, topicOf } from "../model/state.js";
 import { problemOf, producerFigures } from "./client-notes.js";
 import { drawingHeight, historyPanel, recentEvents } from "./events.js";
 import { drawPicture, pictureOf } from "./overview.js";
 import { zoomOf } from "./overview-layout.js";
-import { detailsShown, overviewOf } from "./overview-model.js";
+import { detailsShown, isLost, overviewOf } from "./overview-model.js";
 import { drawLinks, isSlowMotion } from "./partition-links.js";
 import { logsText } from "./replica-notes.js";
 
@@ -21,23 +21,45 @@ import { logsText } from "./replica-notes.js";
 const CLIENTS_DRAWN = 3;
 const CLIENTS_LISTED = 8;
 
+/** In a comparison, tests whether the other run has lost a record by now. @param {Scene} scene @param {string} name A partition. */
+function lossInOtherRun({ session, player }, name) {
+  const other = player === session.player ? session.other : session.player;
+  if (!other?.get(`partition/${name}/lost`)?.length) return () => false;
+  const partition = partitionOf(other.get, name);
+  /** @param {Place} place */
+  const isLostThere = (place) => place.partition === name && isLost(partition, place.offset, place.epoch);
+  return (/** @type {string} */ record) => other.records.find(record).places.some(isLostThere);
+}
+
+/** A comparison shows all of the first loss, unless other offsets have to stay in view. @param {Partition} partition @param {number[]} keep */
+function lossToCompare({ lost }, keep) {
+  const loss = lost.at(0);
+  return loss && keep.every((offset) => loss.first <= offset && offset < loss.end) ? loss : undefined;
+}
+
 /** Makes the records selectable, and marks the duplicates. @param {Scene} scene @param {Partition} partition @param {Place[]} duplicates @returns {import("./overview-logs.js").CloseUp} */
-function closeUpOf({ player, session, get }, partition, duplicates) {
+function closeUpOf(scene, partition, duplicates) {
+  const { player, session, get } = scene;
+  const isLostInOtherRun = lossInOtherRun(scene, partition.name);
   const { records } = player;
   const copies = new Set(duplicates.map(placeKey));
   const newest = duplicates.at(-1);
   const highest = Math.max(...partition.replicas.map((replica) => replica.end));
+  const keep = [...records.find(session.selected).places, ...(newest ? [newest, ...records.earlierCopies(newest)] : [])]
+    .filter((place) => place.partition === partition.name && place.offset < highest)
+    .map((place) => place.offset);
   return {
-    keep: [...records.find(session.selected).places, ...(newest ? [newest, ...records.earlierCopies(newest)] : [])]
-      .filter((place) => place.partition === partition.name && place.offset < highest)
-      .map((place) => place.offset),
+    keep,
+    isCompared: Boolean(session.other),
+    whole: session.other ? lossToCompare(partition, keep) : undefined,
     captionLength: newest ? records.labelLength + 1 : 0,
     finalEnd: player.isComplete ? finalEnd(player, partition.name) : Infinity,
     knowsWriteback: get("writeback") !== undefined,
     decorate(place) {
       const record = records.at(place);
       const name = record?.name ?? placeKey(place);
-      const loss = isLostUnnoticed(player, partition, place) ? "unnoticed" : "";
+      const isSaved = record && holds(partition.log, place) && isLostInOtherRun(name);
+      const loss = isLostUnnoticed(player, partition, place) ? "unnoticed" : isSaved ? "saved" : "";
       return {
         style: `selectable ${loss} ${copies.has(placeKey(place)) ? "duplicate" : ""} ${name === session.selected ? "selected" : ""}`,
         // Only the producer's own number shows that two offsets hold the same record.

@@ -172,7 +172,7 @@ function drawPartition(d, scene, partition, readers, y, layout) {
   const title = `Partition ${numberOf(name)}${leader ? "" : ": offline"}`;
   const titleX = next < left + textWidth(title, 18) + 10 ? next + 14 : left; // beside the producer's arrow
   d.text(titleX, y - 9, title, `big bold ${leader ? "" : "loss"}`);
-  d.anchors.set(name, { x: titleX + textWidth(title, 18), y: y - 15, side: "right" });
+  d.anchorAtText(name, "right");
   for (const offset of axis.offsets(0, log.end))
     drawRecord(d, scene, partition, offset, { x: axis.x(offset), y, width: cell, height });
   axis.drawFolds(d, y + height / 2, log.end);
@@ -323,8 +323,10 @@ export const recordsView = {
     };
     const height = top + Math.max(1, partitions.length) * pitch + 4;
     d.rect(from, 0, to - from, height, "wash", { rx: 10 }, "back");
-    if (!narrow) d.text(layout.left, 28, `Topic ${shorten(focus, 40)}`, "big");
-    d.anchors.set(focus, { x: layout.left + textWidth(`Topic ${focus}`, 18), y: 22, side: "right" });
+    if (!narrow) {
+      d.text(layout.left, 28, `Topic ${shorten(focus, 40)}`, "big");
+      d.anchorAtText(focus, "right");
+    }
     const slots = partitions.map((partition, i) => {
       const y = top + i * pitch + above + (pitch - above - below - layout.height) / 2;
       return { x: drawPartition(d, scene, partition, readers.slice(0, CARDS_MAX), y, layout), y };

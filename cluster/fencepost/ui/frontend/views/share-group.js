@@ -56,7 +56,7 @@ function drawLog(d, { player }, row, { x: left, y, width, height }, members) {
   const axis = d.axis(name, [start, newest, hw], left, width, size);
   const title = `${name} · ${isKnown ? `${number(lag)} in the backlog` : "progress unknown"}`;
   d.text(left, y - 8, title, "bold");
-  d.anchors.set(name, { x: left + textWidth(title, 15), y: y - 13, side: "right" });
+  d.anchorAtText(name, "right");
   for (const offset of axis.offsets(0, hw)) {
     const unseen = offset < start ? "passed" : offset < unknownBelow ? "unknown" : "new";
     const { state = unseen, member: client = "", member_id: id, deliveries = 0 } = states.get(offset) ?? {};

@@ -171,7 +171,7 @@ function drawLog(d, { player, session }, { partition, recentBatches }, box, sele
   d.text(left, y - 5, `Partition ${numberOf(name)}`, "small bold");
   const bounds = `${log.start ? `log start ${log.start}, ` : ""}next offset ${log.isUnknown ? "unknown" : log.end}`;
   d.text(left + 82, y - 5, bounds, "small soft");
-  d.anchors.set(name, { x: left + 82 + textWidth(bounds, 12), y: y - 10, side: "right" });
+  d.anchorAtText(name, "right");
   for (const offset of axis.offsets(0, log.end)) {
     const place = placeIn(partition, offset);
     const record = player.records.at(place);
@@ -338,7 +338,9 @@ export const topicView = {
     const isStacked = showsBatches && !isWide;
     const below = rows.some((row) => positionsIn(player, row.partition.name).size) ? 46 : 24;
     const top = isStacked ? 40 + rows.length * STACKED_BATCH_HEIGHT : producer && isWide ? 28 : 4;
-    const spare = scene.height - top - (player.isLive ? 300 : session.other ? 40 : session.source.predict ? 130 : 180);
+    const compared = scene.isGuided ? 40 : 150; // a lesson's guide hides the inspector
+    const reserved = player.isLive ? 300 : session.other ? compared : session.source.predict ? 130 : 180;
+    const spare = scene.height - top - reserved;
     const least = 48 + below;
     const pitch = clamp(spare / Math.max(1, rows.length), least, least + 300);
     const cellHeight = clamp(pitch - least + 18, 28, 110);
