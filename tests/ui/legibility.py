@@ -84,8 +84,10 @@ _LESSON_PROBLEMS = """() => {
   const markers = all("#stage path.callout").flatMap((marker) => {
     const [x, y] = marker.getAttribute("d").split("M").at(-1).split("L")[0].split(" ").map(Number);
     const tip = new DOMPoint(x, y).matrixTransform(marker.getScreenCTM());
-    const things = all("#stage :is(text, circle, rect, path):not(.wash, .faulted, .hit, .link, .callout, .callout + *)");
-    return things.some((thing) => distance(tip, thing.getBoundingClientRect()) <= 6) ? [] : "a marker / points at nothing";
+    const isTouching = all("#stage :is(text, circle, rect, path)")
+      .filter((shape) => !shape.matches(".wash, .faulted, .hit, .link, .callout, .callout + *"))
+      .some((shape) => distance(tip, shape.getBoundingClientRect()) <= 6);
+    return isTouching ? [] : "a marker / points at nothing";
   });
   const covered = all("#stage text.halo.inert").filter((label) =>
     all("#stage path.message").some((message) => {

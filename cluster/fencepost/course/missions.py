@@ -71,9 +71,8 @@ class MissionProgress:
         goal = self.unmet[0]
         grown = {text: value for text, value in self._kept.items() if value}
         sentences = [f"{_growth_text(grown)}."] if grown else []
-        for text in goal.when:
-            if not self._holds([text]):
-                sentences.append(f"The goal needs {text}, but {current_values(self._expressions[text], self._scope)}.")
+        false = {text: self._expressions[text] for text in goal.when if not self._holds([text])}
+        sentences += (f"The goal needs {text}, but {current_values(one, self._scope)}." for text, one in false.items())
         for text, needed in goal.grows.items():
             if (growth := self._growth(text)) < needed:
                 sentences.append(f"The goal needs {text} to grow by {needed:g}, but it grew by {growth:g}.")
